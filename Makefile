@@ -4,7 +4,7 @@
 
 help:
 	@echo "make demo    three service providers on this machine confirm a day's trades with one another"
-	@echo "make test    the tests of all rooms; of one: scripts/test inbound"
+	@echo "make test    the tests of all packages; of one folder: scripts/test inbound"
 	@echo "make test-all  these, and whole days, drills, kills, earlier releases and what the manual has one type"
 	@echo "make check   lint, form, types, tidiness"
 	@echo "make bundle  one archive that installs Yakujo on a machine without a network"

@@ -3,7 +3,7 @@
 import gc
 import sys
 
-from node.base.version import describe_version
+from node.core.base.version import describe_version
 
 
 def main() -> None:
@@ -12,7 +12,7 @@ def main() -> None:
         print(describe_version())
         return
     gc.disable()  # nothing that is imported is garbage: to look takes a fifth of a command's start
-    from node.commands import app, typed_in  # noqa: PLC0415 - this imports much
+    from node.cli import app, typed_in  # noqa: PLC0415 - this imports much
 
     commands = typed_in(sys.argv[1:])
     gc.freeze()

@@ -15,7 +15,7 @@ class CommitHook(BuildHookInterface):
         """Write the commit to a temporary file, and have it packed."""
         self._folder = TemporaryDirectory()
         sys.path.insert(0, self.root)
-        from node.base.version import COMMIT_FILE, find_commit  # noqa: PLC0415 - it is not installed yet
+        from node.core.base.version import COMMIT_FILE, find_commit  # noqa: PLC0415 - it is not installed yet
 
         if version != "editable" and (commit := find_commit(Path(self.root))):
             file = Path(self._folder.name) / COMMIT_FILE

@@ -18,8 +18,8 @@ from typer import Typer
 from typer.core import TyperArgument
 from typer.main import get_command
 
-from node.commands import put_together
-from node.commands.command_list import COMMANDS, LISTED
+from node.cli import put_together
+from node.cli.command_list import COMMANDS, LISTED
 
 PAGE = Path(__file__).parent.parent / "docs" / "operators" / "commands.md"
 HEAD = """\

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import python_client
 
-from node.api.document import openapi_bytes
+from node.web.api.document import openapi_bytes
 
 PATH = Path(__file__).parent.parent / "docs" / "openapi.json"
 

@@ -6,7 +6,7 @@
 providers   the shipped examples of clients (conf/clients)
 trade       the messages that docs/start.md shows, which a test compares with what is sent
 readers     the kinds of entries on the ledger
-route       the rooms of node/
+route       the packages of node/
 day         the deadlines of conf/rules.toml, and the alarm before them
 status      what `yakujo status` makes of docs/pictures/status.json
 """
@@ -24,11 +24,11 @@ from rich._export_format import CONSOLE_SVG_FORMAT
 from rich.console import Console
 from rich.terminal_theme import MONOKAI
 
-from node.commands.market_clock import MarketClock
-from node.commands.status import print_status
-from node.inspection.status import NodeStatus
-from node.ledger.entry import EntryKind
-from node.setup.settings import AlarmSettings
+from node.cli.market_clock import MarketClock
+from node.cli.status import print_status
+from node.consortium.setup.settings import AlarmSettings
+from node.core.ledger.entry import EntryKind
+from node.reporting.inspection.status import NodeStatus
 
 ROOT = Path(__file__).parent.parent
 FOLDER = ROOT / "docs" / "pictures"
@@ -157,25 +157,25 @@ def readers() -> str:
     return drawing.svg()
 
 
-ROUTE = (  # ARCHITECTURE.md's steps in order: the room, and what happens there
+ROUTE = (  # ARCHITECTURE.md's steps in order: the package, and what happens there
     (
         ("1", "adapters/links", "take the bytes"),
-        ("2", "node/inbound", "store, then acknowledge"),
+        ("2", "node/pipeline/inbound", "store, then acknowledge"),
         ("3", "adapters/formats", "bytes to fields"),
     ),
     (
         ("3", "adapters/mapping", "fields to canonical"),
-        ("4", "node/register", "names of master data"),
-        ("5", "node/publishing", "outbox, ledger block"),
+        ("4", "node/consortium/network_state", "names of master data"),
+        ("5", "node/pipeline/publishing", "outbox, ledger block"),
     ),
     (
-        ("6", "node/sealing", "encrypt"),
-        ("7", "node/nats", "one order for all"),
-        ("8", "node/replica", "check, archive, apply"),
+        ("6", "node/consortium/encryption", "encrypt"),
+        ("7", "node/consortium/nats", "one order for all"),
+        ("8", "node/pipeline/replica", "check, archive, apply"),
     ),
     (
-        ("9, 10", "node/contracts", "match, attest"),
-        ("11", "node/outbound", "write answers, copies"),
+        ("9, 10", "node/pipeline/contracts", "match, attest"),
+        ("11", "node/pipeline/outbound", "write answers, copies"),
         ("12", "adapters/links", "deliver them"),
     ),
 )
@@ -184,12 +184,12 @@ ROUTE = (  # ARCHITECTURE.md's steps in order: the room, and what happens there
 def route() -> str:
     """Draw a message's route through the packages, and the answer's route back."""
     drawing = Drawing(980, 470, "The route of one message")
-    for row, rooms in enumerate(ROUTE):
-        for column, (step, room, does) in enumerate(rooms):
-            assert (ROOT / room).is_dir(), f"{room} is no folder"
+    for row, packages in enumerate(ROUTE):
+        for column, (step, package, does) in enumerate(packages):
+            assert (ROOT / package).is_dir(), f"{package} is no folder"
             x, y = 150 + 250 * column, 30 + 100 * row
-            kind = "ours" if room.startswith("node") else "box"
-            drawing.box(x, y, 200, 60, f"{step}  {room}", does, kind=kind)
+            kind = "ours" if package.startswith("node") else "box"
+            drawing.box(x, y, 200, 60, f"{step}  {package.removeprefix('node/')}", does, kind=kind)
             if column:
                 drawing.line((x - 50, y + 30), (x, y + 30))
         if row:

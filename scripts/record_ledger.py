@@ -15,7 +15,7 @@ from test_contract_simulation import market  # noqa: E402 - after the paths
 
 from canonical.contracts import CONTRACTS  # noqa: E402 - after the paths
 from canonical.encoding import canonical_bytes  # noqa: E402 - after the paths
-from node.contracts.identity import RELEASED  # noqa: E402 - after the paths
+from node.pipeline.contracts.identity import RELEASED  # noqa: E402 - after the paths
 
 ENTRIES.write_bytes(b"".join(canonical_bytes(entry) + b"\n" for entry in market(7)))
 for name in CONTRACTS.keys() - RELEASED.keys():

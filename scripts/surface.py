@@ -23,6 +23,7 @@ import tarfile
 from collections.abc import Iterator
 from functools import reduce
 from importlib import import_module
+from importlib.util import find_spec
 from inspect import getsource, isfunction, unwrap
 from operator import or_
 from pathlib import Path
@@ -141,7 +142,7 @@ def _commands() -> Iterator[tuple[str, Any]]:
         for part, each in (inner or {}).items():
             yield from below(each, f"{name} {part}".strip())
 
-    return below(typer.main.get_command(import_module("node.commands").put_together()), "")
+    return below(typer.main.get_command(import_module(_cli_package()).put_together()), "")
 
 
 def _parameters(command: Any) -> Tree:
@@ -199,7 +200,7 @@ def infer_printed_type(function: Any) -> Any:
         if ast.unparse(one.func) == "print_json":
             return _type_of(one.args[0], source, names)
     called = [names.get(ast.unparse(one.func)) for one in calls]
-    helpers = [one for one in called if isfunction(one) and one.__module__.startswith("node.commands")]
+    helpers = [one for one in called if isfunction(one) and one.__module__.startswith(_cli_package())]
     return next(filter(None, map(infer_printed_type, helpers)), None)
 
 
@@ -232,6 +233,11 @@ def _type_under(name: str, source: ast.Module, names: Tree) -> Any:
             case ast.Call(func=ast.Attribute(ast.Name(id=found), "append"), args=[made]) if found == name:
                 return list[_type_of(made, source, names)]
     raise SystemExit(f"annotate {name}, which a command gives to print_json")
+
+
+def _cli_package() -> str:
+    """Return the package of the command line, which had another name up to 7470dd4."""
+    return "node.cli" if find_spec("node.cli") else "node.commands"
 
 
 class _Sources:

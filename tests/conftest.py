@@ -11,11 +11,12 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from node.store import connections
+from node.core.store import connections
 
 ROOT = Path(__file__).parent.parent
-# Scenes serve several rooms, and so do some tests.
-sys.path += sorted({str(path.parent) for path in (ROOT / "tests").glob("*/*.py")})
+# Test modules and their helpers import one another by their bare names.
+PATTERNS = ("*/*.py", "adapters/**/*.py", "node/**/*.py")
+sys.path += sorted({str(path.parent) for each in PATTERNS for path in (ROOT / "tests").glob(each)})
 
 import fork_server  # noqa: E402 - one of them
 
@@ -62,7 +63,7 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
     while frame.f_back and not Path(frame.f_code.co_filename).is_relative_to(ROOT / "node"):
         frame = frame.f_back
     if frame.f_back and frame.f_code.co_filename != connections.__file__:
-        raise AssertionError(f"SQLite has {store} open: node.store.connections alone may read it")
+        raise AssertionError(f"SQLite has {store} open: node.core.store.connections alone may read it")
 
 
 sys.addaudithook(refuse_to_open)

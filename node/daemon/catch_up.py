@@ -3,17 +3,17 @@
 import asyncio
 from contextlib import AsyncExitStack
 
-from node.base.named_tasks import first_exception
+from node.consortium.network.loader import load_network
+from node.consortium.setup.data_folder import check_network, lock_data_folder
+from node.consortium.setup.key_protection import load_key_protection
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.named_tasks import first_exception
+from node.core.keys.keyring import KeyRing
+from node.core.store.store import STORE_FILE, Store
 from node.daemon.ports import check_server_ports
 from node.daemon.startup import attach_ledger
-from node.keys.keyring import KeyRing
-from node.network.loader import load_network
-from node.replica.assembly import build_replica
-from node.replica.replica import LedgerHead, Watcher, head
-from node.setup.data_folder import check_network, lock_data_folder
-from node.setup.key_protection import load_key_protection
-from node.setup.settings import NodeSettings
-from node.store.store import STORE_FILE, Store
+from node.pipeline.replica.assembly import build_replica
+from node.pipeline.replica.replica import LedgerHead, Watcher, head
 
 
 def check_can_catch_up(settings: NodeSettings) -> None:

@@ -11,18 +11,22 @@ from types import MappingProxyType
 import structlog
 
 from adapters.link import Link, Reconfigurable, RejectionHandler
-from node.api.service import ApiService, build_api
-from node.audit.nightly import scrub_nightly
-from node.backup.archive_alarms import watch_archive_files
-from node.backup.nightly_archiving import archive_nightly
-from node.base.garbage_collection import rare_collections
-from node.base.named_tasks import NamedTask, run_together
-from node.base.systemd import feed_watchdog
-from node.clients.client import Client
-from node.clients.exposed_clients import record_exposed_clients
-from node.clients.links import build_links
-from node.clients.parsing import MessageParser, make_parser_factory
-from node.clients.staff import ClientsWithStaff
+from node.consortium.encryption.self_encryption import SelfCipher
+from node.consortium.network.loader import load_network
+from node.consortium.network.network_file import Network
+from node.consortium.setup.data_folder import check_network, lock_data_folder
+from node.consortium.setup.key_protection import load_key_protection
+from node.consortium.setup.settings import NodeSettings
+from node.consortium.watchdog.state import WatchdogState
+from node.core.base.garbage_collection import rare_collections
+from node.core.base.named_tasks import NamedTask, run_together
+from node.core.base.systemd import feed_watchdog
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.ledger import Ledger
+from node.core.store.disk_space import suppress_disk_full
+from node.core.store.file import StoreFullError
+from node.core.store.internal_errors import collect_reports, keep_running
+from node.core.store.store import STORE_FILE, Store
 from node.daemon.link_alarms import watch_links
 from node.daemon.operator_commands import OperatorCommandHandler, build_command_handler
 from node.daemon.own_membership import watch_membership
@@ -32,44 +36,45 @@ from node.daemon.ports import check_ports
 from node.daemon.startup import IntakeGate, LedgerAttachment, attach_ledger, check_contracts, check_member
 from node.daemon.startup_replay import StartupReplay
 from node.daemon.workers import MakeWorkers, NodeWorkers, build_workers
-from node.desk import notes
-from node.desk.dispatcher import ActionDispatcher
-from node.desk.protocol import HandlerContext
-from node.guard.state import WatchdogState
-from node.inbound.client_changes import ClientServices, links_by_client
-from node.inbound.intake import MessageIntake
-from node.inbound.parse_worker_proxy import ParseWorkerProxy
-from node.inspection.heartbeat import ConnectedSessions, collect_sessions, delete_heartbeat, write_heartbeats
-from node.keys.keyring import KeyRing
-from node.ledger.ledger import Ledger
-from node.monitoring.alarm_monitor import AlarmMonitor
-from node.monitoring.metrics_endpoint import metrics_server, serve_metrics
-from node.monitoring.notifier import run_notifier
-from node.monitoring.status_sampler import StatusSampler
-from node.monitoring.telemetry import build_exporter, send_metrics
-from node.network.loader import load_network
-from node.network.network_file import Network
-from node.outbound.deliveries import DeliveryRouter
-from node.outbound.sender import DeliverySender
-from node.page.child import PageSupervisor
-from node.publishing.block_builder import BlockBuilder, BlockKey
-from node.publishing.origins import OriginRecorder
-from node.publishing.outbox import Outbox
-from node.publishing.publisher import Publisher
-from node.replica.assembly import MakeHandlers, build_replica, make_business_date_clock
-from node.replica.divergence import DivergenceFinder
-from node.replica.entry_applier import EntryHandlers
-from node.replica.replica import Replica, head
-from node.sealing.self_encryption import SelfCipher
-from node.setup.data_folder import check_network, lock_data_folder
-from node.setup.key_protection import load_key_protection
-from node.setup.settings import NodeSettings
-from node.shadow.intake import ShadowIntake
-from node.store.disk_space import suppress_disk_full
-from node.store.file import StoreFullError
-from node.store.internal_errors import collect_reports, keep_running
-from node.store.store import STORE_FILE, Store
-from node.trade_index.background_update import purge_destroyed_days
+from node.onboarding.shadow.intake import ShadowIntake
+from node.operations.backup.archive_alarms import watch_archive_files
+from node.operations.backup.nightly_archiving import archive_nightly
+from node.operations.monitoring.alarm_monitor import AlarmMonitor
+from node.operations.monitoring.metrics_endpoint import metrics_server, serve_metrics
+from node.operations.monitoring.notifier import run_notifier
+from node.operations.monitoring.status_sampler import StatusSampler
+from node.operations.monitoring.telemetry import build_exporter, send_metrics
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.exposed_clients import record_exposed_clients
+from node.pipeline.clients.links import build_links
+from node.pipeline.clients.parsing import MessageParser, make_parser_factory
+from node.pipeline.clients.staff import ClientsWithStaff
+from node.pipeline.inbound.client_changes import ClientServices, links_by_client
+from node.pipeline.inbound.intake import MessageIntake
+from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.outbound.sender import DeliverySender
+from node.pipeline.publishing.block_builder import BlockBuilder, BlockKey
+from node.pipeline.publishing.origins import OriginRecorder
+from node.pipeline.publishing.outbox import Outbox
+from node.pipeline.publishing.publisher import Publisher
+from node.pipeline.replica.assembly import MakeHandlers, build_replica, make_business_date_clock
+from node.pipeline.replica.divergence import DivergenceFinder
+from node.pipeline.replica.entry_applier import EntryHandlers
+from node.pipeline.replica.replica import Replica, head
+from node.reporting.audit.nightly import scrub_nightly
+from node.reporting.inspection.heartbeat import (
+    ConnectedSessions,
+    collect_sessions,
+    delete_heartbeat,
+    write_heartbeats,
+)
+from node.reporting.trade_index.background_update import purge_destroyed_days
+from node.web.action_handlers import notes
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.protocol import HandlerContext
+from node.web.api.service import ApiService, build_api
+from node.web.page.child import PageSupervisor
 
 log = structlog.get_logger(__name__)
 

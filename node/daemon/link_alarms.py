@@ -6,8 +6,8 @@ from functools import partial
 
 from adapters.link import AlertLink, Link, MonitoredLink
 from adapters.messages import CodedText
-from node.store.alarms import sync_alarms
-from node.store.store import Store
+from node.core.store.alarms import sync_alarms
+from node.core.store.store import Store
 
 LOOK_SECONDS = 60.0
 NEWS_SECONDS = 1.0

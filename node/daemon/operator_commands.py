@@ -13,20 +13,20 @@ from pydantic import BaseModel, ConfigDict
 
 from adapters.errors import YakujoError
 from adapters.link import SessionCommandError, SessionLink
-from node.base.named_tasks import run_together
-from node.base.requests import queue_request, send_request, serve_requests
+from node.consortium.setup.data_folder import is_running
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.named_tasks import run_together
+from node.core.base.requests import queue_request, send_request, serve_requests
+from node.core.keys.keyring import KeyRing
+from node.core.store.archived_days import ArchivedDayError
+from node.core.store.delivery_table import queue_again
+from node.core.store.store import Store
 from node.daemon.reload import OperatorResult, SettingsReloader
 from node.daemon.retries import FailedWorkRetrier
-from node.inbound.client_changes import ClientServices
-from node.inspection.heartbeat import OperatorAction
-from node.keys.keyring import KeyRing
-from node.replica.entry_applier import EntryHandlers
-from node.replica.replica import Replica
-from node.setup.data_folder import is_running
-from node.setup.settings import NodeSettings
-from node.store.archived_days import ArchivedDayError
-from node.store.delivery_table import queue_again
-from node.store.store import Store
+from node.pipeline.inbound.client_changes import ClientServices
+from node.pipeline.replica.entry_applier import EntryHandlers
+from node.pipeline.replica.replica import Replica
+from node.reporting.inspection.heartbeat import OperatorAction
 
 READ_AGAIN = "reload"
 WOULD_READ = "what a reload would do"

@@ -11,13 +11,13 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 
 from adapters.messages import CodedText
-from node.keys.keyring import KeyRing
-from node.keys.node_keys import NodeKeys
-from node.publishing.block_builder import BlockKey
-from node.register.state import NetworkState
-from node.setup.settings import NodeSettings, SettingsError
-from node.store.alarms import sync_alarms
-from node.store.store import Store
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import NodeSettings, SettingsError
+from node.core.keys.keyring import KeyRing
+from node.core.keys.node_keys import NodeKeys
+from node.core.store.alarms import sync_alarms
+from node.core.store.store import Store
+from node.pipeline.publishing.block_builder import BlockKey
 
 LOOK_SECONDS = 5.0
 _ABOUT = "membership/"

@@ -15,20 +15,20 @@ from typing import Any
 
 import structlog
 
-from node.contracts.deferral import list_deferred_shreds
-from node.keys.keyring import KeyRing
-from node.ledger.entry import ActEntry, DayKeysEntry
-from node.network.act import InstalledContracts, encode_act
-from node.network.network_file import delegation_id
-from node.publishing.outbox import is_queued, queue_public
-from node.register.ledger_time import MicrosecondClock, machine_clock
-from node.replica.entry_applier import EntryHandlers
-from node.replica.reminders import DeadlineMonitor
-from node.settlement.silent_custodians import raise_silence_alarms
-from node.sheets.storage import delete_expired_uploads, delete_uploads
-from node.store.archive_table import count_entries
-from node.store.decided_table import awaiting_counterparty
-from node.store.store import Job, Result, Store
+from node.consortium.network.act import InstalledContracts, encode_act
+from node.consortium.network.network_file import delegation_id
+from node.consortium.network_state.ledger_time import MicrosecondClock, machine_clock
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.entry import ActEntry, DayKeysEntry
+from node.core.store.archive_table import count_entries
+from node.core.store.decided_table import awaiting_counterparty
+from node.core.store.store import Job, Result, Store
+from node.pipeline.contracts.deferral import list_deferred_shreds
+from node.pipeline.publishing.outbox import is_queued, queue_public
+from node.pipeline.replica.entry_applier import EntryHandlers
+from node.pipeline.replica.reminders import DeadlineMonitor
+from node.pipeline.settlement.silent_custodians import raise_silence_alarms
+from node.web.uploads.storage import delete_expired_uploads, delete_uploads
 
 AGAIN = 0.1  # share of the usual interval while reminders are being sent
 ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # a node that is away over a long weekend misses none

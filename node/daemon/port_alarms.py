@@ -8,12 +8,12 @@ from functools import partial
 import psutil
 
 from adapters.messages import CodedText
+from node.consortium.setup.settings import NodeSettings
+from node.core.store.alarms import sync_alarms
+from node.core.store.file import StoreFullError
+from node.core.store.store import Store
 from node.daemon.ports import ListeningPort, optional_ports
-from node.people.checks import find_page_problems
-from node.setup.settings import NodeSettings
-from node.store.alarms import sync_alarms
-from node.store.file import StoreFullError
-from node.store.store import Store
+from node.web.users.checks import find_page_problems
 
 LOOK_SECONDS = 60.0
 SOON_SECONDS = 5.0

@@ -10,9 +10,9 @@ import psutil
 
 from adapters.errors import YakujoError
 from adapters.orphaned_process import is_orphan_running
-from node.base.exit_codes import TRY_AGAIN
-from node.setup.data_folder import server_folder
-from node.setup.settings import EmbeddedLedger, NodeSettings
+from node.consortium.setup.data_folder import server_folder
+from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
+from node.core.base.exit_codes import TRY_AGAIN
 
 
 class PortTakenError(YakujoError):

@@ -16,36 +16,16 @@ from adapters.file_errors import describe_os_error, describe_read_error, describ
 from adapters.link import LinkSettings
 from adapters.mapping.file import MappingError
 from adapters.secret_files import SecretFileError
-from node.api.service import http_settings
-from node.base.output_model import OutputModel
-from node.clients.canonical_client import build_client
-from node.clients.exposed_clients import read_exposed_clients
-from node.clients.links import NullRejectionHandler, build_links
-from node.clients.settings_files import paths_named_in
-from node.daemon.interpreter import PythonBuild, measure_interpreter
-from node.daemon.own_membership import find_membership_problems
-from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
-from node.daemon.route_tls import uses_route_tls
-from node.daemon.startup import check_member, disk_marks, server_settings
-from node.guard.disk import find_space_shortage, measure_disk
-from node.keys.files import KeyFileError, load_keys, load_next_key
-from node.monitoring.certificates import certificate_faults
-from node.monitoring.telemetry import build_exporter
-from node.nats.config import NatsServerSettings, settings_problems
-from node.nats.route_certificates import list_cluster_hosts, route_file_fault
-from node.nats.server import NatsServerError, find_nats_binary
-from node.network.loader import NetworkError, load_network
-from node.network.network_file import Network
-from node.people.checks import find_page_problems, find_unserved_users
-from node.people.origins import list_origins
-from node.people.roster import build_roster
-from node.publishing.block_builder import BlockKey
-from node.register.replay import load_network_state
-from node.register.state import NetworkState
-from node.settlement.custodian_coverage import find_coverage_errors
-from node.setup.data_folder import is_running
-from node.setup.key_protection import load_key_protection
-from node.setup.settings import (
+from node.consortium.nats.config import NatsServerSettings, settings_problems
+from node.consortium.nats.route_certificates import list_cluster_hosts, route_file_fault
+from node.consortium.nats.server import NatsServerError, find_nats_binary
+from node.consortium.network.loader import NetworkError, load_network
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.data_folder import is_running
+from node.consortium.setup.key_protection import load_key_protection
+from node.consortium.setup.settings import (
     LOOPBACK,
     ClientSettings,
     EmbeddedLedger,
@@ -54,10 +34,30 @@ from node.setup.settings import (
     count_processors,
     default_process_count,
 )
-from node.setup.toml_folder import find_misnamed_files
-from node.store.file import StoreDowngradedError, StoreOutdatedError
-from node.store.store import STORE_FILE, StoreError, read_store
-from node.store.write_lock import has_reset_bug
+from node.consortium.setup.toml_folder import find_misnamed_files
+from node.consortium.watchdog.disk import find_space_shortage, measure_disk
+from node.core.base.output_model import OutputModel
+from node.core.keys.files import KeyFileError, load_keys, load_next_key
+from node.core.store.file import StoreDowngradedError, StoreOutdatedError
+from node.core.store.store import STORE_FILE, StoreError, read_store
+from node.core.store.write_lock import has_reset_bug
+from node.daemon.interpreter import PythonBuild, measure_interpreter
+from node.daemon.own_membership import find_membership_problems
+from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
+from node.daemon.route_tls import uses_route_tls
+from node.daemon.startup import check_member, disk_marks, server_settings
+from node.operations.monitoring.certificates import certificate_faults
+from node.operations.monitoring.telemetry import build_exporter
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.exposed_clients import read_exposed_clients
+from node.pipeline.clients.links import NullRejectionHandler, build_links
+from node.pipeline.clients.settings_files import paths_named_in
+from node.pipeline.publishing.block_builder import BlockKey
+from node.pipeline.settlement.custodian_coverage import find_coverage_errors
+from node.web.api.service import http_settings
+from node.web.users.checks import find_page_problems, find_unserved_users
+from node.web.users.origins import list_origins
+from node.web.users.roster import build_roster
 
 FREE_BYTES_MIN = 1024**3
 SQLITE_MIN = (3, 37, 0)  # the first with STRICT tables

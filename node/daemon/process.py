@@ -15,12 +15,12 @@ import node
 from adapters.crash_report import describe_error
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_os_error
-from node.base.cancellation import patch_wait_for
-from node.base.exit_codes import ENDED, NOT_DONE, STOPPED, TRY_AGAIN
-from node.base.systemd import extend_start_timeout, notify
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.cancellation import patch_wait_for
+from node.core.base.exit_codes import ENDED, NOT_DONE, STOPPED, TRY_AGAIN
+from node.core.base.systemd import extend_start_timeout, notify
 from node.daemon.compose import run_node
 from node.daemon.operator_commands import request_reload
-from node.setup.settings import NodeSettings
 
 _OURS = tuple(Path(package.__path__[0]) for package in (node, adapters))
 

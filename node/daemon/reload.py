@@ -13,11 +13,19 @@ from pathlib import Path
 import structlog
 
 from adapters.errors import YakujoError
-from node.base.output_model import OutputModel
-from node.clients.canonical_client import build_client
-from node.clients.client import Client, clear_mapping_cache
-from node.clients.exposed_clients import load_exposed_clients
-from node.clients.settings_files import LoadedSettings, digest_settings_files
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import (
+    ClientSettings,
+    NodeSettings,
+    SettingsError,
+    load_client_settings,
+    load_settings,
+)
+from node.consortium.setup.toml_folder import find_listing_error
+from node.consortium.setup.user_files import read_user_files
+from node.core.base.output_model import OutputModel
+from node.core.keys.keyring import KeyRing
+from node.core.store import delivery_table
 from node.daemon.ports import ListeningPort
 from node.daemon.preflight import find_folder_problems
 from node.daemon.settings_diff import (
@@ -30,23 +38,15 @@ from node.daemon.settings_diff import (
     diff_users,
     merge_reloadable,
 )
-from node.inbound.client_changes import Clients, ClientServices
-from node.keys.keyring import KeyRing
-from node.people.checks import find_page_problems
-from node.people.files import FOLDER, load_user_settings
-from node.people.roster import Entries, build_roster
-from node.people.sessions import PageSessions
-from node.register.state import NetworkState
-from node.setup.settings import (
-    ClientSettings,
-    NodeSettings,
-    SettingsError,
-    load_client_settings,
-    load_settings,
-)
-from node.setup.toml_folder import find_listing_error
-from node.setup.user_files import read_user_files
-from node.store import delivery_table
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import Client, clear_mapping_cache
+from node.pipeline.clients.exposed_clients import load_exposed_clients
+from node.pipeline.clients.settings_files import LoadedSettings, digest_settings_files
+from node.pipeline.inbound.client_changes import Clients, ClientServices
+from node.web.users.checks import find_page_problems
+from node.web.users.files import FOLDER, load_user_settings
+from node.web.users.roster import Entries, build_roster
+from node.web.users.sessions import PageSessions
 
 log = structlog.get_logger(__name__)
 

@@ -6,15 +6,7 @@ import time
 from collections.abc import Sequence
 from functools import partial
 
-from node.daemon.reload import OperatorResult
-from node.inbound.client_changes import ClientServices
-from node.inbound.failed_messages import queue_retry
-from node.outbound.retryable import retry_copies, retry_reply
-from node.replica.assembly import TAKEN_UP_MAX
-from node.replica.entry_applier import EntryHandlers
-from node.replica.replica import Replica
-from node.settlement.holds import dismiss_hold
-from node.store.set_aside import (
+from node.core.store.set_aside import (
     WorkItem,
     WorkKind,
     clear_other_alarms,
@@ -24,6 +16,14 @@ from node.store.set_aside import (
     savepoint,
     set_aside,
 )
+from node.daemon.reload import OperatorResult
+from node.pipeline.inbound.client_changes import ClientServices
+from node.pipeline.inbound.failed_messages import queue_retry
+from node.pipeline.outbound.retryable import retry_copies, retry_reply
+from node.pipeline.replica.assembly import TAKEN_UP_MAX
+from node.pipeline.replica.entry_applier import EntryHandlers
+from node.pipeline.replica.replica import Replica
+from node.pipeline.settlement.holds import dismiss_hold
 
 ITEMS_PER_TRANSACTION = 200
 

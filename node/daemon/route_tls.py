@@ -14,19 +14,19 @@ import structlog
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from adapters.messages import CodedText
-from node.guard.server_snapshot import missing_members
-from node.keys.node_keys import parse_signing_key
-from node.nats.config import settings_problems
-from node.nats.monitoring import fetch_monitoring
-from node.nats.route_certificates import RouteCertificates
-from node.nats.route_errors import find_route_errors
-from node.nats.server import EmbeddedServer, ServerSettingsError
-from node.network.act import AdmitMember
-from node.network.network_file import Network
-from node.register.state import NetworkState
-from node.setup.settings import EmbeddedLedger, NodeSettings
-from node.store.alarms import sync_alarms
-from node.store.store import Store
+from node.consortium.nats.config import settings_problems
+from node.consortium.nats.monitoring import fetch_monitoring
+from node.consortium.nats.route_certificates import RouteCertificates
+from node.consortium.nats.route_errors import find_route_errors
+from node.consortium.nats.server import EmbeddedServer, ServerSettingsError
+from node.consortium.network.act import AdmitMember
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
+from node.consortium.watchdog.server_snapshot import missing_members
+from node.core.keys.node_keys import parse_signing_key
+from node.core.store.alarms import sync_alarms
+from node.core.store.store import Store
 
 LOOK_SECONDS = 5.0
 ALONE_SECONDS = 15.0  # founders start their nodes one after another

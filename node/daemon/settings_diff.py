@@ -3,11 +3,11 @@
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Literal
 
-from node.base.output_model import OutputModel
-from node.clients.settings_files import files_named_in
-from node.inbound.client_changes import Clients
-from node.people.roster import Entries
-from node.setup.settings import EmbeddedLedger, NodeSettings
+from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.settings_files import files_named_in
+from node.pipeline.inbound.client_changes import Clients
+from node.web.users.roster import Entries
 
 TAKEN_OVER = (
     "provider_bic",

@@ -7,25 +7,25 @@ from dataclasses import dataclass
 
 from adapters.secret_files import read_secret_text
 from canonical.contracts import CONTRACTS
-from node.contracts.determinism import are_sources_checked, lint_versions
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.setup.data_folder import STREAM, server_folder
+from node.consortium.setup.settings import EmbeddedLedger, ExternalLedger, NodeSettings, SettingsError
+from node.consortium.watchdog.disk import DiskThresholds
+from node.consortium.watchdog.external_server import ExternalWatchdog
+from node.consortium.watchdog.own_server import EmbeddedWatchdog, WatchdogSettings
+from node.core.keys.keyring import KeyRing
+from node.core.keys.node_keys import NodeKeys, format_signing_key
+from node.core.ledger.ledger import Ledger, LedgerUnavailableError
+from node.core.store.store import STORE_FILE, Store, read_store
 from node.daemon.route_tls import RouteTlsManager
-from node.guard.disk import DiskThresholds
-from node.guard.external_server import ExternalWatchdog
-from node.guard.own_server import EmbeddedWatchdog, WatchdogSettings
-from node.keys.keyring import KeyRing
-from node.keys.node_keys import NodeKeys, format_signing_key
-from node.ledger.ledger import Ledger, LedgerUnavailableError
-from node.nats.config import NatsServerSettings
-from node.nats.jetstream import JetStreamLedger, LedgerSettings
-from node.nats.server import EmbeddedServer
-from node.network.network_file import Network
-from node.recovery.generation import Generation, load_current_generation, name_for_generation
-from node.recovery.stream_refill import may_create_stream, prepare_stream
-from node.register.replay import load_network_state
-from node.replica.replica import head
-from node.setup.data_folder import STREAM, server_folder
-from node.setup.settings import EmbeddedLedger, ExternalLedger, NodeSettings, SettingsError
-from node.store.store import STORE_FILE, Store, read_store
+from node.operations.recovery.generation import Generation, load_current_generation, name_for_generation
+from node.operations.recovery.stream_refill import may_create_stream, prepare_stream
+from node.pipeline.contracts.determinism import are_sources_checked, lint_versions
+from node.pipeline.replica.replica import head
 
 
 class IntakeGate:

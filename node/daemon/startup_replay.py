@@ -11,10 +11,10 @@ from typing import Any
 
 import structlog
 
-from node.base.systemd import notify
-from node.inspection.heartbeat import CatchUpProgress
-from node.ledger.ledger import Ledger, LedgerUnavailableError
-from node.replica.replica import Replica
+from node.core.base.systemd import notify
+from node.core.ledger.ledger import Ledger, LedgerUnavailableError
+from node.pipeline.replica.replica import Replica
+from node.reporting.inspection.heartbeat import CatchUpProgress
 
 LOOK_SECONDS = 0.5
 

@@ -3,13 +3,13 @@
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
-from node.base.named_tasks import NamedTask
-from node.base.worker_process import Worker, WorkerProcess
-from node.inbound import parse_worker
-from node.judges import match_worker
-from node.keys.node_keys import NodeKeys
-from node.network.network_file import Network
-from node.setup.settings import NodeSettings
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.named_tasks import NamedTask
+from node.core.base.worker_process import Worker, WorkerProcess
+from node.core.keys.node_keys import NodeKeys
+from node.pipeline.inbound import parse_worker
+from node.pipeline.match_workers import match_worker
 
 READS_BESIDE: Final = 3  # processes beside the writer, one of which reads
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from secrets import randbelow
 from typing import Final
 
-from node.setup.trial import page_port
+from node.consortium.setup.trial import page_port
 
 PORTS: Final = range(16_000, 32_000)
 """The ports for trials: below the system's ephemeral ports, and above those of `yakujo init`."""

@@ -12,7 +12,7 @@ from trade_days import TradeDays, calculated, noticed
 
 from canonical.contracts.matching.v1.records import Half, Trade, trade_key
 from canonical.result import TradeStatus
-from node.stats.report import Figures
+from node.reporting.stats.report import Figures
 
 NAMES = ("1", "2", "3")
 OPEN = {

@@ -12,8 +12,8 @@ from trades import message
 from canonical.calendar import Calendar
 from canonical.encoding import canonical_bytes
 from canonical.rules.spread import Remainder
-from node.rules.document import load_rules
-from node.rules.trial import calculate_sample_trade
+from node.core.rules.document import load_rules
+from node.core.rules.trial import calculate_sample_trade
 
 CONF = Path(__file__).parent.parent.parent / "conf"
 HEAD = """\

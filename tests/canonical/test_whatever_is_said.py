@@ -24,7 +24,7 @@ from canonical.rules import BLOCK_FIELDS, FUND_FIELDS, SETTLEMENT_FIELDS, Rules
 from canonical.rules.charges import Level
 from canonical.submission import Submission
 from canonical.trade import FundFigures
-from node.clients.known_fields import WITH_EARLIER_RELEASES, needs_newer_release
+from node.pipeline.clients.known_fields import WITH_EARLIER_RELEASES, needs_newer_release
 
 OUTCOME = TypeAdapter[AnyOutcome](AnyOutcome)
 EVENING = MORNING.replace(hour=18)

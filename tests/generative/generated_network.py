@@ -23,10 +23,10 @@ from scene import DAY, PACE, Node, Scene, running, until
 from store_reader import seen
 from virtual_time import VirtualLoop, VirtualStore
 
-from node.overview.day_summary import explain_trade, summarize_day
-from node.overview.models import Words
-from node.setup.settings import ClientSettings
-from node.trade_index.index import TradeIndex
+from node.consortium.setup.settings import ClientSettings
+from node.reporting.breaks.day_summary import explain_trade, summarize_day
+from node.reporting.breaks.models import Words
+from node.reporting.trade_index.index import TradeIndex
 
 CONF = Path(__file__).parents[2] / "conf" / "clients"
 LEIS = {BROKER: network_setup.BROKER, MANAGER: network_setup.INVESTOR}

@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tidy import ORDER
+from tidy import PACKAGES
 
 from adapters.messages import TEXTS
 from canonical.diagnosis import english, japanese
-from node.monitoring.current_alarms import KINDS
+from node.operations.monitoring.current_alarms import KINDS
 from scripts import difference_docs
 
 ROOT = Path(__file__).parent.parent.parent
@@ -21,9 +21,17 @@ ALARMS = (ROOT / "docs" / "operators" / "alarms.md").read_text(encoding="utf-8")
 RAISING = {"raise_alarm", "sync_alarms"}
 
 
-def test_every_room_has_its_row():
-    """In the order in which they may import one another."""
-    assert re.findall(r"^\| `(\w+)` \|", ARCHITECTURE.read_text(), re.MULTILINE) == list(ORDER)
+def test_every_package_has_its_row():
+    """ARCHITECTURE.md lists the packages and their parts in the order of their imports."""
+    section = ARCHITECTURE.read_text().partition("## The packages of `node/`")[2].partition("\n## ")[0]
+    rows = re.findall(r"^\| `(\w+)` \|[^|]+\|([^|]+)\|$", section, re.MULTILINE)
+    assert [(name, tuple(re.findall(r"\w+", parts))) for name, parts in rows] == list(PACKAGES.items())
+
+
+@pytest.mark.parametrize("package", [name for name, parts in PACKAGES.items() if parts])
+def test_a_package_describes_its_parts(package: str):
+    docstring = (ROOT / "node" / package / "__init__.py").read_text(encoding="utf-8")
+    assert tuple(re.findall(r"^(\w+)  ", docstring, re.MULTILINE)) == PACKAGES[package]
 
 
 @pytest.mark.parametrize("page", [ARCHITECTURE, *(ROOT / "docs" / "why").iterdir()], ids=lambda p: p.stem)

@@ -10,74 +10,74 @@ from pathlib import Path
 import pytest
 from tidy import Source
 
-from node.store.file import SCHEMA
+from node.core.store.file import SCHEMA
 
 ROOT = Path(__file__).parent.parent.parent
 TABLES = frozenset(re.findall(r"CREATE TABLE IF NOT EXISTS (\w+)", SCHEMA.read_text()))
 
 OWNERS = {
-    "node/backup/day_archiving.py": "sealed_day",
-    "node/casework/recorder.py": "word deed",
-    "node/clients/rejection_log.py": "refused",
-    "node/contracts/deferral.py": "deferred",
-    "node/contracts/records.py": "state",
-    "node/desk/lapses.py": "lapsed_approval",
-    "node/history/message_state.py": "submission",
-    "node/ledger/tree.py": "tile",
-    "node/publishing/outbox.py": "outbox",
-    "node/publishing/unconfirmed_blocks.py": "flight second_flight",
-    "node/replica/governance.py": "act announced",
-    "node/replica/checkpoints.py": "checkpoint",
-    "node/sealing/day_secrets.py": "day_key chain known_key destroyed_key",
-    "node/sealing/document_store.py": "document",
-    "node/sealing/institution_secrets.py": "own_key",
-    "node/settlement/custodian_responses.py": "custodian_answer",
-    "node/settlement/instructing_range.py": "instructing",
-    "node/settlement/ssi.py": "standing_change standing_detail",
-    "node/store/alarms.py": "alarm",
-    "node/store/archive_table.py": "archive",
-    "node/store/decided_table.py": "decided attested",
-    "node/store/delivery_table.py": "delivery unwritten",
-    "node/store/instruction_table.py": "instruction",
-    "node/store/outcome_table.py": "outcome",
-    "node/store/part_table.py": "part",
-    "node/store/raw_table.py": "raw",
-    "node/store/decrypted_table.py": "said reference spoke",
-    "node/store/set_aside.py": "set_aside",
-    "node/store/store.py": "setting",
+    "node/operations/backup/day_archiving.py": "sealed_day",
+    "node/pipeline/trade_notes/recorder.py": "word deed",
+    "node/pipeline/clients/rejection_log.py": "refused",
+    "node/pipeline/contracts/deferral.py": "deferred",
+    "node/pipeline/contracts/records.py": "state",
+    "node/web/action_handlers/lapses.py": "lapsed_approval",
+    "node/pipeline/history/message_state.py": "submission",
+    "node/core/ledger/tree.py": "tile",
+    "node/pipeline/publishing/outbox.py": "outbox",
+    "node/pipeline/publishing/unconfirmed_blocks.py": "flight second_flight",
+    "node/pipeline/replica/governance.py": "act announced",
+    "node/pipeline/replica/checkpoints.py": "checkpoint",
+    "node/consortium/encryption/day_secrets.py": "day_key chain known_key destroyed_key",
+    "node/consortium/encryption/document_store.py": "document",
+    "node/consortium/encryption/institution_secrets.py": "own_key",
+    "node/pipeline/settlement/custodian_responses.py": "custodian_answer",
+    "node/pipeline/settlement/instructing_range.py": "instructing",
+    "node/pipeline/settlement/ssi.py": "standing_change standing_detail",
+    "node/core/store/alarms.py": "alarm",
+    "node/core/store/archive_table.py": "archive",
+    "node/core/store/decided_table.py": "decided attested",
+    "node/core/store/delivery_table.py": "delivery unwritten",
+    "node/core/store/instruction_table.py": "instruction",
+    "node/core/store/outcome_table.py": "outcome",
+    "node/core/store/part_table.py": "part",
+    "node/core/store/raw_table.py": "raw",
+    "node/core/store/decrypted_table.py": "said reference spoke",
+    "node/core/store/set_aside.py": "set_aside",
+    "node/core/store/store.py": "setting",
 }
 """The tables that each module writes."""
 
 WRITE_ANY_TABLE = {
-    "node/store/migrations.py": "upgrades the tables of an earlier release",
-    "node/recovery/salvage.py": "copies what is left of a damaged store into a new one",
+    "node/core/store/migrations.py": "upgrades the tables of an earlier release",
+    "node/operations/recovery/salvage.py": "copies what is left of a damaged store into a new one",
     "node/trials/bench/older_messages.py": "fills a benchmark's scratch store with copies of rows",
     "node/trials/bench/older_trades.py": "the same",
 }
 WRITE_BY_VARIABLE = {
-    "node/publishing/unconfirmed_blocks.py": "its own two tables, which are alike",
-    "node/backup/day_archiving.py": "the tables of a sealed day's file",
-    "node/judges/recording_connection.py": "a judge's copies of tables, in memory",
+    "node/pipeline/publishing/unconfirmed_blocks.py": "its own two tables, which are alike",
+    "node/operations/backup/day_archiving.py": "the tables of a sealed day's file",
+    "node/pipeline/match_workers/recording_connection.py": "a judge's copies of tables, in memory",
 }
 """The modules whose statements name a table by a variable, and which tables those are."""
 
 GUARDED = ("outcome", "said", "delivery")
 READERS = {
-    "node/store/outcome_table.py": "owner",
-    "node/store/decrypted_table.py": "owner",
-    "node/store/delivery_table.py": "owner",
-    "node/store/decided_table.py": "joins with its own table",
-    "node/store/instruction_table.py": "the same",
-    "node/store/raw_table.py": "the same",
-    "node/history/message_state.py": "the same",
-    "node/publishing/outbox.py": "the same",
-    "node/backup/day_archiving.py": "chooses the rows that move into a sealed day's file",
+    "node/core/store/outcome_table.py": "owner",
+    "node/core/store/decrypted_table.py": "owner",
+    "node/core/store/delivery_table.py": "owner",
+    "node/core/store/decided_table.py": "joins with its own table",
+    "node/core/store/instruction_table.py": "the same",
+    "node/core/store/raw_table.py": "the same",
+    "node/pipeline/history/message_state.py": "the same",
+    "node/pipeline/publishing/outbox.py": "the same",
+    "node/operations/backup/day_archiving.py": "chooses the rows that move into a sealed day's file",
     "node/trials/drill/*": "checks stores, also of earlier releases, independently of the code under test",
     "node/trials/demo/ledger_view.py": "the same",
     "node/trials/bench/*": "measures from the rows that a run has left",
-    "node/history/trade_results.py": "the results by which a trade stands",
-    "node/inspection/trades.py": "lists and counts of trades, joined with the matching state",
-    "node/trade_index/store_snapshot.py": "follows the outcomes row by row",
+    "node/pipeline/history/trade_results.py": "the results by which a trade stands",
+    "node/reporting/inspection/trades.py": "lists and counts of trades, joined with the matching state",
+    "node/reporting/trade_index/store_snapshot.py": "follows the outcomes row by row",
 }
 """The modules that may query the guarded tables, beside those that write any table."""
 

@@ -4,9 +4,9 @@ from forged_blocks import entries
 from network_setup import INVESTOR, keys_of
 from scene import Node
 
-from node.keys.node_keys import NodeKeys
-from node.ledger.entry import GrantEntry, KeyEntry
-from node.sealing.cipher import DaySecret, decrypt_secret, grant_secret
+from node.consortium.encryption.cipher import DaySecret, decrypt_secret, grant_secret
+from node.core.keys.node_keys import NodeKeys
+from node.core.ledger.entry import GrantEntry, KeyEntry
 
 
 def secrets(node: Node) -> list[DaySecret]:

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from canonical.calendar import Calendar
 from canonical.market import Market
-from node.governance.master_files import load_member_votes
-from node.network.act import SetCalendar, SetMarket
+from node.consortium.network.act import SetCalendar, SetMarket
+from node.operations.governance.master_files import load_member_votes
 
 FOLDER = Path(__file__).parent.parent.parent / "conf" / "markets"
 NAMES = {"Tokyo": "tokyo", "Euro area": "euro-area", "London": "london"}

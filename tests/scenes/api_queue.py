@@ -12,13 +12,13 @@ from network_setup import network
 
 from adapters.link import Delivery
 from adapters.messages import CodedText
-from node.api.mailbox import NodeMailbox
-from node.api.query_runner import QueryRunner
-from node.outbound.pending_delivery import ANSWER
-from node.setup.settings import ExternalLedger, NodeSettings
-from node.store.alarms import raise_alarm
-from node.store.delivery_table import queue_again
-from node.store.store import STORE_FILE, Store
+from node.consortium.setup.settings import ExternalLedger, NodeSettings
+from node.core.store.alarms import raise_alarm
+from node.core.store.delivery_table import queue_again
+from node.core.store.store import STORE_FILE, Store
+from node.pipeline.outbound.pending_delivery import ANSWER
+from node.web.api.mailbox import NodeMailbox
+from node.web.api.query_runner import QueryRunner
 
 
 class ApiQueue:

@@ -11,15 +11,15 @@ from adapters.links.http.call import Route
 from adapters.links.http.limits import HttpLimits
 from adapters.links.http.link import HttpLink, HttpSettings
 from adapters.links.http.server import ListenAddress
-from node.api.actions import ActionEndpoints
-from node.api.endpoints import build_routes
-from node.api.events import EventEndpoint
-from node.api.mailbox import NodeMailbox
-from node.api.query_runner import QueryRunner
-from node.api.routes import QueryEndpoints
-from node.desk.dispatcher import ActionDispatcher
-from node.setup.settings import ExternalLedger, NodeSettings
-from node.store.store import Store
+from node.consortium.setup.settings import ExternalLedger, NodeSettings
+from node.core.store.store import Store
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.actions import ActionEndpoints
+from node.web.api.endpoints import build_routes
+from node.web.api.events import EventEndpoint
+from node.web.api.mailbox import NodeMailbox
+from node.web.api.query_runner import QueryRunner
+from node.web.api.routes import QueryEndpoints
 
 
 def registered(folder: Path) -> tuple[Route, ...]:

@@ -18,8 +18,8 @@ import tomli_w
 from json_schema import faults
 from running_node import PATIENCE_SECONDS, Daemon, free_ports, yakujo
 
-from node.api.document import build_openapi
-from node.setup.package_data import shared_folder
+from node.consortium.setup.package_data import shared_folder
+from node.web.api.document import build_openapi
 
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 OTHER = "YAKUJOTRIALOTHERS088"  # another asset manager, of the same service provider
@@ -173,7 +173,8 @@ def api_node(folder: Path, rules: dict[str, Any] | None = None, **api: Any) -> A
     first = free_ports(4)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
-            "node.setup.trial.shared_folder", lambda name: own if name == "conf" else shared_folder(name)
+            "node.consortium.setup.trial.shared_folder",
+            lambda name: own if name == "conf" else shared_folder(name),
         )
         made = yakujo("init", folder, "--port", str(first))
     assert made.returncode == 0, made.stderr

@@ -10,20 +10,20 @@ from pathlib import Path
 import tomli_w
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from node.keys.files import load_keys
-from node.ledger.block import Block, BlockInvalidError, block_digest, parse_archived_block, sign_block
-from node.ledger.entry import ActEntry, EntryInvalidError, decode_entry, encode_entry
-from node.ledger.tree import append, entry_leaf, root
-from node.network.act import GovernanceAct, encode_act
-from node.network.network_file import Network
-from node.recovery.generation import Generation
-from node.recovery.rebuild import adopt_generation, propose_generation, sign_generation
-from node.replica.replica import head
-from node.setup.cards import make_member
-from node.setup.genesis import create_signed_network
-from node.setup.node_folder import NETWORK_FILE, write_toml
-from node.setup.settings import EmbeddedLedger, NodeSettings
-from node.store.store import STORE_FILE, close_store, open_store, save_setting
+from node.consortium.network.act import GovernanceAct, encode_act
+from node.consortium.network.network_file import Network
+from node.consortium.setup.cards import make_member
+from node.consortium.setup.genesis import create_signed_network
+from node.consortium.setup.node_folder import NETWORK_FILE, write_toml
+from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
+from node.core.keys.files import load_keys
+from node.core.ledger.block import Block, BlockInvalidError, block_digest, parse_archived_block, sign_block
+from node.core.ledger.entry import ActEntry, EntryInvalidError, decode_entry, encode_entry
+from node.core.ledger.tree import append, entry_leaf, root
+from node.core.store.store import STORE_FILE, close_store, open_store, save_setting
+from node.operations.recovery.generation import Generation
+from node.operations.recovery.rebuild import adopt_generation, propose_generation, sign_generation
+from node.pipeline.replica.replica import head
 
 PASSED_OVER = b"no block at all"
 ROUNDS = 15

@@ -13,11 +13,11 @@ from messages import block, file, report
 from network_setup import INVESTOR, RIVAL, keys_of, network
 from scene import Scene, in_folder, running
 
-from node.audit.audit import audit
-from node.audit.keys import AuditKeys
-from node.audit.report import AuditReport
-from node.keys.keyring import KeyRing
-from node.store.store import STORE_FILE
+from node.core.keys.keyring import KeyRing
+from node.core.store.store import STORE_FILE
+from node.reporting.audit.audit import audit
+from node.reporting.audit.keys import AuditKeys
+from node.reporting.audit.report import AuditReport
 
 
 async def confirmed(scene: Scene, name: str, investor: str = "investor", **said: str) -> None:

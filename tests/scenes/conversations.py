@@ -34,7 +34,7 @@ from fix_peers import fix_text, until
 from lxml import etree
 from running_node import Daemon, as_data, free_ports, yakujo
 
-from node.setup.package_data import shared_folder
+from node.consortium.setup.package_data import shared_folder
 
 PAGES = [
     Path(__file__).parent.parent.parent / "docs" / "integrators" / "conversations" / name

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from scene import PATIENCE_SECONDS, Node, Scene, until
 
-from node.store.store import Job, Result, Store, StoreError
+from node.core.store.store import Job, Result, Store, StoreError
 
 
 class CrashError(StoreError):

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from network_setup import client, network
 
-from node.clients.client import Client
-from node.setup.settings import ClientSettings
+from node.consortium.setup.settings import ClientSettings
+from node.pipeline.clients.client import Client
 
 INSTRUCTIONS = {"mt": ("MT541", "MT543"), "iso": ("sese.023", "sese.020")}
 

@@ -6,10 +6,10 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
-from node.store.seal import seal_path, wal_path
-from node.store.sqlite_pages import PAGE_BYTES, PageReader
-from node.store.sqlite_rows import LeafPage, iter_leaves
-from node.store.store import STORE_FILE, close_store, open_store
+from node.core.store.seal import seal_path, wal_path
+from node.core.store.sqlite_pages import PAGE_BYTES, PageReader
+from node.core.store.sqlite_rows import LeafPage, iter_leaves
+from node.core.store.store import STORE_FILE, close_store, open_store
 
 
 def raw_message(number: int) -> bytes:

@@ -8,9 +8,13 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from network_setup import BROKER, INVESTOR, identity_of, keys_of, network
 from scene import DAY, Node, Scene, until
 
-from node.keys.identity import InstitutionIdentity, sign_statement
-from node.ledger.block import Block, parse_archived_block, sign_block
-from node.ledger.entry import (
+from node.consortium.encryption.cipher import FIRST, DaySecret, encrypt_secret, new_secret
+from node.consortium.network.act import Delegate, GovernanceAct, InstitutionAct, encode_act
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.cards import build_card
+from node.core.keys.identity import InstitutionIdentity, sign_statement
+from node.core.ledger.block import Block, parse_archived_block, sign_block
+from node.core.ledger.entry import (
     ActEntry,
     Entry,
     EntryInvalidError,
@@ -19,10 +23,6 @@ from node.ledger.entry import (
     decode_entry,
     encode_entry,
 )
-from node.network.act import Delegate, GovernanceAct, InstitutionAct, encode_act
-from node.register.state import NetworkState
-from node.sealing.cipher import FIRST, DaySecret, encrypt_secret, new_secret
-from node.setup.cards import build_card
 
 TIME = 1_795_156_200_000_000  # 2026-11-20, 06:30 UTC
 NOTHING = UnknownEntry(900, b"\x82\x19\x03\x84\x00")

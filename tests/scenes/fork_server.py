@@ -126,7 +126,7 @@ def main() -> None:
     gc.disable()
     from adapters.links.fix import engine  # noqa: PLC0415 - the process that starts others needs none of it
     from node.__main__ import main as node  # noqa: PLC0415 - nor of this
-    from node.commands import typed_in  # noqa: PLC0415 - nor of this
+    from node.cli import typed_in  # noqa: PLC0415 - nor of this
 
     typed_in(["run"])
     gc.freeze()

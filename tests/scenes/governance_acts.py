@@ -7,12 +7,19 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from network_setup import identity_of, keys_of
 from network_setup import network as of_scene
 
-from node.keys.identity import InstitutionIdentity, sign_statement
-from node.keys.node_keys import format_signing_key
-from node.network.act import AdmitMember, Delegate, GovernanceAct, InstitutionStatement, Revoke, Vote
-from node.network.network_file import Delegation, Member, Network
-from node.register.state import NetworkState
-from node.setup.cards import build_card
+from node.consortium.network.act import (
+    AdmitMember,
+    Delegate,
+    GovernanceAct,
+    InstitutionStatement,
+    Revoke,
+    Vote,
+)
+from node.consortium.network.network_file import Delegation, Member, Network
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.cards import build_card
+from node.core.keys.identity import InstitutionIdentity, sign_statement
+from node.core.keys.node_keys import format_signing_key
 
 DAY = datetime.date(2026, 11, 20)
 NEXT_DAY = DAY + datetime.timedelta(days=1)

@@ -6,14 +6,14 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.keys.node_keys import NodeKeys
 from node.daemon.workers import MakeWorkers, NodeWorkers
-from node.inbound import parse_worker
-from node.inbound.parse_worker import ParseWorker
-from node.judges import match_worker
-from node.judges.match_worker import MatchWorker
-from node.keys.node_keys import NodeKeys
-from node.network.network_file import Network
-from node.setup.settings import NodeSettings
+from node.pipeline.inbound import parse_worker
+from node.pipeline.inbound.parse_worker import ParseWorker
+from node.pipeline.match_workers import match_worker
+from node.pipeline.match_workers.match_worker import MatchWorker
 
 
 class InlineWorker:

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncGenerator
 
-from node.ledger.ledger import Ledger, LedgerFinding, LedgerUnavailableError, PeerHandler
+from node.core.ledger.ledger import Ledger, LedgerFinding, LedgerUnavailableError, PeerHandler
 
 
 class LedgerConnection:

@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator
 from dataclasses import dataclass
 from random import Random
 
-from node.ledger.ledger import LedgerFinding, LedgerGapError, LedgerUnavailableError, PeerHandler
+from node.core.ledger.ledger import LedgerFinding, LedgerGapError, LedgerUnavailableError, PeerHandler
 
 LATE_SECONDS = 5.0
 

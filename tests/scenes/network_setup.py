@@ -8,15 +8,15 @@ from typing import Any
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from node.audit.scrub import OpenBlock
-from node.keys.day_keys import day_tree
-from node.keys.identity import InstitutionIdentity
-from node.keys.node_keys import NodeKeys, institution_keys
-from node.ledger.block import open_block
-from node.network.network_file import Network
-from node.setup.cards import build_card
-from node.setup.genesis import create_signed_network
-from node.setup.settings import ClientSettings
+from node.consortium.network.network_file import Network
+from node.consortium.setup.cards import build_card
+from node.consortium.setup.genesis import create_signed_network
+from node.consortium.setup.settings import ClientSettings
+from node.core.keys.day_keys import day_tree
+from node.core.keys.identity import InstitutionIdentity
+from node.core.keys.node_keys import NodeKeys, institution_keys
+from node.core.ledger.block import open_block
+from node.reporting.audit.scrub import OpenBlock
 
 
 def lei(name: str) -> str:

@@ -10,8 +10,8 @@ import sqlite3
 import sys
 import time
 
-from node.store import migrations
-from node.store.migrations import Migration
+from node.core.store import migrations
+from node.core.store.migrations import Migration
 
 
 def add_length(connection: sqlite3.Connection) -> None:
@@ -43,6 +43,6 @@ ADDED = Migration(add_length, bytes_of_messages)
 if __name__ == "__main__":
     migrations.MIGRATIONS += (ADDED,)
     migrations.SCHEMA_VERSION += 1
-    from node.commands import app
+    from node.cli import app
 
     app(sys.argv[1:])

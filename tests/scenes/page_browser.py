@@ -18,17 +18,17 @@ from adapters.links.http.access import TokenAuthenticator
 from adapters.links.http.call import HttpRequest
 from adapters.links.http.limits import HttpLimits
 from adapters.links.http.server import HttpServer, ListenAddress
-from node.clients.permissions import Permission
-from node.page import views
-from node.page.change_watcher import StoreChangeWatcher
-from node.page.node_client import ActionClient
-from node.page.sign_in_view import SignInPages
-from node.page.site import PageSite
-from node.page.sources import PageData
-from node.page.views import PageView, Viewer
-from node.people.passwords import ScryptCost
-from node.people.sessions import PageSessions, session_lifetime
-from node.setup.page_settings import PageSettings
+from node.consortium.setup.page_settings import PageSettings
+from node.pipeline.clients.permissions import Permission
+from node.web.page import views
+from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.node_client import ActionClient
+from node.web.page.sign_in_view import SignInPages
+from node.web.page.site import PageSite
+from node.web.page.sources import PageData
+from node.web.page.views import PageView, Viewer
+from node.web.users.passwords import ScryptCost
+from node.web.users.sessions import PageSessions, session_lifetime
 
 QUICK = ScryptCost(ln=4, r=1, p=1)
 

@@ -5,11 +5,11 @@ from pathlib import Path
 
 from network_setup import BROKER, INVESTOR
 
-from node.clients.client import Client
-from node.clients.permissions import PageRole, StaffMember, get_access_rights
-from node.people.roster import RosterEntry
-from node.people.sessions import PageSessions, Way
-from node.people.user import User
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
+from node.web.users.roster import RosterEntry
+from node.web.users.sessions import PageSessions, Way
+from node.web.users.user import User
 
 
 def person(

@@ -15,15 +15,15 @@ from page_users import person
 from scene import Node
 
 from adapters.links.http.call import HttpRequest, HttpResponse, current_client
-from node.api.query_runner import QueryRunner
-from node.page.change_watcher import StoreChangeWatcher
-from node.page.sign_in_view import SignInPages
-from node.page.site import PageSite
-from node.page.sources import PageData
-from node.page.views import PageView, Viewer
-from node.people.sessions import PageSessions
-from node.people.user import User
-from node.setup.page_settings import PageSettings
+from node.consortium.setup.page_settings import PageSettings
+from node.web.api.query_runner import QueryRunner
+from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.sign_in_view import SignInPages
+from node.web.page.site import PageSite
+from node.web.page.sources import PageData
+from node.web.page.views import PageView, Viewer
+from node.web.users.sessions import PageSessions
+from node.web.users.user import User
 
 AT = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)  # 15:36 in Tokyo
 

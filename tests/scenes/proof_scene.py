@@ -12,20 +12,20 @@ from typing import Any
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
-from node.base import cbor
-from node.keys.node_keys import format_signing_key
-from node.ledger.block import Block, sign_block
-from node.ledger.block_header import signed_header
-from node.ledger.checkpoint import Checkpoint, merge_checkpoints, network_origin, sign_checkpoint
-from node.ledger.entry import ActEntry, encode_entry
-from node.ledger.tree import append, entry_leaf, inclusion_path, memory_tree, root
-from node.network.act import AdmitMember, GovernanceAct, RemoveMember, ReplaceMemberKey, encode_act
-from node.network.founding_signatures import sign_network
-from node.network.network_file import FoundingSignature, Member, Network
-from node.proofs.check import verify
-from node.proofs.export import attach_keys
-from node.proofs.proof import Proof, ProofFault, ProofInvalidError, read_proof, write_proof
-from node.setup.node_folder import write_toml
+from node.consortium.network.act import AdmitMember, GovernanceAct, RemoveMember, ReplaceMemberKey, encode_act
+from node.consortium.network.founding_signatures import sign_network
+from node.consortium.network.network_file import FoundingSignature, Member, Network
+from node.consortium.setup.node_folder import write_toml
+from node.core.base import cbor
+from node.core.keys.node_keys import format_signing_key
+from node.core.ledger.block import Block, sign_block
+from node.core.ledger.block_header import signed_header
+from node.core.ledger.checkpoint import Checkpoint, merge_checkpoints, network_origin, sign_checkpoint
+from node.core.ledger.entry import ActEntry, encode_entry
+from node.core.ledger.tree import append, entry_leaf, inclusion_path, memory_tree, root
+from node.operations.proofs.check import verify
+from node.operations.proofs.export import attach_keys
+from node.operations.proofs.proof import Proof, ProofFault, ProofInvalidError, read_proof, write_proof
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "proof"
 BEGAN = 1_795_156_200_000_000  # 2026-11-20 06:30 UTC, in microseconds

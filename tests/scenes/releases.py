@@ -7,12 +7,12 @@ from scene import Node, until
 
 from canonical.contracts.state import Decision
 from canonical.result import Result, TradeStatus
-from node.contracts.versions import MatchingVersion, installed_contracts
-from node.keys.keyring import KeyRing
-from node.outbound.deliveries import DeliveryRouter
-from node.register.state import NetworkState
-from node.replica.assembly import MakeHandlers, build_handlers
-from node.replica.entry_applier import EntryHandlers
+from node.consortium.network_state.state import NetworkState
+from node.core.keys.keyring import KeyRing
+from node.pipeline.contracts.versions import MatchingVersion, installed_contracts
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.replica.assembly import MakeHandlers, build_handlers
+from node.pipeline.replica.entry_applier import EntryHandlers
 
 
 @dataclass

@@ -10,10 +10,10 @@ from scene import Node, Scene
 
 from canonical.encoding import canonical_bytes
 from canonical.rules import Rules
-from node.ledger.entry import ActEntry, DocumentEntry
-from node.network.act import AgreeRules
-from node.rules.document import RulesDocument
-from node.sealing.document import DocumentKind, PrivateDocument, encrypt_document
+from node.consortium.encryption.document import DocumentKind, PrivateDocument, encrypt_document
+from node.consortium.network.act import AgreeRules
+from node.core.ledger.entry import ActEntry, DocumentEntry
+from node.core.rules.document import RulesDocument
 
 KEY = bytes(range(32))  # the same each time: equal rules have one id
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import structlog
 
-from node.commands import app
+from node.cli import app
 from node.trials.ports import claim_node_ports
 
 YAKUJO = str(Path(sys.executable).with_name("yakujo"))

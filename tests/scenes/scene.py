@@ -22,20 +22,20 @@ from memory_link import MemoryLink
 from network_setup import SERVED, client, founded, keys_of, network
 
 from adapters.link import Arrival, Link, RejectionHandler
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.ledger_time import MicrosecondClock, machine_clock
+from node.consortium.setup.page_settings import PageSettings
+from node.consortium.setup.settings import ClientSettings, ExternalLedger, NodeSettings
+from node.core.keys.keyring import KeyRing
+from node.core.keys.node_keys import NodeKeys
+from node.core.ledger.ledger import Ledger
+from node.core.store.store import STORE_FILE, Store
 from node.daemon import compose
 from node.daemon.periodic_tasks import TaskIntervals
 from node.daemon.workers import MakeWorkers
-from node.desk.dispatcher import ActionDispatcher
-from node.keys.keyring import KeyRing
-from node.keys.node_keys import NodeKeys
-from node.ledger.ledger import Ledger
-from node.network.network_file import Network
-from node.register.ledger_time import MicrosecondClock, machine_clock
-from node.replica.assembly import MakeHandlers, build_handlers
-from node.replica.replica import LedgerHead, head
-from node.setup.page_settings import PageSettings
-from node.setup.settings import ClientSettings, ExternalLedger, NodeSettings
-from node.store.store import STORE_FILE, Store
+from node.pipeline.replica.assembly import MakeHandlers, build_handlers
+from node.pipeline.replica.replica import LedgerHead, head
+from node.web.action_handlers.dispatcher import ActionDispatcher
 
 PATIENCE_SECONDS = 20.0
 DAY = date(2026, 11, 20)

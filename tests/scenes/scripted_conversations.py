@@ -15,10 +15,10 @@ from mapping_scene import fix_bytes
 from network_setup import BROKER
 from scene import Scene
 
-from node.inspection.store_reader import StoreReader
-from node.inspection.trades import list_trades
-from node.store.connections import connect
-from node.store.store import STORE_FILE
+from node.core.store.connections import connect
+from node.core.store.store import STORE_FILE
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import list_trades
 
 SHORT = {
     "STOCK": "55=[N/A]|48=JP3633400001|22=4",

@@ -9,9 +9,9 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 
-from node.keys.node_keys import encryption_key
-from node.ledger.entry import EntryKind, encode_entry
-from node.sealing.cipher import FIRST, DaySecret, encrypt_entry, encrypt_secret, grant_secret
+from node.consortium.encryption.cipher import FIRST, DaySecret, encrypt_entry, encrypt_secret, grant_secret
+from node.core.keys.node_keys import encryption_key
+from node.core.ledger.entry import EntryKind, encode_entry
 
 GOLDEN = Path(__file__).parent.parent / "golden" / "sealing"
 NETWORK = bytes(range(32))

@@ -15,8 +15,8 @@ from scene import PACE, Node, Scene, in_folder
 from simulation_plan import CLIENTS, NEXT_DAY, PlannedMessage, SimulationPlan
 from virtual_time import VirtualStore
 
-from node.publishing.unconfirmed_blocks import TABLES
-from node.store.store import StoreError
+from node.core.store.store import StoreError
+from node.pipeline.publishing.unconfirmed_blocks import TABLES
 
 LOOK_SECONDS = 1.0
 PATIENCE_SECONDS = 1_000.0  # of virtual time

@@ -1,6 +1,6 @@
 """Test queries for a separate process, which imports them from this module."""
 
-from node.inspection.store_reader import StoreReader
+from node.reporting.inspection.store_reader import StoreReader
 
 _ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT MAX(i) FROM n"
 

@@ -5,8 +5,8 @@ from contextlib import closing, contextmanager
 
 from scene import Node
 
-from node.inspection.store_reader import StoreReader
-from node.store.store import STORE_FILE, read_store
+from node.core.store.store import STORE_FILE, read_store
+from node.reporting.inspection.store_reader import StoreReader
 
 
 @contextmanager

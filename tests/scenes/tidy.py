@@ -9,67 +9,56 @@ from functools import cached_property
 from pathlib import Path
 
 from adapters.catalog import FORMATS, LINKS
-from node.contracts.determinism import lint_module
+from node.pipeline.contracts.determinism import lint_module
 
 LAYERS = ("canonical", "adapters", "node")  # each imports only those before it
 
-# The rooms of node/; each __init__.py says what its room is for. A room imports only those before it: whoever
-# reads from the first to the last meets nothing that has not been explained.
-ORDER = (
-    # what things are
-    *("base", "ledger", "keys", "store", "rules", "nats", "network", "guard", "register", "setup", "sealing"),
-    # the route of a message
-    *(
+# The packages of node/ and their parts. A package imports only the packages before it, and a part only the
+# parts before it. A package without parts has no order inside.
+PACKAGES = {
+    "core": ("base", "ledger", "keys", "store", "rules"),
+    "consortium": ("nats", "network", "watchdog", "network_state", "setup", "encryption"),
+    "pipeline": (
         "history",
         "publishing",
-        "casework",
+        "trade_notes",
         "clients",
         "outbound",
         "settlement",
         "inbound",
         "contracts",
-        "judges",
+        "match_workers",
         "replica",
     ),
-    # what looks at it, proves it, mends it
-    *(
-        "audit",
-        "inspection",
-        "trade_index",
-        "overview",
-        "acts",
-        "monitoring",
-        "fix",
-        "mappings",
-        "sheets",
-        "stats",
-        "governance",
-        "proofs",
-        "recovery",
-        "backup",
-        "shadow",
-    ),
-    # what starts it
-    *("people", "desk", "api", "page", "daemon", "trials", "commands"),
+    "reporting": ("audit", "inspection", "trade_index", "breaks", "stats"),
+    "onboarding": ("fix_tools", "mapping_tools", "shadow"),
+    "operations": ("monitoring", "governance", "proofs", "recovery", "backup"),
+    "web": ("trade_actions", "uploads", "users", "action_handlers", "api", "page"),
+    "daemon": (),
+    "trials": (),
+    "cli": (),
+}
+ORDER = tuple(
+    f"node.{package}.{part}".rstrip(".") for package, parts in PACKAGES.items() for part in parts or ("",)
 )
 
 # Who speaks a format or serves a link itself; all others ask adapters/catalog.py.
 SPEAKERS = (
     *(
-        "node/api/*",
-        "node/page/*",  # with the API's server
-        "node/people/*",  # the same
-        "node/clients/canonical_client.py",
-        "node/clients/staff.py",
-        "node/commands/keys_api.py",
-        "node/monitoring/metrics_endpoint.py",  # with the API's server
-        "node/setup/settings.py",
+        "node/web/api/*",
+        "node/web/page/*",  # with the API's server
+        "node/web/users/*",  # the same
+        "node/pipeline/clients/canonical_client.py",
+        "node/pipeline/clients/staff.py",
+        "node/cli/keys_api.py",
+        "node/operations/monitoring/metrics_endpoint.py",  # with the API's server
+        "node/consortium/setup/settings.py",
     ),
     "node/trials/*",  # plays clients
-    "node/fix/*",  # what people need of FIX
-    "node/sheets/*",  # reads uploaded spreadsheets
-    "node/base/list_files.py",  # reads lists that operators keep
-    "node/shadow/*",  # serves the link that answers nobody, and writes sheets for people
+    "node/onboarding/fix_tools/*",  # what people need of FIX
+    "node/web/uploads/*",  # reads uploaded spreadsheets
+    "node/core/base/list_files.py",  # reads lists that operators keep
+    "node/onboarding/shadow/*",  # serves the link that answers nobody, and writes sheets for people
 )
 
 # A library stays where its reason is: quickfix takes minutes to build, the others are edges.
@@ -83,10 +72,10 @@ OWNERS = {
         "node/trials/bench/plain_lxml.py",  # for comparison
     ),
     "signxml": ("adapters/formats/iso20022/signature.py",),
-    "openpyxl": ("adapters/formats/delimited/workbook_numbers.py", "node/sheets/template.py"),
-    "pkcs11": ("node/keys/pkcs11.py",),
-    "typer": ("node/commands/*",),
-    "jinja2": ("node/page/*",),
+    "openpyxl": ("adapters/formats/delimited/workbook_numbers.py", "node/web/uploads/template.py"),
+    "pkcs11": ("node/core/keys/pkcs11.py",),
+    "typer": ("node/cli/*",),
+    "jinja2": ("node/web/page/*",),
     "OpenSSL": ("adapters/links/fix/*",),
     "cryptography": (  # the front of the FIX engine ends TLS
         "node/*",
@@ -98,7 +87,7 @@ OWNERS = {
 }
 
 # The one module that opens a store's files: its docstring says what is lost otherwise.
-CONNECTIONS = "node/store/connections.py"
+CONNECTIONS = "node/core/store/connections.py"
 
 # Code outside canonical/ imports the matching versions' names from the facade.
 MATCHING = "canonical.contracts.matching"
@@ -175,23 +164,26 @@ def direction(source: Source) -> Iterator[str]:
             yield f"{source.package} imports {name}"
 
 
-def rooms(source: Source) -> Iterator[str]:
-    """A folder of node/ imports only those before it in ORDER; node/ itself has no other files."""
-    package, room, *files = source.path.split("/")
-    if package != "node":
+def import_order(source: Source) -> Iterator[str]:
+    """Each module of node/ belongs to a package or part in ORDER, and imports only earlier ones."""
+    if source.package != "node":
         return
-    if not files:
-        if room not in {"__init__.py", "__main__.py"}:
-            yield "a file of node/ belongs into one of its folders"
+    own = position_in_order(source.path.removesuffix(".py").replace("/", "."))
+    if own is None:
+        entry_points = {"node/__init__.py", "node/__main__.py", *(f"node/{p}/__init__.py" for p in PACKAGES)}
+        if source.path not in entry_points:
+            yield "belongs to no package or part in PACKAGES"
+        elif source.path != "node/__main__.py" and source.imports:
+            yield "the __init__.py of a package with parts imports nothing"
         return
-    if room not in ORDER:
-        yield f"{room} has no place in ORDER"
-        return
-    higher = set(ORDER[ORDER.index(room) + 1 :])
     for name in source.imports:
-        top, _, rest = name.partition(".")
-        if top == "node" and rest.split(".")[0] in higher:
-            yield f"{room} imports {name}"
+        if (position_in_order(name) or 0) > own:
+            yield f"{ORDER[own]} imports {name}"
+
+
+def position_in_order(module: str) -> int | None:
+    """Return the index in ORDER of the package or part that contains a module."""
+    return next((index for index, name in enumerate(ORDER) if f"{module}.".startswith(f"{name}.")), None)
 
 
 def sideways(source: Source) -> Iterator[str]:
@@ -265,7 +257,7 @@ def past_the_facade(source: Source) -> Iterator[str]:
 
 
 def indeterminate(source: Source) -> Iterator[str]:
-    """What all nodes must compute alike is computed alike: see node.contracts.determinism."""
+    """What all nodes must compute alike is computed alike: see node.pipeline.contracts.determinism."""
     if source.package == "canonical":
         is_contract = source.path.startswith("canonical/contracts/")
         for line, what in lint_module(source.tree, is_contract=is_contract):
@@ -303,7 +295,7 @@ def unexplained(source: Source) -> Iterator[str]:
 Rule = Callable[[Source], Iterator[str]]
 PACKAGE_RULES: list[Rule] = [
     direction,
-    rooms,
+    import_order,
     sideways,
     by_name,
     owned_library,

@@ -24,12 +24,12 @@ from canonical.market import Market
 from canonical.result import AnyOutcome, Result
 from canonical.rules import Rules
 from canonical.submission import Submission
-from node.ledger.tree import append, root
-from node.register.ledger_time import to_microseconds
-from node.stats.report import FiguresReport
-from node.stats.report_builder import StatsQuery, build_report
-from node.store.file import SCHEMA, SCHEMA_VERSION
-from node.store.store import read_store, save_setting
+from node.consortium.network_state.ledger_time import to_microseconds
+from node.core.ledger.tree import append, root
+from node.core.store.file import SCHEMA, SCHEMA_VERSION
+from node.core.store.store import read_store, save_setting
+from node.reporting.stats.report import FiguresReport
+from node.reporting.stats.report_builder import StatsQuery, build_report
 
 FUNDS = ("F1 20000", "F2 10000")
 

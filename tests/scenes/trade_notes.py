@@ -7,10 +7,10 @@ from typing import Any
 from network_setup import BROKER, INVESTOR
 from scene import Node
 
-from node.casework.case import TradeCase, build_case
-from node.casework.trade_note import TradeNoteRecord, list_trade_notes, queue_trade_note
-from node.casework.user_action import UserAction, iter_user_actions, queue_user_action
-from node.store.store import STORE_FILE
+from node.core.store.store import STORE_FILE
+from node.pipeline.trade_notes.case import TradeCase, build_case
+from node.pipeline.trade_notes.trade_note import TradeNoteRecord, list_trade_notes, queue_trade_note
+from node.pipeline.trade_notes.user_action import UserAction, iter_user_actions, queue_user_action
 
 
 def deed(name: str = "1", **other: Any) -> UserAction:

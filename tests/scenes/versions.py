@@ -8,9 +8,9 @@ from messages import block, file, report
 from releases import with_contracts
 from scene import Node, Scene
 
-from node.contracts.versions import MatchingVersion, installed_contracts
-from node.ledger.entry import ActEntry
-from node.network.act import ActivateContract
+from node.consortium.network.act import ActivateContract
+from node.core.ledger.entry import ActEntry
+from node.pipeline.contracts.versions import MatchingVersion, installed_contracts
 
 BY_NAME: Mapping[str, MatchingVersion] = {one.name: one for one in installed_contracts().values()}
 FIRST, SECOND = BY_NAME["matching/1"], BY_NAME["matching/2"]

@@ -14,11 +14,11 @@ from typing import Any
 
 from crashes import CrashingStore, CrashPoint
 
-from node.store.store import StoreError
+from node.core.store.store import StoreError
 
 BY_THE_CLOCK = {
-    "node.replica.checkpoints",
-    "node.replica.divergence",
+    "node.pipeline.replica.checkpoints",
+    "node.pipeline.replica.divergence",
     "node.daemon.periodic_tasks",
     "node.daemon.own_membership",
 }

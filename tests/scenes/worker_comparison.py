@@ -16,12 +16,12 @@ from typing import Any
 
 import pytest
 
-from node.judges.batch import store_rows
-from node.judges.recording_connection import RecordingConnection
-from node.publishing import block_builder
-from node.replica import lookahead
-from node.replica.lookahead import WorkerResult
-from node.replica.replica import Replica
+from node.pipeline.match_workers.batch import store_rows
+from node.pipeline.match_workers.recording_connection import RecordingConnection
+from node.pipeline.publishing import block_builder
+from node.pipeline.replica import lookahead
+from node.pipeline.replica.lookahead import WorkerResult
+from node.pipeline.replica.replica import Replica
 
 _TABLES = {
     "said": "*",

@@ -14,12 +14,12 @@ from typing import Any
 from fix_peers import fix_text
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.keys.files import load_keys
-from node.keys.identity import create_identity
-from node.setup.cards import make_member
-from node.setup.genesis import create_signed_network
-from node.setup.node_folder import write_node
-from node.setup.settings import EmbeddedLedger, NodeSettings
+from node.consortium.setup.cards import make_member
+from node.consortium.setup.genesis import create_signed_network
+from node.consortium.setup.node_folder import write_node
+from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
+from node.core.keys.files import load_keys
+from node.core.keys.identity import create_identity
 
 CONF = Path(__file__).parent.parent.parent / "conf"
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"

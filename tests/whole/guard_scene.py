@@ -17,12 +17,12 @@ from ledger_scene import (
     ledger_on,
 )
 
-from node.guard.disk import DiskThresholds
-from node.guard.own_server import EmbeddedWatchdog, WatchdogSettings
-from node.guard.state import ServerCondition
-from node.nats.config import NatsServerSettings
-from node.nats.jetstream import JetStreamLedger
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.jetstream import JetStreamLedger
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.watchdog.disk import DiskThresholds
+from node.consortium.watchdog.own_server import EmbeddedWatchdog, WatchdogSettings
+from node.consortium.watchdog.state import ServerCondition
 
 BLOCK_BYTES = 64 * 1024
 BLOCKS = 300  # more than two block files of 8 MiB hold

@@ -11,10 +11,10 @@ from typing import Any
 import nats
 from nats.aio.client import Client
 
-from node.ledger.ledger import LedgerUnavailableError
-from node.nats.config import NatsServerSettings
-from node.nats.jetstream import JetStreamLedger, LedgerSettings
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
+from node.consortium.nats.server import EmbeddedServer
+from node.core.ledger.ledger import LedgerUnavailableError
 from node.trials.ports import claim_ports
 
 STREAM = "LEDGER"

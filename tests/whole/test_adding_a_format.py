@@ -40,7 +40,7 @@ def test_the_page_adds_a_format(tmp_path: Path):
     catalog = re.sub(r"^from adapters\.link import", imported + r"\g<0>", catalog, flags=re.MULTILINE)
     catalog = re.sub(r"^FORMATS: .* = \{\n", r"\g<0>" + row, catalog, flags=re.MULTILINE)
     (tmp_path / CATALOG).write_text(catalog, encoding="utf-8")
-    tests = ["tests/formats/test_catalog.py", "tests/mapping/test_mapping_files.py"]
+    tests = ["tests/adapters/formats/test_catalog.py", "tests/adapters/mapping/test_mapping_files.py"]
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-n", "0", "-q", "-k", found[1], *tests],
         cwd=tmp_path,

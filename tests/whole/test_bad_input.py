@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from node.store.store import read_store
+from node.core.store.store import read_store
 from node.trials.demo import Demo, csv_messages
 from node.trials.demo.answers import REFUSED, ParsedAnswer, parse_answer
 from node.trials.demo.clients import DemoClient, DemoFixClient

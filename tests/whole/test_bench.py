@@ -16,9 +16,9 @@ from canonical.contracts.matching.v1.cards import Index
 from canonical.contracts.matching.v1.lists import LISTED_MAX
 from canonical.contracts.matching.v1.records import Half
 from canonical.contracts.state import Record
-from node.ledger.block import BLOCK_BYTES_MAX
-from node.publishing.publisher import Publisher
-from node.store.store import Store, fetch_all, read_store
+from node.core.ledger.block import BLOCK_BYTES_MAX
+from node.core.store.store import Store, fetch_all, read_store
+from node.pipeline.publishing.publisher import Publisher
 from node.trials.bench import (
     ApiBenchReport,
     BenchOptions,

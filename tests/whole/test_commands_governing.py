@@ -10,16 +10,16 @@ import pytest
 import test_pkcs11
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.inspection.store_reader import open_reader
-from node.keys import wrapping as key_wrapping
-from node.keys.grantee import load_grantee
-from node.keys.pkcs11 import TokenLocation
-from node.ledger.block import parse_archived_block
-from node.ledger.entry import GrantEntry, KeyEntry, decode_entry
-from node.network.loader import load_network
-from node.sealing.cipher import DaySecret, decrypt_grant
-from node.setup.settings import load_settings
-from node.store.store import fetch_all
+from node.consortium.encryption.cipher import DaySecret, decrypt_grant
+from node.consortium.network.loader import load_network
+from node.consortium.setup.settings import load_settings
+from node.core.keys import wrapping as key_wrapping
+from node.core.keys.grantee import load_grantee
+from node.core.keys.pkcs11 import TokenLocation
+from node.core.ledger.block import parse_archived_block
+from node.core.ledger.entry import GrantEntry, KeyEntry, decode_entry
+from node.core.store.store import fetch_all
+from node.reporting.inspection.store_reader import open_reader
 
 token = test_pkcs11.place  # a token of its own, with a key that this test does not use
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"

@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from node.setup.node_folder import NETWORK_FILE
-from node.trade_index.file import INDEX_FILE
+from node.consortium.setup.node_folder import NETWORK_FILE
+from node.reporting.trade_index.file import INDEX_FILE
 from node.trials.demo import iso_messages
 from node.trials.demo.answer_checker import AnswerChecker
 from node.trials.demo.answers import (

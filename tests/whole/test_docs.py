@@ -15,13 +15,13 @@ from fix_peers import until as eventually
 from running_node import YAKUJO, Daemon, as_data, free_ports, yakujo
 from typer.main import get_command
 
-from node.base.exit_codes import NOT_DONE, STOPPED
-from node.clients.canonical_client import build_client
-from node.commands import put_together
-from node.commands.command_list import COMMANDS
-from node.network.loader import load_network
-from node.setup.package_data import shared_folder
-from node.setup.settings import load_settings
+from node.cli import put_together
+from node.cli.command_list import COMMANDS
+from node.consortium.network.loader import load_network
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import load_settings
+from node.core.base.exit_codes import NOT_DONE, STOPPED
+from node.pipeline.clients.canonical_client import build_client
 
 ROOT = Path(__file__).parent.parent.parent
 CONF = ROOT / "conf"

@@ -9,8 +9,8 @@ import pytest
 import typer
 from typer.testing import CliRunner
 
-from node.commands.drill import drill
-from node.setup.cards import SetupError
+from node.cli.drill import drill
+from node.consortium.setup.cards import SetupError
 from node.trials.demo.providers import DemoError
 from node.trials.drill import DRILLS, Drill
 from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError

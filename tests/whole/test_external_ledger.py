@@ -6,8 +6,8 @@ from pathlib import Path
 
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.nats.config import NatsServerSettings
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.server import EmbeddedServer
 
 
 async def test_a_node_uses_a_server_of_the_operator(tmp_path: Path):

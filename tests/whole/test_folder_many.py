@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.store.store import STORE_FILE, fetch_all, read_store
+from node.core.store.store import STORE_FILE, fetch_all, read_store
 
 FILES = int(os.environ.get("YAKUJO_FOLDER_FILES", "10"))
 SEED = int(os.environ.get("YAKUJO_FOLDER_SEED", "1"))

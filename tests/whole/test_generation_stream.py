@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from ledger_scene import first, ledger_on, single_settings
 
-from node.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
-from node.nats.jetstream import JetStreamLedger, LedgerSettings
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
+from node.consortium.nats.server import EmbeddedServer
+from node.core.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
 
 
 def later(server: EmbeddedServer, **other: bool) -> JetStreamLedger:

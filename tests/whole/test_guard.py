@@ -21,11 +21,11 @@ from guard_scene import (
 )
 from ledger_scene import first, ledger_on
 
-from node.guard import own_server as guarding
-from node.guard import start_check
-from node.guard.state import ServerCondition
-from node.ledger.ledger import LedgerUnavailableError
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.watchdog import own_server as guarding
+from node.consortium.watchdog import start_check
+from node.consortium.watchdog.state import ServerCondition
+from node.core.ledger.ledger import LedgerUnavailableError
 
 
 @pytest.fixture(scope="module")

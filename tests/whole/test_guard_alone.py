@@ -10,16 +10,16 @@ import pytest
 from guard_scene import MEMBERS, NEVER_LOW, fill, flip, until, watching
 from ledger_scene import STREAM, alive, api, first, ledger_on, raw_client, single_settings
 
-from node.guard import own_server as guarding
-from node.guard.external_server import ExternalWatchdog
-from node.guard.own_server import EmbeddedWatchdog, LedgerDamagedError, WatchdogSettings
-from node.guard.state import ServerCondition
-from node.nats import monitoring
-from node.nats import process as nats_process
-from node.nats.config import NatsServerSettings, render_isolated_config
-from node.nats.process import NatsProcess, find_nats_binary
-from node.nats.server import EmbeddedServer
-from node.nats.stream_settings import stream_config
+from node.consortium.nats import monitoring
+from node.consortium.nats import process as nats_process
+from node.consortium.nats.config import NatsServerSettings, render_isolated_config
+from node.consortium.nats.process import NatsProcess, find_nats_binary
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.nats.stream_settings import stream_config
+from node.consortium.watchdog import own_server as guarding
+from node.consortium.watchdog.external_server import ExternalWatchdog
+from node.consortium.watchdog.own_server import EmbeddedWatchdog, LedgerDamagedError, WatchdogSettings
+from node.consortium.watchdog.state import ServerCondition
 
 
 def _settings(folder: Path) -> WatchdogSettings:

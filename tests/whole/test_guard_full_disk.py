@@ -22,8 +22,8 @@ from guard_scene import (
 from running_node import Daemon, as_data, free_ports, yakujo
 from running_node import until as until_true
 
-from node.guard.disk import DiskThresholds
-from node.guard.state import ServerCondition
+from node.consortium.watchdog.disk import DiskThresholds
+from node.consortium.watchdog.state import ServerCondition
 
 MIB = 1024 * 1024
 MARKS = DiskThresholds(full_percent=101, low_bytes=8 * MIB, resume_percent=0, resume_bytes=4 * MIB)

@@ -12,8 +12,8 @@ from page_users import person
 from page_views import viewing
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.network.loader import load_network
-from node.setup.settings import load_settings
+from node.consortium.network.loader import load_network
+from node.consortium.setup.settings import load_settings
 
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 

@@ -12,11 +12,11 @@ import pytest
 from consortium import MANAGER, SERVED, Consortium, done, level, running
 from running_node import as_data, until, yakujo
 
-from node.keys.files import load_keys
-from node.ledger.block import Block, sign_block
-from node.ledger.entry import RetireEntry, encode_entry
-from node.nats.jetstream import JetStreamLedger, LedgerSettings
-from node.network.loader import load_network
+from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
+from node.consortium.network.loader import load_network
+from node.core.keys.files import load_keys
+from node.core.ledger.block import Block, sign_block
+from node.core.ledger.entry import RetireEntry, encode_entry
 
 ALL = ("sp1", "sp2", "sp3", "sp4")
 pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(400)]

@@ -23,15 +23,15 @@ from ledger_scene import (
 )
 from nats.aio.msg import Msg
 
-from node.ledger.ledger import LedgerError, LedgerGapError, LedgerUnavailableError, LedgerUnsafeError
-from node.nats import feed as jetstream_feed
-from node.nats import jetstream
-from node.nats.feed import BlockFeed
-from node.nats.jetstream import JetStreamLedger
-from node.nats.local_feed import holds_stream, is_from_leader
-from node.nats.monitoring import peer_id
-from node.nats.server import EmbeddedServer
-from node.nats.stream_settings import check_monitoring, stream_config
+from node.consortium.nats import feed as jetstream_feed
+from node.consortium.nats import jetstream
+from node.consortium.nats.feed import BlockFeed
+from node.consortium.nats.jetstream import JetStreamLedger
+from node.consortium.nats.local_feed import holds_stream, is_from_leader
+from node.consortium.nats.monitoring import peer_id
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.nats.stream_settings import check_monitoring, stream_config
+from node.core.ledger.ledger import LedgerError, LedgerGapError, LedgerUnavailableError, LedgerUnsafeError
 
 # Where a server dies as it is greeted, nats-py drops the connection without closing it: Python 3.13 says so.
 pytestmark = pytest.mark.filterwarnings("ignore:unclosed <StreamWriter:ResourceWarning")

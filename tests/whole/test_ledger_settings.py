@@ -17,11 +17,11 @@ from ledger_scene import (
     single_settings,
 )
 
-from node.guard.server_snapshot import poll_server
-from node.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
-from node.nats.config import render_server_config
-from node.nats.server import EmbeddedServer
-from node.nats.stream_settings import check_server_version, check_stream_config, stream_config
+from node.consortium.nats.config import render_server_config
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.nats.stream_settings import check_server_version, check_stream_config, stream_config
+from node.consortium.watchdog.server_snapshot import poll_server
+from node.core.ledger.ledger import LedgerUnavailableError, LedgerUnsafeError
 
 
 async def test_wrong_stream_settings_are_refused_all_at_once(tmp_path: Path) -> None:

@@ -19,15 +19,20 @@ from ledger_scene import (
     single_settings,
 )
 
-from node.ledger.ledger import LedgerUnavailableError
-from node.nats.config import NatsServerSettings
-from node.nats.server import EmbeddedServer, ServerMissingError, ServerSettingsError, ServerStartError
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.server import (
+    EmbeddedServer,
+    ServerMissingError,
+    ServerSettingsError,
+    ServerStartError,
+)
+from node.core.ledger.ledger import LedgerUnavailableError
 
 DAEMON = """
 import asyncio, sys
 from pathlib import Path
-from node.nats.config import NatsServerSettings
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.server import EmbeddedServer
 
 async def main():
     client, cluster, monitor = map(int, sys.argv[2:])

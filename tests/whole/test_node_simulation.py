@@ -17,8 +17,8 @@ from simulation import accepted, live
 from simulation_plan import CLIENTS, SimulationPlan, plan
 from virtual_time import run
 
-from node.publishing import block_builder
-from node.replica import lookahead
+from node.pipeline.publishing import block_builder
+from node.pipeline.replica import lookahead
 
 SEEDS = 40
 MEMORY = Path("/dev/shm")  # noqa: S108 - nothing here rests on a disk, and many disks are slow

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
-from node.people.sessions import SIGN_IN_PATH, PageSessions
 from node.trials.demo.secrecy import search_files
+from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 pytestmark = [

@@ -14,14 +14,14 @@ from page_browser import Page
 from running_node import PATIENCE_SECONDS, free_ports
 from scene import in_folder, running
 
-from node.desk.dispatcher import ActionDispatcher
-from node.page.child import PageSupervisor
-from node.people.sessions import PageSessions
-from node.register.ledger_time import machine_clock
-from node.replica.assembly import make_business_date_clock
-from node.setup.node_folder import write_toml
-from node.setup.page_settings import PageSettings
-from node.setup.user_files import read_user_files
+from node.consortium.network_state.ledger_time import machine_clock
+from node.consortium.setup.node_folder import write_toml
+from node.consortium.setup.page_settings import PageSettings
+from node.consortium.setup.user_files import read_user_files
+from node.pipeline.replica.assembly import make_business_date_clock
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.page.child import PageSupervisor
+from node.web.users.sessions import PageSessions
 
 
 @pytest.mark.asyncio

@@ -53,8 +53,8 @@ def exchange(node: Daemon, folder: Path) -> None:
     ("place", "trigger", "kind", "mismatched"),
     [
         ("canonical.difference_words:in_japanese", "56900", None, 1),
-        ("node.clients.client:Client.read", "'A-40'", "message", 0),
-        ("node.clients.client:Client.answer", "56900", "answer", 1),
+        ("node.pipeline.clients.client:Client.read", "'A-40'", "message", 0),
+        ("node.pipeline.clients.client:Client.answer", "56900", "answer", 1),
         ("canonical.contracts.matching.v1.diagnosing:diagnose", "56900", "matching", 0),
     ],
     ids=["wording", "reading", "writing", "matching"],

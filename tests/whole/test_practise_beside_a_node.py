@@ -4,7 +4,7 @@ from pathlib import Path
 
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.setup.settings import load_settings
+from node.consortium.setup.settings import load_settings
 from node.trials.practise.outcomes import PracticeOutcome
 from node.trials.practise.practice import PracticeSession
 

@@ -54,7 +54,8 @@ MARKS = {
     "F1": r"56972601",  # there, the net amount of F1
     "F2": r"28486300|28455\b|\b10000\b|\b30000\b",  # there, F2's figures, and the quantity of both together
     "C2": r"\bC2\b",  # a trade in which the figures differ
-    "investor": r'investor_said":\[\{|56972602|14243120',  # what an asset manager itself has said, corrected or not
+    # what an asset manager itself has said, corrected or not
+    "investor": r'investor_said":\[\{|56972602|14243120',
     "G1": r"\bG1\b|GF1",  # a trade of the other manager's, and its fund
     "rules": r"0\.1 %",
     "note": "NOTED",  # what the manager has written about C2

@@ -10,9 +10,14 @@ import pytest
 from consortium import Consortium, done, level, running
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
-from node.recovery.rebuild import adopt_generation, inspect_archive, propose_generation, sign_generation
-from node.setup.node_folder import NODE_FILE
-from node.setup.settings import load_settings
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import load_settings
+from node.operations.recovery.rebuild import (
+    adopt_generation,
+    inspect_archive,
+    propose_generation,
+    sign_generation,
+)
 from node.trials.demo import Demo
 from node.trials.demo.providers import ProviderProcess
 from node.trials.demo.scenario_builder import build_scenario

@@ -11,9 +11,9 @@ from ledger_scene import CLUSTER_SECRET, PATIENCE_SECONDS, cluster_settings, raw
 from nats.aio.client import Client
 from nats.aio.subscription import Subscription
 
-from node.nats.monitoring import fetch_monitoring
-from node.nats.route_certificates import RouteCertificates
-from node.nats.server import EmbeddedServer
+from node.consortium.nats.monitoring import fetch_monitoring
+from node.consortium.nats.route_certificates import RouteCertificates
+from node.consortium.nats.server import EmbeddedServer
 from node.trials.ports import claim_ports
 
 SAID = b"nobody reads this on its way"

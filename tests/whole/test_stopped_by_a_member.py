@@ -15,9 +15,9 @@ import tomli_w
 from consortium import Consortium, done, level, running
 from running_node import as_data, until
 
-from node.network.loader import load_network
-from node.setup.cards import make_member
-from node.setup.node_folder import write_node
+from node.consortium.network.loader import load_network
+from node.consortium.setup.cards import make_member
+from node.consortium.setup.node_folder import write_node
 
 OTHERS = ("sp1", "sp2")
 TOGETHER = (*OTHERS, "sp4")

@@ -24,7 +24,7 @@ from typing import Any
 
 from rich.console import Console
 
-from node.base.garbage_collection import rare_collections
+from node.core.base.garbage_collection import rare_collections
 from node.trials.bench.api import ApiBenchOptions, ApiBenchReport, measure_api, print_api_report
 from node.trials.bench.beside import BesideOptions, BesideReport, measure_beside, print_beside_report
 from node.trials.bench.diagnosis import measure_diagnosis

@@ -24,8 +24,8 @@ from rich.console import Console
 from adapters.links.http.access import generate_token, token_digest
 from adapters.links.http.limits import CALLS_PER_CLIENT_MAX
 from adapters.links.http.settings import HttpLinkSettings
-from node.setup.settings import ApiSettings, ClientSettings, NodeSettings
-from node.store.store import Store, fetch_all
+from node.consortium.setup.settings import ApiSettings, ClientSettings, NodeSettings
+from node.core.store.store import Store, fetch_all
 from node.trials.bench.pipeline import pass_through, running
 from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import BenchNetwork, Messages, make_scene, settings_of

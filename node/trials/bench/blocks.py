@@ -14,15 +14,15 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
-from node.nats.jetstream import JetStreamLedger
-from node.publishing.block_builder import BlockBuilder, BlockKey
-from node.publishing.origins import OriginRecorder
-from node.publishing.outbox import BlockContents, Outbox
-from node.publishing.publisher import Publisher
-from node.replica.assembly import build_replica
-from node.sealing.day_secrets import DaySecrets
-from node.sealing.self_encryption import SelfCipher
-from node.store.store import Store
+from node.consortium.encryption.day_secrets import DaySecrets
+from node.consortium.encryption.self_encryption import SelfCipher
+from node.consortium.nats.jetstream import JetStreamLedger
+from node.core.store.store import Store
+from node.pipeline.publishing.block_builder import BlockBuilder, BlockKey
+from node.pipeline.publishing.origins import OriginRecorder
+from node.pipeline.publishing.outbox import BlockContents, Outbox
+from node.pipeline.publishing.publisher import Publisher
+from node.pipeline.replica.assembly import build_replica
 from node.trials.bench.pure import DAY
 from node.trials.bench.scene import SP, BenchNetwork, settings_of
 

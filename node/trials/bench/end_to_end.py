@@ -12,10 +12,10 @@ from pathlib import Path
 from statistics import mean, median
 from typing import Any
 
-from node.ledger.block import parse_archived_block
-from node.ledger.entry import EntryKind, SealedEntry, decode_entry
-from node.nats.server import EmbeddedServer
-from node.store.store import Store, fetch_all
+from node.consortium.nats.server import EmbeddedServer
+from node.core.ledger.block import parse_archived_block
+from node.core.ledger.entry import EntryKind, SealedEntry, decode_entry
+from node.core.store.store import Store, fetch_all
 from node.trials.bench import limits, plain_quickfix, pure
 from node.trials.bench.one_node import cpu_seconds_since, processor_seconds
 from node.trials.bench.pipeline import BenchLink, pass_through, running

@@ -23,16 +23,16 @@ from rich.console import Console
 from adapters.links.folder.link import build_folder_link
 from adapters.links.folder.settings import FolderLinkSettings
 from canonical.message import Role
-from node.base.garbage_collection import rare_collections
-from node.base.logs import LogLevel, configure_logging
-from node.clients.client import Client
-from node.clients.code_lookup import MasterDataIndex
-from node.clients.parsing import MessageParser
-from node.inbound.intake import MessageIntake
-from node.outbound.deliveries import DeliveryRouter
-from node.publishing.outbox import remove_all
-from node.setup.settings import ClientSettings
-from node.store.store import STORE_FILE, Store, fetch_all
+from node.consortium.setup.settings import ClientSettings
+from node.core.base.garbage_collection import rare_collections
+from node.core.base.logs import LogLevel, configure_logging
+from node.core.store.store import STORE_FILE, Store, fetch_all
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.inbound.intake import MessageIntake
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.outbox import remove_all
 from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import FUNDS, SP, BenchNetwork, make_scene
 

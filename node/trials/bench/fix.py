@@ -16,7 +16,7 @@ from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.mapping.file import load_mapping
 from adapters.mapping.mapping import BROKER, INVESTOR, RAW, SENDER, read_native
-from node.setup.package_data import shared_folder
+from node.consortium.setup.package_data import shared_folder
 from node.trials.bench.plain_quickfix import quickfix_reader
 from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import Messages

@@ -15,8 +15,8 @@ from pathlib import Path
 from statistics import mean, median
 from typing import Any
 
-from node.ledger.entry import ENTRY_ID_BYTES, SealedEntry, encode_entry
-from node.sealing.cipher import SUITE
+from node.consortium.encryption.cipher import SUITE
+from node.core.ledger.entry import ENTRY_ID_BYTES, SealedEntry, encode_entry
 from node.trials.bench import pure
 from node.trials.bench.blocks import BenchOutbox, run_publisher
 from node.trials.bench.ledger_report import BlockFigures, LedgerOptions, PartFigures

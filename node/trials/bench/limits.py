@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from statistics import median
 
-from node.store.connections import connect
+from node.core.store.connections import connect
 
 REPEATS = 3
 

@@ -9,7 +9,7 @@ import sqlite3
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from node.store.store import Store, fetch_all
+from node.core.store.store import Store, fetch_all
 
 COPIES_AT_ONCE: Final = 10_000
 _DAY: Final = "2026-11-20"  # of the original (node.trials.bench.scene)

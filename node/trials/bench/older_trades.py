@@ -12,8 +12,8 @@ from itertools import chain, cycle, islice
 from typing import Any, NamedTuple
 
 from canonical.result import result_id
-from node.history.trade_results import ResultHeader
-from node.store.store import Store, fetch_all
+from node.core.store.store import Store, fetch_all
+from node.pipeline.history.trade_results import ResultHeader
 
 TRADES_AT_ONCE = 2_000
 TRADES_PER_DAY = 10_000

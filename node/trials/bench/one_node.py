@@ -16,6 +16,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from importlib import import_module
+from importlib.util import find_spec
 from inspect import signature
 from itertools import chain
 from pathlib import Path
@@ -136,5 +137,6 @@ if __name__ == "__main__":
     _folder, *_numbers = sys.argv[1:]
     _answers = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # what the node logs is no answer
-    with import_module("node.base.garbage_collection").rare_collections():
+    _base = "node.core.base" if find_spec("node.core") else "node.base"  # up to 7470dd4
+    with import_module(f"{_base}.garbage_collection").rare_collections():
         asyncio.run(serve(_answers, Path(_folder), *map(int, _numbers)))

@@ -22,13 +22,13 @@ from threading import Thread
 
 import psutil
 
-from node.network.network_file import Network
-from node.people.sessions import PageSessions, Way
-from node.setup.node_folder import NODE_FILE, write_node, write_toml_data
-from node.setup.page_settings import PageSettings
-from node.setup.settings import NodeSettings, load_settings
+from node.consortium.network.network_file import Network
+from node.consortium.setup.node_folder import NODE_FILE, write_node, write_toml_data
+from node.consortium.setup.page_settings import PageSettings
+from node.consortium.setup.settings import NodeSettings, load_settings
 from node.trials.bench.browser import HOST, SECONDS_MAX, fetch_page
 from node.trials.ports import claim_ports
+from node.web.users.sessions import PageSessions, Way
 
 READER = "reader"
 STOP_SECONDS_MAX = 3.0
@@ -101,10 +101,10 @@ async def open_page(settings: NodeSettings, network: Network) -> AsyncIterator[B
 
 @contextmanager
 def _served(settings: NodeSettings, network: Network) -> Iterator[subprocess.Popen[bytes]]:
-    """Start the page's process as node.page.child does, discarding its log."""
+    """Start the page's process as node.web.page.child does, discarding its log."""
     paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
     with subprocess.Popen(
-        [sys.executable, "-P", "-m", "node.page.server"],
+        [sys.executable, "-P", "-m", "node.web.page.server"],
         stdin=subprocess.PIPE,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,

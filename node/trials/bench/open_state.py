@@ -20,11 +20,11 @@ from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.submission import Submission, read_submission
-from node.contracts.attestation import SerializedDecision, decision_digest
-from node.contracts.identity import contract_id
-from node.contracts.records import MatchStateCache
-from node.replica.replica import BATCH_BYTES_MIN
-from node.store.store import open_store
+from node.core.store.store import open_store
+from node.pipeline.contracts.attestation import SerializedDecision, decision_digest
+from node.pipeline.contracts.identity import contract_id
+from node.pipeline.contracts.records import MatchStateCache
+from node.pipeline.replica.replica import BATCH_BYTES_MIN
 from node.trials.bench.market import GeneratedTrade, TradeGenerator
 from node.trials.bench.matching_report import PARTS, StateFigures
 

@@ -23,16 +23,16 @@ from pydantic import Field
 from rich.console import Console
 
 from canonical.result import TradeStatus
-from node.base.garbage_collection import rare_collections
-from node.inbound import parse_worker
-from node.inspection.store_reader import StoreReader
-from node.judges import match_worker
-from node.network.network_file import Network
-from node.setup.settings import NodeSettings
-from node.store.archived_days import read_store
-from node.store.store import STORE_FILE, fetch_all
-from node.trade_index.file import INDEX_FILE
-from node.trade_index.index import TradeIndex
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.garbage_collection import rare_collections
+from node.core.store.archived_days import read_store
+from node.core.store.store import STORE_FILE, fetch_all
+from node.pipeline.inbound import parse_worker
+from node.pipeline.match_workers import match_worker
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.file import INDEX_FILE
+from node.reporting.trade_index.index import TradeIndex
 from node.trials.bench.older_trades import copy_trades
 from node.trials.bench.one_node import processor_seconds
 from node.trials.bench.open_page import BenchPage, open_page, with_page

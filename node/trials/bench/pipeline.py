@@ -13,10 +13,10 @@ from pathlib import Path
 from typing_extensions import override
 
 from adapters.link import Arrival, Delivery, Link, Receive
+from node.consortium.nats.jetstream import JetStreamLedger
+from node.consortium.setup.settings import NodeSettings
+from node.core.store.store import Store
 from node.daemon import compose
-from node.nats.jetstream import JetStreamLedger
-from node.setup.settings import NodeSettings
-from node.store.store import Store
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, BenchNetwork, settings_of
 
 UNDER_WAY = 128  # arrivals of one client that are not stored yet: a FIX engine hands over up to 256

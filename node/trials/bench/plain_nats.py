@@ -17,8 +17,8 @@ from nats.aio.client import Client
 from nats.js import JetStreamContext
 from nats.js.api import StorageType
 
-from node.nats.server import EmbeddedServer
-from node.setup.data_folder import STREAM
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.setup.data_folder import STREAM
 
 ANSWER_SECONDS = 30.0
 LEADER_SECONDS = 30.0

@@ -11,16 +11,16 @@ from functools import partial
 from itertools import count
 
 from adapters.link import Arrival
-from node.clients.client import Client
-from node.clients.code_lookup import MasterDataIndex
-from node.clients.parsing import MessageParser, ParsedSubmission
-from node.contracts.attestation import build_attestation, read_attestation
-from node.contracts.identity import contract_id
-from node.ledger.block import Block, open_block, sign_block
-from node.ledger.entry import SealedEntry, decode_entry, encode_entry
-from node.ledger.tree import append, entry_leaf, memory_tree, root
-from node.register.state import NetworkState
-from node.sealing.cipher import DaySecret, decrypt_entry, encrypt_entry, new_secret
+from node.consortium.encryption.cipher import DaySecret, decrypt_entry, encrypt_entry, new_secret
+from node.consortium.network_state.state import NetworkState
+from node.core.ledger.block import Block, open_block, sign_block
+from node.core.ledger.entry import SealedEntry, decode_entry, encode_entry
+from node.core.ledger.tree import append, entry_leaf, memory_tree, root
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.contracts.attestation import build_attestation, read_attestation
+from node.pipeline.contracts.identity import contract_id
 from node.trials.bench.limits import time_per_item
 from node.trials.bench.scene import SP, BenchNetwork, build_clients
 

@@ -17,14 +17,14 @@ from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.link import Arrival
 from adapters.links.fix.settings import FixLinkSettings
-from node.clients.client import Client
-from node.keys.files import load_keys
-from node.keys.identity import create_identity
-from node.keys.keyring import KeyRing
-from node.network.network_file import Network
-from node.setup.cards import make_member
-from node.setup.genesis import create_signed_network
-from node.setup.settings import ClientSettings, ExternalLedger, NodeSettings
+from node.consortium.network.network_file import Network
+from node.consortium.setup.cards import make_member
+from node.consortium.setup.genesis import create_signed_network
+from node.consortium.setup.settings import ClientSettings, ExternalLedger, NodeSettings
+from node.core.keys.files import load_keys
+from node.core.keys.identity import create_identity
+from node.core.keys.keyring import KeyRing
+from node.pipeline.clients.client import Client
 
 SP = "sp1"
 BROKER, INVESTOR = "broker", "investor"  # the clients' names; other investors have a number behind it

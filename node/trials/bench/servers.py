@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
-from node.nats.config import NatsServerSettings
-from node.nats.jetstream import JetStreamLedger, LedgerSettings
-from node.nats.server import EmbeddedServer
-from node.setup.data_folder import STREAM
-from node.store.store import STORE_FILE, Store
+from node.consortium.nats.config import NatsServerSettings
+from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
+from node.consortium.nats.server import EmbeddedServer
+from node.consortium.setup.data_folder import STREAM
+from node.core.store.store import STORE_FILE, Store
 from node.trials.bench.scene import SP
 from node.trials.ports import claim_ports
 

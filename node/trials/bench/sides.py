@@ -13,14 +13,14 @@ from pathlib import Path
 from statistics import median
 from typing import Any, NamedTuple
 
-from node.inspection.processes import WRITER, classify_process, format_process_name
+from node.reporting.inspection.processes import WRITER, classify_process, format_process_name
 from node.trials.bench import one_node
 from node.trials.bench.one_node import NODE, BatchTiming
 from node.trials.bench.report import BenchFigures, ProcessFigures, process_figures
 from node.trials.demo import DemoError
 
 INVESTORS = 8  # where processes are measured: judges share the relationships
-PROCESSES_MAX = 64  # of a node (node.setup.settings)
+PROCESSES_MAX = 64  # of a node (node.consortium.setup.settings)
 WARM_UP_MESSAGES = 100
 QUICK_MESSAGES = 20
 STOP_SECONDS_MAX = 600.0  # a full store is read once more when it is closed

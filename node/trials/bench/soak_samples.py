@@ -16,8 +16,8 @@ from typing import Final
 
 import psutil
 
-from node.inspection.processes import classify_process
-from node.store.store import fetch_all, read_store
+from node.core.store.store import fetch_all, read_store
+from node.reporting.inspection.processes import classify_process
 from node.trials.bench.report import BenchFigures
 from node.trials.demo.providers import DemoProvider
 

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Self
 
-from node.base.garbage_collection import rare_collections
+from node.core.base.garbage_collection import rare_collections
 from node.trials.bench.market import TradeGenerator
 from node.trials.bench.matching_report import StateFigures
 from node.trials.bench.open_state import BenchMatchingState, build_plaintexts, create_open_state

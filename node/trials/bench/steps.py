@@ -12,26 +12,26 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, TypeVar
 
-from node.clients.client import Client
-from node.contracts import attester, submissions
-from node.contracts.attester import Attester
-from node.contracts.finality import FinalityTracker
-from node.contracts.matcher import SubmissionMatcher
-from node.contracts.outcome_reporter import OutcomeReporter
-from node.contracts.records import MatchStateCache
-from node.contracts.submissions import SubmissionProcessor
-from node.inbound.intake import MessageIntake
-from node.inbound.processor import MessageProcessor
-from node.outbound.deliveries import DeliveryRouter
-from node.publishing.block_builder import BlockBuilder, UnconfirmedBlock
-from node.publishing.outbox import Outbox
-from node.publishing.publisher import Publisher
-from node.replica import replica
-from node.replica.checkpoints import CheckpointHandler
-from node.replica.entry_applier import EntryApplier
-from node.replica.replica import Replica
-from node.store import outcome_table
-from node.store.store import Job, Store
+from node.core.store import outcome_table
+from node.core.store.store import Job, Store
+from node.pipeline.clients.client import Client
+from node.pipeline.contracts import attester, submissions
+from node.pipeline.contracts.attester import Attester
+from node.pipeline.contracts.finality import FinalityTracker
+from node.pipeline.contracts.matcher import SubmissionMatcher
+from node.pipeline.contracts.outcome_reporter import OutcomeReporter
+from node.pipeline.contracts.records import MatchStateCache
+from node.pipeline.contracts.submissions import SubmissionProcessor
+from node.pipeline.inbound.intake import MessageIntake
+from node.pipeline.inbound.processor import MessageProcessor
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.block_builder import BlockBuilder, UnconfirmedBlock
+from node.pipeline.publishing.outbox import Outbox
+from node.pipeline.publishing.publisher import Publisher
+from node.pipeline.replica import replica
+from node.pipeline.replica.checkpoints import CheckpointHandler
+from node.pipeline.replica.entry_applier import EntryApplier
+from node.pipeline.replica.replica import Replica
 
 Result = TypeVar("Result")
 
@@ -62,10 +62,10 @@ TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
 )
 # Jobs of the store that are not among the functions above, by the module that they come from.
 JOBS = {
-    "node.inbound.intake": "raw_store",
-    "node.store.store": "raw_store",
-    "node.outbound.sender": "delivery",
-    "node.publishing.block_builder": "block_sign",
+    "node.pipeline.inbound.intake": "raw_store",
+    "node.core.store.store": "raw_store",
+    "node.pipeline.outbound.sender": "delivery",
+    "node.pipeline.publishing.block_builder": "block_sign",
 }
 
 

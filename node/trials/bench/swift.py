@@ -20,7 +20,7 @@ from adapters.mapping.file import load_mapping
 from adapters.mapping.mapping import BROKER, INVESTOR, RAW, SENDER, read_native, write_native
 from adapters.mapping.rules import MappingFile
 from canonical.message import Message
-from node.setup.package_data import shared_folder
+from node.consortium.setup.package_data import shared_folder
 from node.trials.bench.plain_lxml import lxml_reader
 from node.trials.bench.report import BenchFigures, build_table, format_figure
 from node.trials.bench.scene import FUNDS, Messages

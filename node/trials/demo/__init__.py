@@ -19,7 +19,7 @@ from pathlib import Path
 import structlog
 from rich.console import Console
 
-from node.base.logs import LogLevel, configure_logging
+from node.core.base.logs import LogLevel, configure_logging
 from node.trials.demo.custodians import INSTRUCTING, add_custodians, wait_for_ssis
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import EXTRA_MANAGERS, THIRD_PARTIES, build_network_plan

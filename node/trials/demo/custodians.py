@@ -16,16 +16,16 @@ from typing import Any, Final, NamedTuple
 
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
-from node.governance.act_submission import submit_entries
-from node.ledger.entry import DocumentEntry
-from node.network.loader import load_network
-from node.publishing.outbox import queue_public
-from node.register.state import NetworkState
-from node.settlement.ssi import SsiDecision, SsiProposal, build_ssi_entry
-from node.setup.node_folder import NETWORK_FILE, NODE_FILE, write_client
-from node.setup.settings import ClientSettings, load_settings
-from node.store.file import connect_for_reading
-from node.store.store import close_store, fetch_all, open_store
+from node.consortium.network.loader import load_network
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_client
+from node.consortium.setup.settings import ClientSettings, load_settings
+from node.core.ledger.entry import DocumentEntry
+from node.core.store.file import connect_for_reading
+from node.core.store.store import close_store, fetch_all, open_store
+from node.operations.governance.act_submission import submit_entries
+from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.settlement.ssi import SsiDecision, SsiProposal, build_ssi_entry
 from node.trials.demo.market import BROKER, EXTRA_MANAGERS, FIRMS, DemoFirm
 from node.trials.demo.provider_setup import build_folder_link
 from node.trials.demo.providers import DemoProvider

@@ -5,11 +5,11 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
 
-from node.ledger.tree import root
-from node.replica.replica import LedgerHead, head
-from node.store.file import connect_for_reading
-from node.store.migrations import FIRST_VERSION
-from node.store.store import StoreError, fetch_all
+from node.core.ledger.tree import root
+from node.core.store.file import connect_for_reading
+from node.core.store.migrations import FIRST_VERSION
+from node.core.store.store import StoreError, fetch_all
+from node.pipeline.replica.replica import LedgerHead, head
 from node.trials.demo.api_client import DemoApiClient
 from node.trials.demo.clients import DemoClient, DemoFixClient
 from node.trials.demo.mqtt_client import DemoMqttClient

@@ -7,7 +7,7 @@ from typing import Final
 from adapters.link import Arrival, ClientUnreachableError, Delivery
 from adapters.links.mqtt.link import MqttLink
 from adapters.links.mqtt.settings import MqttLinkSettings
-from node.clients.links import NullRejectionHandler
+from node.pipeline.clients.links import NullRejectionHandler
 from node.trials.demo.clients import AWAY_SECONDS, RawAnswer
 from node.trials.demo.market import DemoFirm
 from node.trials.demo.providers import DemoProvider

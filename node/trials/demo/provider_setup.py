@@ -18,16 +18,15 @@ from adapters.links.folder.settings import FolderLinkSettings
 from adapters.links.http.access import generate_token, token_digest
 from adapters.links.http.settings import HttpLinkSettings
 from adapters.links.mqtt.settings import MqttLinkSettings
-from node.base.private_file import write_private
-from node.clients.permissions import PageRole
-from node.keys.files import load_keys
-from node.keys.identity import create_identity
-from node.people.files import FOLDER, PersonSettings
-from node.setup.cards import make_member
-from node.setup.genesis import create_signed_network
-from node.setup.node_folder import NODE_FILE, write_node
-from node.setup.page_settings import PageSettings
-from node.setup.settings import ApiSettings, ClientSettings, EmbeddedLedger, NodeSettings
+from node.consortium.setup.cards import make_member
+from node.consortium.setup.genesis import create_signed_network
+from node.consortium.setup.node_folder import NODE_FILE, write_node
+from node.consortium.setup.page_settings import PageSettings
+from node.consortium.setup.settings import ApiSettings, ClientSettings, EmbeddedLedger, NodeSettings
+from node.core.base.private_file import write_private
+from node.core.keys.files import load_keys
+from node.core.keys.identity import create_identity
+from node.pipeline.clients.permissions import PageRole
 from node.trials.demo.market import (
     ALL_EXTRA_MANAGERS,
     BROKER,
@@ -48,6 +47,7 @@ from node.trials.demo.market import (
 )
 from node.trials.demo.providers import DemoProvider
 from node.trials.ports import claim_ports
+from node.web.users.files import FOLDER, PersonSettings
 
 POLL_SECONDS: Final = 0.2
 PORTS_PER_PROVIDER: Final = 7

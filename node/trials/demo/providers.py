@@ -36,8 +36,8 @@ class ProviderProcess(StrEnum):
 
 _CHILDREN: Final = {
     ProviderProcess.FIX: "adapters.links.fix.engine",
-    ProviderProcess.JUDGE: "node.judges.match_worker",
-    ProviderProcess.READER: "node.inbound.parse_worker",
+    ProviderProcess.JUDGE: "node.pipeline.match_workers.match_worker",
+    ProviderProcess.READER: "node.pipeline.inbound.parse_worker",
 }
 """The module that each kind of child process of the daemon runs."""
 

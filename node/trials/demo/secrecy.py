@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Final
 
-from node.setup.node_folder import NETWORK_FILE
-from node.trade_index.file import INDEX_FILE
+from node.consortium.setup.node_folder import NETWORK_FILE
+from node.reporting.trade_index.file import INDEX_FILE
 from node.trials.demo.figures import DemoFigures
 from node.trials.demo.market import EXTRA_MANAGERS, MANAGERS
 from node.trials.demo.scenario import Scenario, ScenarioBlock

@@ -9,11 +9,11 @@ from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from node.people.sessions import SIGN_IN_PATH, PageSessions
 from node.trials.demo.market import BROKER, MANAGER_A
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.report import DemoReport
 from node.trials.demo.runner import Demo
+from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 
 LOOK_SECONDS = 0.2
 REFUSALS_SHOWN_MAX = 6  # of one client

@@ -7,10 +7,10 @@ from pathlib import Path
 from random import Random
 from typing import Any, Final
 
-from node.guard.server_files import NatsStoreFiles
-from node.ledger.block import BlockFault
-from node.nats.health import find_copy_damage
-from node.setup.data_folder import STREAM
+from node.consortium.nats.health import find_copy_damage
+from node.consortium.setup.data_folder import STREAM
+from node.consortium.watchdog.server_files import NatsStoreFiles
+from node.core.ledger.block import BlockFault
 from node.trials.demo.ledger_view import head_of
 from node.trials.demo.providers import DemoProvider
 from node.trials.drill.nats_access import connect_to_server, publish_raw, query_stream_copy

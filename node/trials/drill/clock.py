@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 from typing import Final
 
-from node.inspection.heartbeat import read_heartbeat
+from node.reporting.inspection.heartbeat import read_heartbeat
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider, ProviderProcess
 from node.trials.demo.scenario_builder import build_scenario

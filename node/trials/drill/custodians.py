@@ -13,8 +13,8 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.setup.node_folder import write_client
-from node.setup.settings import ClientSettings
+from node.consortium.setup.node_folder import write_client
+from node.consortium.setup.settings import ClientSettings
 from node.trials.demo.custodians import add_custodians, custodian_name, wait_for_ssis
 from node.trials.demo.provider_setup import build_folder_link, prepare_providers
 from node.trials.demo.providers import DemoProvider

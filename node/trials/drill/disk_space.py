@@ -13,7 +13,7 @@ from typing import Final
 
 from tenacity import retry, retry_if_exception_type, stop_after_attempt
 
-from node.inspection.heartbeat import read_heartbeat
+from node.reporting.inspection.heartbeat import read_heartbeat
 from node.trials.demo.answers import REFUSED
 from node.trials.demo.market import MANAGER_A, MANAGER_B
 from node.trials.demo.provider_setup import prepare_providers

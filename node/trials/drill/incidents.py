@@ -8,8 +8,8 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.setup.cards import CARD_FILE
-from node.setup.node_folder import NETWORK_FILE, NODE_FILE
+from node.consortium.setup.cards import CARD_FILE
+from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
 from node.trials.demo.clients import DemoFixClient
 from node.trials.demo.errors import DemoError
 from node.trials.demo.market import PROVIDERS

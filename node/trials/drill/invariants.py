@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing
 from typing import Any
 
-from node.store.file import connect_for_reading
-from node.store.migrations import FIRST_VERSION
-from node.store.store import fetch_all
+from node.core.store.file import connect_for_reading
+from node.core.store.migrations import FIRST_VERSION
+from node.core.store.store import fetch_all
 from node.trials.demo.providers import DemoProvider
 
 

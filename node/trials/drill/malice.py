@@ -10,16 +10,16 @@ from typing import Final
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from node.governance.act_submission import submit_act
-from node.inspection.status import read_node_status
-from node.inspection.store_reader import open_reader
-from node.keys.files import load_keys
-from node.ledger.block import BLOCK_VERSION, Block, BlockFault, sign_block
-from node.ledger.entry import RetireEntry, encode_entry
-from node.network.act import RemoveMember
-from node.network.loader import load_network
-from node.setup.node_folder import NETWORK_FILE, NODE_FILE
-from node.setup.settings import load_settings
+from node.consortium.network.act import RemoveMember
+from node.consortium.network.loader import load_network
+from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
+from node.consortium.setup.settings import load_settings
+from node.core.keys.files import load_keys
+from node.core.ledger.block import BLOCK_VERSION, Block, BlockFault, sign_block
+from node.core.ledger.entry import RetireEntry, encode_entry
+from node.operations.governance.act_submission import submit_act
+from node.reporting.inspection.status import read_node_status
+from node.reporting.inspection.store_reader import open_reader
 from node.trials.demo.market import MANAGER_A
 from node.trials.demo.scenario import ScenarioBlock
 from node.trials.demo.scenario_builder import build_scenario

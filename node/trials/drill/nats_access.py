@@ -10,12 +10,12 @@ import nats
 import nats.errors
 from nats.aio.client import Client
 
-from node.nats.config import USER
-from node.nats.health import StreamCopy, find_stream_copy
-from node.nats.monitoring import fetch_monitoring
-from node.setup.data_folder import STREAM
-from node.setup.node_folder import NODE_FILE
-from node.setup.settings import EmbeddedLedger, load_settings
+from node.consortium.nats.config import USER
+from node.consortium.nats.health import StreamCopy, find_stream_copy
+from node.consortium.nats.monitoring import fetch_monitoring
+from node.consortium.setup.data_folder import STREAM
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import EmbeddedLedger, load_settings
 from node.trials.demo.providers import DemoProvider
 
 ANSWER_SECONDS: Final = 2.0

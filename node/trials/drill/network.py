@@ -20,10 +20,10 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Final, Self
 
-from node.base.exit_codes import FOUND, TRY_AGAIN
-from node.inspection.heartbeat import read_heartbeat
-from node.setup.node_folder import NODE_FILE, write_toml_data
-from node.store.store import StoreError
+from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
+from node.core.base.exit_codes import FOUND, TRY_AGAIN
+from node.core.store.store import StoreError
+from node.reporting.inspection.heartbeat import read_heartbeat
 from node.trials.demo.answer_checker import AnswerChecker
 from node.trials.demo.answers import CANCELLED, RECEIVED
 from node.trials.demo.errors import DemoError

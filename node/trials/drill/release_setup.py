@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from node.base.private_file import write_private
-from node.setup.node_folder import NETWORK_FILE, NODE_FILE, write_toml_data
+from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_toml_data
+from node.core.base.private_file import write_private
 from node.trials.demo.market import (
     FIRMS,
     MANAGER_G,

@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from node.inspection.status import read_node_status
-from node.inspection.store_reader import open_reader
-from node.inspection.trades import list_trades
-from node.setup.node_folder import NODE_FILE
-from node.setup.settings import load_settings
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import load_settings
+from node.reporting.inspection.status import read_node_status
+from node.reporting.inspection.store_reader import open_reader
+from node.reporting.inspection.trades import list_trades
 from node.trials.demo.market import BROKER, MANAGER_A, SECURITIES
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.secrecy import collect_words, search_files

@@ -7,8 +7,8 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.store.connections import connect
-from node.store.sqlite_pages import PAGE_BYTES
+from node.core.store.connections import connect
+from node.core.store.sqlite_pages import PAGE_BYTES
 from node.trials.demo.providers import ProviderProcess
 from node.trials.drill.bit_flip import flip_bit
 from node.trials.drill.network import DrillNetwork

@@ -9,14 +9,14 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from node.base.exit_codes import LACKS_CONTRACT
-from node.contracts.deferral import MISSING
-from node.contracts.identity import contract_id
-from node.governance.act_submission import describe_outcome, submit_act
-from node.network.act import ActivateContract
-from node.network.act_descriptions import short_contract
-from node.setup.node_folder import NODE_FILE
-from node.setup.settings import load_settings
+from node.consortium.network.act import ActivateContract
+from node.consortium.network.act_descriptions import short_contract
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import load_settings
+from node.core.base.exit_codes import LACKS_CONTRACT
+from node.operations.governance.act_submission import describe_outcome, submit_act
+from node.pipeline.contracts.deferral import MISSING
+from node.pipeline.contracts.identity import contract_id
 from node.trials.demo.errors import DemoError
 from node.trials.demo.ledger_view import entries_applied
 from node.trials.demo.market import PROVIDERS, build_network_plan

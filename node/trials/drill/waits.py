@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
-from node.ledger.block import parse_archived_block
+from node.core.ledger.block import parse_archived_block
 from node.trials.demo.answers import MATCHED, decode_fix
 from node.trials.demo.market import BROKER, MANAGER_B, build_network_plan
 from node.trials.demo.provider_setup import prepare_providers

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from canonical.message import Role
-from node.base.private_file import write_private
-from node.clients.staff import encode_staff_messages
-from node.network.network_file import Institution
+from node.consortium.network.network_file import Institution
+from node.core.base.private_file import write_private
+from node.pipeline.clients.staff import encode_staff_messages
 from node.trials.practise.outcomes import PracticeOutcome
 from node.trials.practise.steps import PracticeStep
 

@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Final
 
 from canonical.answer_status import AnswerStatus
-from node.inspection.rejections import list_rejected_messages
-from node.inspection.store_reader import StoreReader, load_current_network, open_reader
-from node.inspection.trades import list_trades_after
-from node.network.loader import load_network
-from node.setup.settings import NodeSettings
-from node.store import decrypted_table
+from node.consortium.network.loader import load_network
+from node.consortium.setup.settings import NodeSettings
+from node.core.store import decrypted_table
+from node.reporting.inspection.rejections import list_rejected_messages
+from node.reporting.inspection.store_reader import StoreReader, load_current_network, open_reader
+from node.reporting.inspection.trades import list_trades_after
 from node.trials.practise.counterparty import NAMES, PracticeCounterparty
 from node.trials.practise.messages import ClientMessages
 from node.trials.practise.outcomes import OUTCOME_TEXTS, PracticeOutcome, next_in_rotation

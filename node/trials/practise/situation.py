@@ -15,13 +15,13 @@ from canonical.contracts.facade import (
 )
 from canonical.message import Message, Role
 from canonical.result import Result
-from node.acts.offers import build_actions
-from node.acts.party_state import list_messages_in_force, load_party_state
-from node.history.message_state import find_senders
-from node.inspection.released_state import read_released_state
-from node.inspection.store_reader import StoreReader
+from node.pipeline.history.message_state import find_senders
+from node.reporting.inspection.released_state import read_released_state
+from node.reporting.inspection.store_reader import StoreReader
 from node.trials.practise.counterparty import NAMES
 from node.trials.practise.steps import PracticeSituation
+from node.web.trade_actions.offers import build_actions
+from node.web.trade_actions.party_state import list_messages_in_force, load_party_state
 
 
 @dataclass(frozen=True, slots=True)

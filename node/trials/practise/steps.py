@@ -19,8 +19,7 @@ from canonical.message import (
 )
 from canonical.result import TradeStatus
 from canonical.submission import MESSAGES_MAX
-from node.acts.offers import TradeAction
-from node.setup.page_settings import Act
+from node.consortium.setup.page_settings import Act
 from node.trials.practise.messages import (
     ClientMessages,
     ReplyBuilder,
@@ -31,6 +30,7 @@ from node.trials.practise.messages import (
     shift_commission,
 )
 from node.trials.practise.outcomes import PracticeOutcome
+from node.web.trade_actions.offers import TradeAction
 
 REST, ASK = "rest", "ask"
 FIRST, TAKE, CONSENT, REFUSE, BACK = "first", "take", "consent", "refuse", "back"

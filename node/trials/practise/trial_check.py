@@ -4,8 +4,8 @@ import tomllib
 from pathlib import Path
 
 from adapters.errors import YakujoError
-from node.network.network_file import Network
-from node.setup.package_data import shared_folder
+from node.consortium.network.network_file import Network
+from node.consortium.setup.package_data import shared_folder
 
 _ONLY = "`yakujo practise` speaks for the other side, so it runs only in a trial that `yakujo init` made"
 

@@ -1,0 +1,115 @@
+"""The command line, assembled here from one module per command.
+
+Only the module of the typed command is imported, because importing all takes a second.
+
+Exit codes for all commands: 0 done, 1 done with findings that need attention, 2 not done because of a bad
+argument, setting or file, explained in one sentence on standard error. `yakujo run` has two more.
+"""
+
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from importlib import import_module
+from inspect import getdoc
+from io import TextIOWrapper
+from typing import Annotated, Any
+
+import typer
+
+from adapters.errors import YakujoError
+from adapters.file_errors import describe_os_error
+from node.cli.command_list import COMMANDS, RootCommandGroup
+from node.core.base.exit_codes import NOT_DONE
+from node.core.base.version import describe_version
+
+TOGETHER = {
+    "approve": "decisions",
+    "withdraw": "decisions",
+    "admit": "votes",
+    "remove": "votes",
+    "replace-key": "votes",
+    "revoke": "delegate",
+    "replace-identity": "identity",
+}
+"""The module of each command that has no module of its own name."""
+
+
+PURPOSE = "Trade confirmation between brokers and institutional investors over a shared, encrypted ledger."
+
+
+def _tell(wanted: bool) -> None:  # noqa: FBT001 - the form of a callback
+    if wanted:
+        print(describe_version())
+        raise typer.Exit
+
+
+def put_together(names: Sequence[str] = COMMANDS) -> typer.Typer:
+    """Build the command line, importing only the named commands; the others are placeholders."""
+    commands = typer.Typer(
+        name="yakujo",
+        cls=RootCommandGroup,
+        help=PURPOSE,
+        epilog="Start here: yakujo init trial && yakujo check trial && yakujo run trial",
+        no_args_is_help=True,
+        add_completion=False,
+        pretty_exceptions_enable=False,
+        rich_markup_mode=None,
+    )
+    commands.callback()(_first)  # else one command alone would be run without being named
+    for name in COMMANDS:
+        command = command_of(name) if name in names else _unread
+        if isinstance(command, typer.Typer):
+            _list_whole_sentences(command)
+            commands.add_typer(command)
+        else:
+            commands.command(name)(command)
+    return commands
+
+
+def _unread() -> None:
+    """Stand in for a command that is not loaded, so that a mistyped name still gets suggestions."""
+    raise AssertionError
+
+
+def _first(
+    *,
+    version: Annotated[
+        bool, typer.Option("--version", help="Print the release, and end.", callback=_tell, is_eager=True)
+    ] = False,
+) -> None:
+    """Declare the options that precede any command."""
+
+
+def command_of(name: str) -> Any:
+    """Import the command `name`, and return its function or its group of subcommands."""
+    module = import_module(f"node.cli.{TOGETHER.get(name, name)}")
+    return getattr(module, name.replace("-", "_"))
+
+
+def _list_whole_sentences(group: typer.Typer) -> None:
+    """Make a group's help list each command's full first sentence, which Typer would truncate."""
+    for command in group.registered_commands:
+        command.short_help = _first_sentence(getdoc(command.callback))
+
+
+def _first_sentence(text: str | None) -> str:
+    assert text, "each command says what it does"
+    return " ".join(text.partition("\n\n")[0].split()).partition(". ")[0].rstrip(".")
+
+
+def typed_in(arguments: Sequence[str]) -> typer.Typer:
+    """Build the command line with only the command that `arguments` name."""
+    return put_together([word for word in arguments if not word.startswith("-")][:1])
+
+
+def app(arguments: Sequence[str] | None = None, commands: typer.Typer | None = None) -> None:
+    """Run the command in `arguments`, by default those of the process, and exit with its code."""
+    arguments = sys.argv[1:] if arguments is None else arguments
+    if isinstance(sys.stdout, TextIOWrapper):  # a terminal's character set may lack those of names
+        with suppress(OSError):  # some pipes count as files with a place, and have none
+            sys.stdout.reconfigure(errors="backslashreplace")
+    try:
+        (commands or typed_in(arguments))(arguments)
+    except (YakujoError, OSError) as error:
+        print(f"yakujo: {describe_os_error(error) if isinstance(error, OSError) else error}", file=sys.stderr)
+        sys.exit(NOT_DONE)

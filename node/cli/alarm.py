@@ -1,0 +1,68 @@
+"""`yakujo alarm`: test the delivery of alarms by webhook and mail."""
+
+import asyncio
+from datetime import UTC, datetime
+
+import typer
+
+from node.cli.options import HERE, AsJson, Folder, print_json
+from node.consortium.network.loader import load_network
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import SettingsError, load_without_clients
+from node.core.base.exit_codes import FOUND
+from node.core.base.output_model import OutputModel
+from node.operations.monitoring.notices import build_notice
+from node.operations.monitoring.receivers import NoticeDeliveryError, Send, build_senders
+
+alarm = typer.Typer(
+    name="alarm",
+    help="Check that people hear of a node's alarms.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+
+
+class AlarmTestResult(OutputModel):
+    """The result of sending a test alarm. by: webhook or mail. answer: the response, or the error."""
+
+    by: str
+    taken: bool
+    answer: str
+
+
+@alarm.callback()
+def _group() -> None:
+    """Keep `test` a command of its own, though it is the only one."""
+
+
+@alarm.command("test")
+def send_test_alarm(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Send a test notice to the webhook and the mail addresses of node.toml, and say what they answered.
+
+    It works with and without a running node. Exit code 1: at least one of them has not accepted it.
+    """
+    settings = load_without_clients(folder / NODE_FILE)
+    network = settings.network_file
+    receivers = build_senders(settings.alarms, load_network(network).time_zone if network.exists() else "UTC")
+    if not receivers:
+        raise SettingsError(
+            f"{folder / NODE_FILE} names nobody to tell of alarms: add [alarms.webhook] or [alarms.mail]"
+        )
+    found = asyncio.run(_try(settings.sp, receivers))
+    if as_json:
+        print_json(found)
+    else:
+        for one in found:
+            print(f"{one.by}: {'taken' if one.taken else 'NOT taken'}: {one.answer}")
+    raise typer.Exit(0 if all(one.taken for one in found) else FOUND)
+
+
+async def _try(sp: str, receivers: dict[str, Send]) -> list[AlarmTestResult]:
+    text = "a person asked for this notice, and nothing is wrong"
+    notice, found = build_notice(sp, "test", "test", text, datetime.now(UTC)), []
+    for name, send in receivers.items():
+        try:
+            found.append(AlarmTestResult(by=name, taken=True, answer=await send(notice)))
+        except NoticeDeliveryError as error:
+            found.append(AlarmTestResult(by=name, taken=False, answer=str(error)))
+    return found

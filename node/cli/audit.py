@@ -1,0 +1,159 @@
+"""`yakujo audit`: replay an archive and verify every result."""
+
+import asyncio
+import logging
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Annotated
+
+import structlog
+import typer
+from rich.console import Console
+from rich.table import Table
+
+from adapters.secret_files import read_secret
+from node.cli.options import (
+    HERE,
+    AsJson,
+    Folder,
+    PassphraseFile,
+    load_node_settings,
+    make_console,
+    print_json,
+)
+from node.cli.progress_bar import progress_bar
+from node.consortium.network.loader import load_network
+from node.consortium.network.network_file import Network
+from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
+from node.consortium.setup.settings import NodeSettings, SettingsError
+from node.core.base.exit_codes import FOUND
+from node.core.store.store import STORE_FILE
+from node.reporting.audit.audit import audit as audited
+from node.reporting.audit.keys import load_audit_keys, load_own_keys, no_keys
+from node.reporting.audit.report import AuditFinding, AuditReport, RelationshipAudit
+
+Archive = Annotated[
+    Path | None,
+    typer.Option(
+        metavar="FILE", help="Another store, such as a copy of another SP's yakujo.db.", show_default=False
+    ),
+]
+Keys = Annotated[
+    Path | None,
+    typer.Option(
+        metavar="DIRECTORY",
+        help="Read with these keys instead of the node's: an auditor's, or another node's.",
+        show_default=False,
+    ),
+]
+
+
+def audit(
+    folder: Folder = HERE,
+    *,
+    archive: Archive = None,
+    keys: Keys = None,
+    passphrase_file: PassphraseFile = None,
+    without_keys: Annotated[
+        bool, typer.Option("--without-keys", help="Check only what is public. Matching is not repeated.")
+    ] = False,
+    as_json: AsJson = False,
+) -> None:
+    """Check a whole archive: apply every ledger block again and compare every result.
+
+    The audit checks the signature, number and order of all blocks, why some were skipped, the tree, the
+    checkpoints and the governance acts. With keys it also checks every submission, decision, outcome and
+    attestation, and the state of the matching. It works next to a running node. It also works without one:
+    FOLDER then holds network.toml and a copy of a node's yakujo.db. It needs as much room in the temporary
+    directory as the store takes. The output names what could not be checked. Exit code 0: everything is
+    right. 1: something is wrong. 2: the audit could not be done.
+    """
+    if without_keys and keys is not None:
+        raise SettingsError("--keys and --without-keys cannot be used together")
+    settings = load_node_settings(folder) if (folder / NODE_FILE).exists() else None
+    network = _network(folder, settings)
+    path = archive or (settings.data_folder if settings is not None else folder) / STORE_FILE
+    if keys is not None:
+        reads = load_audit_keys(keys, read_secret(passphrase_file), network)
+    elif settings is not None and not without_keys:
+        reads = load_own_keys(settings, is_own=archive is None)
+    else:
+        reads = no_keys()
+    # What a replay logs, the node has logged when it was new.
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
+    with progress_bar(shown=sys.stderr.isatty()) as watcher:
+        found = asyncio.run(audited(path, network, reads, watcher))
+    if as_json:
+        print_json(found)
+    else:
+        _print(make_console(), network, found)
+    raise typer.Exit(FOUND if found.found else 0)
+
+
+def _network(folder: Path, settings: NodeSettings | None) -> Network:
+    """Load the network from a node's settings, or from the network file in a plain folder."""
+    if settings is not None:
+        return load_network(settings.network_file)
+    if not (folder / NETWORK_FILE).exists():
+        raise SettingsError(f"{folder} has neither {NODE_FILE} nor {NETWORK_FILE}: name a node's folder")
+    return load_network(folder / NETWORK_FILE)
+
+
+def _print(console: Console, network: Network, found: AuditReport) -> None:
+    table = Table(show_header=False, box=None, pad_edge=False)
+    table.add_column()
+    table.add_column(overflow="fold")
+    for name, value in _lines(network, found):
+        table.add_row(name, value)
+    console.print(table)
+    for sentence in _not_checked(network, found):
+        console.print(f"not checked: {sentence}", style="yellow", soft_wrap=True)
+    for one in found.findings:
+        console.print(f"! {_place(one)}{one.text}", style="bold red", soft_wrap=True)
+    if found.found > len(found.findings):
+        console.print(f"! and {found.found - len(found.findings):,} more", style="bold red")
+    end = f"{found.found:,} findings" if found.found else "nothing found"
+    console.print(
+        f"{found.size:,} entries in {found.seconds:,.1f} s, {found.entries_per_second:,} entries/s: {end}",
+        soft_wrap=True,
+    )
+
+
+def _lines(network: Network, found: AuditReport) -> Iterator[tuple[str, str]]:
+    yield "archive", found.archive
+    yield "network", f"{found.network}, id {found.network_id}"
+    yield "ledger", f"{found.sequence:,} blocks, {found.size:,} entries"
+    yield "root", found.root
+    yield "keys", found.keys
+    yield "right", _counted(found.checked)
+    yield "entries", _counted(found.entries)
+    yield "passed over", _counted(found.passed_over)
+    for one in found.relationships:
+        if one.replayed == "whole":
+            yield "replayed", _parties(network, one)
+
+
+def _counted(counts: Mapping[str, int]) -> str:
+    return ", ".join(f"{what} {count:,}" for what, count in counts.items()) or "none"
+
+
+def _not_checked(network: Network, found: AuditReport) -> Iterator[str]:
+    yield from found.not_checked
+    for one in found.relationships:
+        if one.replayed != "whole":
+            how = "the contract" if one.replayed == "not" else "all of the contract"
+            yield f"{how} for {_parties(network, one)}: {one.reason}"
+
+
+def _parties(network: Network, one: RelationshipAudit) -> str:
+    broker, investor = (
+        network.by_lei[lei].name if lei in network.by_lei else lei for lei in (one.broker, one.investor)
+    )
+    return f"{broker} and {investor}"
+
+
+def _place(one: AuditFinding) -> str:
+    if one.sequence is not None:
+        return f"the block at sequence {one.sequence}: "
+    return f"position {one.position}: " if one.position is not None else ""

@@ -1,0 +1,245 @@
+"""`yakujo backup`: take, list and restore encrypted incremental backups of settings, keys and store."""
+
+import asyncio
+import logging
+import sys
+from contextlib import closing, nullcontext
+from datetime import datetime
+from pathlib import Path
+from typing import Annotated
+
+import structlog
+import typer
+
+from adapters.secret_files import read_secret
+from adapters.toml_text import parse_toml
+from node.cli.market_clock import MarketClock
+from node.cli.options import (
+    HERE,
+    AsJson,
+    Folder,
+    PassphraseFile,
+    load_node_settings,
+    make_console,
+    print_json,
+)
+from node.cli.progress_bar import progress_bar
+from node.consortium.network.loader import load_network
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.setup.data_folder import save_archive_folder
+from node.consortium.setup.node_folder import NETWORK_FILE
+from node.core.base.exit_codes import FOUND
+from node.core.base.output_model import OutputModel
+from node.core.keys.grantee import load_grantee
+from node.core.store.archived_days import ArchivedDayError
+from node.core.store.connections import connect
+from node.core.store.store import STORE_FILE, read_store
+from node.operations.backup.create import BackupManifest, read_manifest, take_backup
+from node.operations.backup.restore import restore_backup, use_own_folders
+from node.operations.backup.vault import Vault, VaultError, decrypt_vault_key, read_vault_header
+from node.operations.governance.key_grants import load_grantee_keys
+from node.reporting.audit.audit import audit
+from node.reporting.audit.keys import no_keys
+from node.reporting.audit.report import AuditReport
+from node.reporting.inspection.failed_backups import record_backup_failure
+
+backup = typer.Typer(
+    name="backup",
+    help="Back up a running node, encrypted for one reader, and bring it back.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+
+Target = Annotated[
+    Path, typer.Argument(metavar="DIRECTORY", help="The directory with the backups.", show_default=False)
+]
+ReaderKey = Annotated[
+    Path,
+    typer.Option(
+        "--key",
+        metavar="READER",
+        help="The reader's folder, made by `yakujo keys reader`, for whom the backups are encrypted.",
+        show_default=False,
+    ),
+]
+
+
+class BackupListEntry(OutputModel):
+    """One row of `backup list`. sequence: that of the last ledger block in the backup."""
+
+    backup: str
+    at: datetime
+    sp: str
+    sequence: int
+    files: int
+
+
+class BackupRestoreReport(OutputModel):
+    """The result of `backup restore`.
+
+    findings: from the ledger audit. changed: settings that were adjusted.
+    """
+
+    backup: str
+    folder: str
+    sequence: int
+    root: str
+    findings: tuple[str, ...]
+    changed: tuple[str, ...] = ()
+
+
+@backup.command("take")
+def take_backup_command(
+    target: Target,
+    folder: Folder = HERE,
+    *,
+    reader: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="CARD",
+            help="For the first backup in a directory: the reader.toml of whoever can restore from it.",
+            show_default=False,
+        ),
+    ] = None,
+    keep: Annotated[
+        int | None, typer.Option(min=1, help="Delete all backups but the latest ones.", show_default=False)
+    ] = None,
+    as_json: AsJson = False,
+) -> None:
+    """Take a backup of a node, whether it runs or not.
+
+    It holds the settings, clients' files, keys and store of one moment. The directory grows by what is new
+    since the last backup. Nobody but the reader can restore from it, so keep that key off this machine.
+    """
+    card = load_grantee_keys(reader).lasting if reader is not None else None
+    settings = load_node_settings(folder)
+    # as a timer takes them
+    noted = record_backup_failure(settings.data_folder) if keep is not None else nullcontext()
+    with noted, progress_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
+        taken = take_backup(settings, folder.absolute(), target, card, keep=keep, progress=progress)
+    if as_json:
+        print_json(taken)
+        return
+    print(f"{taken.backup}: {taken.files} files, {taken.bytes:,} bytes, up to block {taken.sequence:,}")
+    print(f"{target} has grown by {taken.new_bytes:,} bytes in {taken.seconds} s")
+    if taken.forgotten:
+        print(f"{taken.forgotten} older backups are deleted")
+    if taken.elsewhere:
+        names = ", ".join(taken.elsewhere)
+        print(f"not in it, as they lie outside the node's folder: {names}. Keep copies of them")
+
+
+@backup.command("list")
+def list_all(
+    target: Target, *, key: ReaderKey, passphrase_file: PassphraseFile = None, as_json: AsJson = False
+) -> None:
+    """List the backups in a directory, the oldest first."""
+    vault = _opened(target, key, passphrase_file)
+    lists = [(name, read_manifest(vault, name)) for name in vault.list_backups()]
+    found = [
+        BackupListEntry(backup=name, at=one.at, sp=one.sp, sequence=one.sequence, files=len(one.files))
+        for name, one in lists
+    ]
+    if as_json:
+        print_json(found)
+        return
+    if not found:
+        print(f"{target} holds no backup yet")
+        return
+    clock = _clock_of(vault, lists[-1][1])
+    print(f"times by the clock of {clock.time_zone}")
+    for one in found:
+        print(f"{one.backup}  {clock.at(one.at)}  {one.sp}, {one.files} files, up to block {one.sequence:,}")
+
+
+@backup.command()
+def restore(
+    target: Target,
+    folder: Annotated[
+        Path, typer.Argument(metavar="FOLDER", help="A new folder for the node.", show_default=False)
+    ],
+    *,
+    key: ReaderKey,
+    name: Annotated[
+        str | None,
+        typer.Option("--backup", metavar="NAME", help="By default the newest.", show_default=False),
+    ] = None,
+    passphrase_file: PassphraseFile = None,
+    as_json: AsJson = False,
+) -> None:
+    """Restore a node into a new folder, and check its ledger before anybody uses it.
+
+    The check recomputes the tree over all entries and compares it with what the members have signed. Exit
+    code 1: something is wrong with the ledger; use another backup.
+    """
+    vault = _opened(target, key, passphrase_file)
+    with progress_bar(shown=sys.stderr.isatty(), what="files") as progress:
+        made = restore_backup(vault, name, folder, progress)
+    changed = use_own_folders(folder)
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
+    found = _audited(folder)
+    restored = BackupRestoreReport(
+        backup=f"{made.at:%Y%m%dT%H%M%S%fZ}",
+        folder=str(folder),
+        sequence=made.sequence,
+        root=made.root,
+        findings=tuple(one.text for one in found.findings),
+        changed=changed,
+    )
+    if as_json:
+        print_json(restored)
+    else:
+        _print(restored, _next_steps(folder))
+    raise typer.Exit(FOUND if restored.findings else 0)
+
+
+def _audited(folder: Path) -> AuditReport:
+    """Audit the ledger of a node that was just restored. Raises StoreError."""
+    store, network = folder / "data" / STORE_FILE, load_network(folder / NETWORK_FILE)
+    with closing(connect(store)) as connection:
+        save_archive_folder(connection, load_node_settings(folder))
+    try:
+        return asyncio.run(audit(store, network, no_keys()))
+    except ArchivedDayError as error:
+        text = f"all is written to {folder}, and its ledger cannot be checked yet: {error}."
+        raise ArchivedDayError(f"{text} Then run `yakujo audit {folder}`") from error
+
+
+def _next_steps(folder: Path) -> tuple[str, ...]:
+    """Return the steps that bring the node up to date; a sole member has nobody to fetch from."""
+    with closing(read_store(folder / "data" / STORE_FILE)) as connection:
+        members = load_network_state(connection, load_network(folder / NETWORK_FILE)).now.members
+    if len(members) > 1:
+        return (f"yakujo restore {folder}    fetches what came after the backup", f"yakujo run {folder}")
+    return (
+        f"yakujo rebuild {folder} --propose statement.toml    nobody else has the ledger",
+        f"yakujo rebuild {folder} --apply statement.toml",
+        f"yakujo run {folder}",
+    )
+
+
+def _print(restored: BackupRestoreReport, steps: tuple[str, ...]) -> None:
+    print(f"{restored.folder}: as of {restored.backup}, the ledger up to block {restored.sequence:,}")
+    for change in restored.changed:
+        print(change)
+    for finding in restored.findings:
+        make_console().print(f"! {finding}", style="bold red")
+    if not restored.findings:
+        print("Its ledger is what the members have signed. Next, where its old folder is out of use:")
+        for step in steps:
+            print(f"  {step}")
+
+
+def _clock_of(vault: Vault, made: BackupManifest) -> MarketClock:
+    """Return the market clock from the backup's network file; UTC if the backup lacks that file."""
+    pieces = next((file.pieces for file in made.files if file.path == NETWORK_FILE), ())
+    network = parse_toml(b"".join(map(vault.get, pieces)))
+    return MarketClock(network.get("time_zone", "UTC"))
+
+
+def _opened(target: Path, key: Path, passphrase_file: Path | None) -> Vault:
+    card = read_vault_header(target)
+    if card is None:
+        raise VaultError(f"{target} holds no backups: name the directory that `yakujo backup take` wrote to")
+    reader = load_grantee(key, read_secret(passphrase_file))
+    return Vault(target, decrypt_vault_key(card, reader.encryption.private))

@@ -1,0 +1,71 @@
+"""`yakujo check`: validate a node's settings and environment before it starts."""
+
+import asyncio
+from collections.abc import Iterator
+from pathlib import Path
+
+import typer
+from rich.table import Table
+
+from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.cli.reload import NOTHING_NEW
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import SettingsError, load_without_clients
+from node.core.base.exit_codes import FOUND
+from node.core.base.requests import NoResponseError
+from node.daemon.operator_commands import WOULD_READ, NodeNotRunningError, OperatorCommand, send_command
+from node.daemon.preflight import CheckSeverity, PreflightCheck, run_preflight
+from node.pipeline.clients.settings_files import read_loaded_settings
+
+ON_RELOAD = "on reload"
+COLOURS = {CheckSeverity.OK: "green", CheckSeverity.WARNING: "yellow", CheckSeverity.ERROR: "red"}
+
+
+def check(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Check a node before it starts: settings, network, keys, mappings, ports, folders, nats-server.
+
+    The check changes nothing and can run next to a running node: it then says what `yakujo reload` would do.
+    Exit code 1: there is at least one error.
+    """
+    found: list[PreflightCheck] = [*_checks(folder), *_on_reload(folder)]
+    if as_json:
+        print_json(found)
+    else:
+        table = Table(box=None, pad_edge=False)
+        for name in ("", "what", "finding"):
+            table.add_column(name, overflow="fold")
+        for one in found:
+            table.add_row(one.verdict.value, one.subject, one.text, style=COLOURS[one.verdict])
+        make_console().print(table)
+    raise typer.Exit(FOUND if any(one.verdict is CheckSeverity.ERROR for one in found) else 0)
+
+
+def _on_reload(folder: Path) -> Iterator[PreflightCheck]:
+    """Ask the running node what a reload would change; yield nothing if no node can answer."""
+    try:
+        settings = load_without_clients(folder / NODE_FILE)
+        if read_loaded_settings(settings.data_folder) is None:
+            return
+        outcome = send_command(settings, OperatorCommand(word=WOULD_READ))
+    except (SettingsError, NodeNotRunningError):
+        return
+    except NoResponseError as error:
+        yield PreflightCheck(subject=ON_RELOAD, verdict=CheckSeverity.WARNING, text=str(error))
+        return
+    nothing = "nothing else" if outcome.changes else "nothing"
+    for text in outcome.refused:
+        yield PreflightCheck(
+            subject=ON_RELOAD, verdict=CheckSeverity.ERROR, text=f"{nothing} would change: {text}"
+        )
+    for text in outcome.done or (() if outcome.refused else (NOTHING_NEW,)):
+        yield PreflightCheck(subject=ON_RELOAD, verdict=CheckSeverity.OK, text=text)
+
+
+def _checks(folder: Path) -> list[PreflightCheck]:
+    try:
+        settings = load_node_settings(folder)
+    except SettingsError as error:
+        return [PreflightCheck(subject="settings", verdict=CheckSeverity.ERROR, text=str(error))]
+    clients = f"{len(settings.clients)} client{'' if len(settings.clients) == 1 else 's'}"
+    read = PreflightCheck(subject="settings", verdict=CheckSeverity.OK, text=f"{settings.sp}, {clients}")
+    return [read, *asyncio.run(run_preflight(settings))]

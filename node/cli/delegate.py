@@ -1,0 +1,106 @@
+"""`yakujo delegate` and `yakujo revoke`."""
+
+from datetime import date
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from adapters.secret_files import read_secret
+from node.cli.options import (
+    IdentityFolder,
+    NetworkFile,
+    Number,
+    Output,
+    PassphraseFile,
+    Until,
+    make_console,
+)
+from node.cli.statement_files import save_statement
+from node.consortium.network.loader import load_network
+from node.consortium.setup.cards import SetupError, load_card, sign_card, validate_sp_name
+from node.consortium.setup.node_folder import write_toml
+from node.core.keys.identity import InstitutionIdentity, load_identity
+from node.operations.governance.statements import sign_delegation, sign_revocation
+
+
+def delegate(
+    identity: IdentityFolder,
+    card: Annotated[Path, typer.Argument(metavar="CARD", help="The SP's member.toml.", show_default=False)],
+    *,
+    founding: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME",
+            help="The name of a network that is being founded: sign the card for it.",
+            show_default=False,
+        ),
+    ] = None,
+    network: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="The network file of a running network: write a statement for it.",
+            show_default=False,
+        ),
+    ] = None,
+    number: Annotated[
+        int | None,
+        typer.Option(
+            min=1,
+            help="With --network: the statement's number. `yakujo members` shows the next one.",
+            show_default=False,
+        ),
+    ] = None,
+    until: Until = None,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Let an SP act for an institution: read its messages and send messages for it.
+
+    Compare the card's fingerprint with the SP over another channel. With --founding the command signs the
+    card and writes it again, for `yakujo assemble`. With --network it writes a statement, for `yakujo
+    submit`.
+    """
+    own = load_identity(identity, read_secret(passphrase_file))
+    last = until.date() if until else None
+    if founding is not None and network is None and number is None:
+        _sign(card, founding, own, last)
+    elif network is not None and number is not None and founding is None:
+        statement = sign_delegation(own, load_card(card), load_network(network), number, last)
+        save_statement(statement, output)
+        _tell_keys(card, own)
+    else:
+        raise SetupError("give either --founding NAME, or --network FILE with --number N")
+
+
+def revoke(
+    identity: IdentityFolder,
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The SP's name.", show_default=False)],
+    *,
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write an institution's statement that an SP no longer acts for it.
+
+    `yakujo submit` puts it on the ledger. From that entry on the SP cannot send messages for the institution
+    and gets no new keys to read with. It keeps what it could read before.
+    """
+    own = load_identity(identity, read_secret(passphrase_file))
+    save_statement(sign_revocation(own, validate_sp_name(sp), load_network(network), number), output)
+
+
+def _sign(path: Path, name: str, identity: InstitutionIdentity, until: date | None) -> None:
+    signed = sign_card(load_card(path), name, identity, until)
+    write_toml(path, signed)
+    make_console().print(f"Signed {path}: {identity.lei} lets {signed.member.sp} act for it in {name}.")
+    _tell_keys(path, identity)
+
+
+def _tell_keys(path: Path, identity: InstitutionIdentity) -> None:
+    """Print the fingerprints to compare before the file is passed on."""
+    card = load_card(path)
+    keys = card.delegation_fingerprint(identity.lei)
+    make_console().print(f"The keys of {card.member.sp} for {identity.lei}: {keys}")

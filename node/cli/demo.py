@@ -1,0 +1,54 @@
+"""`yakujo demo`: run a sample trading day with three nodes on this machine."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.cli.options import AsJson, make_console, print_json
+from node.consortium.setup.cards import SetupError
+from node.core.base.exit_codes import FOUND
+
+
+def demo(
+    *,
+    blocks: Annotated[int, typer.Option(min=1, max=100_000, help="The number of block trades.")] = 200,
+    seed: Annotated[int, typer.Option(help="Another seed gives other trades and mistakes.")] = 1,
+    keep: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FOLDER", help="Keep all files of nodes and clients in this folder.", show_default=False
+        ),
+    ] = None,
+    details: Annotated[bool, typer.Option("--details", help="Show all that happened, as tables.")] = False,
+    stay: Annotated[
+        bool, typer.Option("--stay", help="Go on until Ctrl-C, with pages on which the firms see their day.")
+    ] = False,
+    as_json: AsJson = False,
+) -> None:
+    """Confirm a day's trades between a broker and six asset managers through three SPs on this machine.
+
+    Exit code 1: a result differs from what the scenario expects.
+    """
+    from node.trials import demo as stage  # noqa: PLC0415 - what it imports takes a while and serves it alone
+
+    def tell(report: stage.DemoReport) -> None:
+        if as_json:
+            print_json(report)
+        else:
+            (stage.print_details if details else stage.print_summary)(report, make_console(markup=True))
+
+    def tell_pages(report: stage.DemoReport, providers: Sequence[stage.DemoProvider]) -> None:
+        tell(report)
+        if not as_json:
+            stage.print_sign_in_links(providers, make_console(markup=True))
+
+    options = stage.DemoOptions(blocks=blocks, seed=seed, folder=keep, quiet=as_json, pages=stay)
+    try:
+        report = stage.run_demo(options, tell_pages if stay else None)
+    except stage.DemoError as error:
+        raise SetupError(str(error)) from error
+    if not stay:
+        tell(report)
+    raise typer.Exit(0 if report.as_expected else FOUND)

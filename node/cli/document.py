@@ -1,0 +1,71 @@
+"""`yakujo document`: show the document behind an agreement between two institutions."""
+
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.cli.options import HERE, Folder, load_node_settings, make_console
+from node.consortium.network.act import DocumentAgreement
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.setup.cards import SetupError
+from node.core.base.private_file import write_private
+from node.operations.governance.decisions import find_proposal
+from node.operations.governance.documents import format_document, read_proposed_document
+from node.operations.governance.statements import write_opening
+from node.reporting.inspection.store_reader import open_reader
+
+
+def document(
+    name: Annotated[
+        str,
+        typer.Argument(
+            metavar="ID",
+            help="The proposal's id, or its first digits, from `yakujo decisions`.",
+            show_default=False,
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    output: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE", help="Write the document to this file instead of printing it.", show_default=False
+        ),
+    ] = None,
+    opening: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="Write the document with its key to this file, to show a third party what was agreed on.",
+            show_default=False,
+        ),
+    ] = None,
+) -> None:
+    """Show the document that two institutions agree on: rules as TOML, or a correction as it was given.
+
+    Only the nodes of the two institutions' SPs can read it. With --opening the file also holds the document's
+    key. Whoever has that file can compute the id that the ledger shows: SHA-256 over network, sides, kind,
+    text and key.
+    """
+    with open_reader(load_node_settings(folder)) as view:
+        act = find_proposal(load_network_state(view.connection, view.network), name).act
+        if not isinstance(act, DocumentAgreement):
+            raise SetupError("members vote on this in the open, without a document: see `yakujo decisions`")
+        found = read_proposed_document(view, act)
+    if opening is not None:
+        write_opening(opening, found)
+        make_console().print(f"{opening}: the document and its key", soft_wrap=True)
+    if output is not None:
+        write_private(output, format_document(found))
+        make_console().print(f"{output}: the document", soft_wrap=True)
+    if opening is None and output is None:
+        sys.stdout.write(_printable(format_document(found)))
+
+
+def _printable(text: bytes) -> str:
+    try:
+        return text.decode()
+    except UnicodeDecodeError as error:
+        raise SetupError("the document is not text: give --output FILE") from error

@@ -1,0 +1,16 @@
+"""`yakujo downgrade`: convert the store for an earlier release."""
+
+from node.cli.options import HERE, Folder, load_owner_settings, make_console
+from node.operations.recovery.downgrade import downgrade as downgraded
+
+
+def downgrade(folder: Folder = HERE) -> None:
+    """Convert the store for an earlier release, to go back to it.
+
+    Stop the node first. The command keeps what is not on the ledger: clients' messages, submissions that wait
+    to be published, answers. It moves the store into a folder next to the new one. Then run `yakujo restore`
+    and `yakujo run` of the earlier release: it fetches the ledger from the other members.
+    """
+    aside = downgraded(load_owner_settings(folder).data_folder)
+    make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)
+    make_console().print("Next: `yakujo restore` and `yakujo run` of the earlier release.")

@@ -1,0 +1,68 @@
+"""`yakujo fix reset`, `resend`, `log-off`, `log-on` and `test`: operator commands for a FIX session."""
+
+from collections.abc import Callable
+from typing import Annotated
+
+import typer
+
+from node.cli.options import HERE, AsJson, Folder
+from node.cli.reload import run_operator_order
+from node.daemon.operator_commands import OperatorCommand
+
+Client = Annotated[
+    str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
+]
+
+
+def reset(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Reset the sequence numbers of a client's session to 1, in both directions.
+
+    Agree on it with the client first: its engine must reset them as well. The node logs the client out, and
+    the numbers restart with the next logon. A message that the client may not have received is sent again
+    then, with PossResend (97).
+    """
+    run_operator_order(folder, OperatorCommand(word="reset", client=client), as_json=as_json)
+
+
+def resend(
+    client: Client,
+    number: Annotated[
+        int, typer.Argument(min=1, metavar="NUMBER", help="The first sequence number.", show_default=False)
+    ],
+    folder: Folder = HERE,
+    *,
+    as_json: AsJson = False,
+) -> None:
+    """Send messages to a client again, from a sequence number on.
+
+    They get new numbers, so that any engine accepts them, and PossResend (97). The node answers resend
+    requests (35=2) of a client's engine without this command.
+    """
+    run_operator_order(folder, OperatorCommand(word="resend", client=client, number=number), as_json=as_json)
+
+
+def log_off(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Log a client out, and reject its logons until `log-on` or a restart of the node.
+
+    Messages to the client wait.
+    """
+    run_operator_order(folder, OperatorCommand(word="log-off", client=client), as_json=as_json)
+
+
+def log_on(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Accept a client's logons again after `log-off`. If this node is the initiator, it connects."""
+    run_operator_order(folder, OperatorCommand(word="log-on", client=client), as_json=as_json)
+
+
+def send_test_request(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Send a test request (35=1) and wait for the reply. Exit code 1: the client's engine does not answer."""
+    run_operator_order(folder, OperatorCommand(word="test", client=client), as_json=as_json)
+
+
+SESSION_COMMANDS: dict[str, Callable[..., None]] = {
+    "reset": reset,
+    "resend": resend,
+    "log-off": log_off,
+    "log-on": log_on,
+    "test": send_test_request,
+}

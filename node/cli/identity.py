@@ -1,0 +1,62 @@
+"""`yakujo identity` and `yakujo replace-identity`."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from adapters.secret_files import read_secret
+from node.cli.options import IdentityFolder, NetworkFile, Number, Output, PassphraseFile, make_console
+from node.cli.statement_files import save_statement
+from node.consortium.network.act_descriptions import fingerprint
+from node.consortium.network.loader import load_network
+from node.core.keys.identity import CARD_FILE, create_identity, load_identity
+from node.operations.governance.statements import sign_identity_change
+
+
+def identity(
+    folder: Annotated[
+        Path,
+        typer.Argument(
+            metavar="FOLDER",
+            help="The folder for the identity. It is made if it does not exist.",
+            show_default=False,
+        ),
+    ],
+    *,
+    institution: Annotated[str, typer.Option(metavar="LEI", help="The institution.", show_default=False)],
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Make an institution's identity: the key with which it says which SPs act for it.
+
+    The identity stays with the institution, not with its SPs. It is not needed from day to day: keep it
+    offline, and keep a copy. An existing identity is never overwritten.
+    """
+    made = create_identity(folder, institution, read_secret(passphrase_file))
+    make_console().print(f"Made the identity of {made.lei} in {folder}: {fingerprint(made.public_text)}")
+    make_console().print(
+        f"{folder / CARD_FILE} is its public part. {folder} itself stays with the institution."
+    )
+
+
+def replace_identity(
+    identity: IdentityFolder,
+    successor: Annotated[
+        Path,
+        typer.Argument(metavar="SUCCESSOR", help="The folder of the new identity.", show_default=False),
+    ],
+    *,
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+    successor_passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write the statement that an institution signs with another identity from then on.
+
+    The old identity signs it. An institution that has lost the old identity must ask the members to found the
+    network again. `yakujo submit` puts the statement on the ledger. Then destroy the old identity.
+    """
+    old = load_identity(identity, read_secret(passphrase_file))
+    new = load_identity(successor, read_secret(successor_passphrase_file))
+    save_statement(sign_identity_change(old, new, load_network(network), number), output)

@@ -1,0 +1,44 @@
+"""`yakujo install`: install the node as a systemd service."""
+
+import os
+import shutil
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.consortium.setup.service import FOLDER, USER, register_service, write_service_files
+from node.consortium.setup.settings import SettingsError
+
+SYSTEM = Path("/")
+
+
+def install(
+    folder: Annotated[
+        Path, typer.Argument(metavar="FOLDER", help="Where the node's folder is or will be.")
+    ] = Path(FOLDER),
+    *,
+    user: Annotated[str, typer.Option(help="The user that the node runs as. It is made if need be.")] = USER,
+    root: Annotated[
+        Path, typer.Option(metavar="DIRECTORY", help="Write the files below this directory, for an image.")
+    ] = SYSTEM,
+) -> None:
+    """Make the node a service of systemd: its units, its user and its folder.
+
+    Existing settings in the folder stay as they are. Put changes to a unit into a drop-in, `systemctl edit
+    yakujo`, which later installations keep.
+    """
+    is_system = root == SYSTEM
+    if is_system and os.geteuid() != 0:
+        raise SettingsError("to install a service takes root: use sudo, or write the files below --root")
+    if is_system and shutil.which("systemctl") is None:
+        raise SettingsError("there is no systemd on this machine: run `yakujo run` under what it has instead")
+    for path in write_service_files(root, folder.absolute(), user):
+        print(f"written: {path}", file=sys.stderr)
+    if is_system:
+        register_service()
+    name = folder.absolute()
+    print(f"Next: put the node's settings into {name}, owned by {user}, and run")
+    print(f"  sudo -u {user} {Path(sys.prefix).resolve() / 'bin' / 'yakujo'} check {name}")
+    print("  sudo systemctl enable --now yakujo")

@@ -1,0 +1,41 @@
+"""`yakujo instructing`: stop or resume an institution's settlement instructions to custodians."""
+
+from typing import Annotated
+
+import typer
+
+from node.cli.options import HERE, PATIENCE, Folder, NoWait, Wait, load_node_settings, make_console
+from node.core.base.exit_codes import FOUND
+from node.operations.governance.act_submission import submit_entries
+from node.operations.governance.custodian_notes import build_instructing_switch
+from node.reporting.inspection.store_reader import open_reader
+
+
+def instructing(
+    institution: Annotated[str, typer.Argument(metavar="LEI", help="The institution.", show_default=False)],
+    folder: Folder = HERE,
+    *,
+    begins: Annotated[
+        bool,
+        typer.Option(
+            "--begin/--end", help="Whether it instructs again or no longer does.", show_default=False
+        ),
+    ],
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+) -> None:
+    """Say that an institution no longer instructs its custodians through Yakujo, or does so again.
+
+    It counts for trades that both sides agree on from then on, at all SPs of the institution. Trades agreed
+    before go on as they began: their changes and cancellations still reach the custodian, so keep its file
+    until they have settled. The first time, it begins by itself once a node has a custodian's file.
+    """
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        entry = build_instructing_switch(view, institution, begins=begins)
+        name = view.name_of(institution)
+    landed = submit_entries(settings, [entry], 0 if no_wait else wait)
+    where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
+    what = "instructs custodians again" if begins else "no longer instructs custodians"
+    make_console().print(f"{name} {what}, for what is agreed from now on: {where}")
+    raise typer.Exit(0 if landed or no_wait else FOUND)

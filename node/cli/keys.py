@@ -1,0 +1,208 @@
+"""`yakujo keys`: manage a node's keys and grant read access to messages."""
+
+from collections.abc import Sequence
+from datetime import date, datetime
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from adapters.secret_files import read_secret
+from node.cli.keys_api import api
+from node.cli.keys_own import add, key_list, protect, reader, renew
+from node.cli.options import (
+    HERE,
+    PATIENCE,
+    Folder,
+    IdentityFolder,
+    NetworkFile,
+    NoWait,
+    Number,
+    Output,
+    PassphraseFile,
+    Wait,
+    load_node_settings,
+    make_console,
+)
+from node.cli.statement_files import save_statement
+from node.consortium.network.loader import load_network
+from node.consortium.setup.cards import SetupError, validate_sp_name
+from node.consortium.setup.key_protection import load_key_protection
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.exit_codes import FOUND
+from node.core.keys.identity import load_identity
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.entry import Entry
+from node.operations.governance.act_submission import submit_entries
+from node.operations.governance.custodian_notes import instruction_grants
+from node.operations.governance.key_grants import (
+    announce_day_keys,
+    build_grants,
+    build_retirements,
+    document_grants,
+    find_sp_keys,
+    load_grantee_keys,
+    next_secrets,
+    user_action_grants,
+)
+from node.operations.governance.statements import sign_day_destruction
+from node.reporting.inspection.store_reader import open_reader
+
+DAY = ["%Y-%m-%d"]
+FROM: Any = typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False)
+TO: Any = typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
+Institution = Annotated[str, typer.Option(metavar="LEI", help="The institution.", show_default=False)]
+Day = Annotated[
+    datetime,
+    typer.Argument(
+        metavar="DAY", formats=DAY, help="The business day, such as 2026-11-20.", show_default=False
+    ),
+]
+
+keys = typer.Typer(
+    name="keys",
+    help="Manage a node's keys, and who can read which messages.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+keys.command("list")(key_list)
+for command in (add, renew, protect, reader, api):
+    keys.command()(command)
+
+
+@keys.command()
+def grant(
+    folder: Folder = HERE,
+    *,
+    institution: Institution,
+    card: Annotated[
+        Path | None,
+        typer.Option(
+            "--reader",
+            metavar="CARD",
+            help="The reader.toml of an auditor or another reader.",
+            show_default=False,
+        ),
+    ] = None,
+    sp: Annotated[
+        str | None,
+        typer.Option(metavar="SP", help="Another SP that acts for the institution.", show_default=False),
+    ] = None,
+    first: Annotated[datetime | None, FROM] = None,
+    last: Annotated[datetime | None, TO] = None,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+) -> None:
+    """Let an auditor, a trust bank or another SP read an institution's messages.
+
+    Everybody sees that access was granted; only the recipient sees to what. A grant to another SP must cover
+    all days: it then takes part at once. --from and --to are for auditors and other readers. The
+    grant includes the documents that the institution has agreed on with others, such as rules. A grant cannot
+    be taken back.
+    """
+    settings = load_node_settings(folder)
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    with open_reader(settings) as view:
+        if card is not None and sp is None:
+            later = load_grantee_keys(card)
+        elif sp is not None and card is None:
+            later = find_sp_keys(view, institution, validate_sp_name(sp))
+        else:
+            raise SetupError("give --reader CARD or --sp SP")
+        documents = document_grants(view, ring, institution, later.lasting, is_sp=sp is not None)
+        granted = build_grants(view, ring, institution, later.of_day, _date(first), _date(last))
+        following = next_secrets(view, ring, institution) if sp is not None else []
+        days = (later.of_day, _date(first), _date(last))
+        done = user_action_grants(view, institution, *days) if sp is not None else []
+        told = instruction_grants(view, institution, later.of_day) if sp is not None else []
+    what = f"documents granted: {len(documents)}; secrets granted" if documents else "secrets granted"
+    # What custodians know comes first: with the rest of it the other SP begins to instruct.
+    every = [*told, *documents, *granted, *following, *done]
+    _submit(settings, every, what, 0 if no_wait else wait, count=len(granted))
+
+
+@keys.command()
+def announce(
+    folder: Folder = HERE,
+    *,
+    institution: Institution,
+    first: Annotated[
+        datetime,
+        typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False),
+    ],
+    last: Annotated[
+        datetime, typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
+    ],
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+) -> None:
+    """Publish this SP's public keys for past days, before another SP grants it access to those days.
+
+    Access that is granted to the key of a day ends when that day's key is destroyed. Access that is granted
+    to the long-lived key does not. The node itself publishes the keys of coming days.
+    """
+    settings = load_node_settings(folder)
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    with open_reader(settings) as view:
+        entries = announce_day_keys(view, ring, institution, first.date(), last.date())
+    _submit(settings, entries, "announcements", 0 if no_wait else wait)
+
+
+@keys.command()
+def rotate(
+    folder: Folder = HERE,
+    *,
+    institution: Institution,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+) -> None:
+    """Encrypt an institution's messages with new keys from now on.
+
+    Use it when somebody may know one of today's keys. Each relationship gets a new key with its next message.
+    """
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        entries = build_retirements(view, institution)
+    _submit(settings, entries, "secrets retired", 0 if no_wait else wait)
+
+
+@keys.command()
+def shred(
+    identity: IdentityFolder,
+    day: Day,
+    *,
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write the statement that makes an institution's nodes destroy the keys to its messages of a day.
+
+    `yakujo submit` puts it on the ledger. After that nobody can read that day with what the institution's SPs
+    hold. All proofs stay valid. The other party of a trade keeps its own keys until it makes the same
+    statement.
+    """
+    own = load_identity(identity, read_secret(passphrase_file))
+    save_statement(sign_day_destruction(own, day.date(), load_network(network), number), output)
+
+
+def _submit(
+    settings: NodeSettings,
+    entries: Sequence[Entry],
+    what: str,
+    wait_seconds: float,
+    *,
+    count: int | None = None,
+) -> None:
+    """Queue entries and print whether they are on the ledger. count: the number to print, default all."""
+    if not entries:
+        make_console().print(f"{what}: none")
+        return
+    landed = submit_entries(settings, entries, wait_seconds)
+    where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
+    make_console().print(f"{what}: {len(entries) if count is None else count}, {where}")
+    raise typer.Exit(0 if landed or not wait_seconds else FOUND)
+
+
+def _date(moment: datetime | None) -> date | None:
+    return moment.date() if moment is not None else None

@@ -1,0 +1,221 @@
+"""The `yakujo keys` subcommands for this node's own keys and for readers' keys."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from adapters.durable_files import replace_durably
+from adapters.secret_files import read_secret, read_secret_text
+from node.cli.options import (
+    HERE,
+    AsJson,
+    Folder,
+    PassphraseFile,
+    load_owner_settings,
+    make_console,
+    print_json,
+)
+from node.cli.plain_table import print_wide_table
+from node.consortium.network.act_descriptions import fingerprint
+from node.consortium.setup.cards import CARD_FILE, MemberCard, build_card, check_names, load_card
+from node.consortium.setup.key_protection import load_key_protection
+from node.consortium.setup.node_folder import NODE_FILE, write_toml
+from node.consortium.setup.settings import NodeSettings, SettingsError, load_settings
+from node.core.keys.errors import WrappingError
+from node.core.keys.files import (
+    KEY_FILE,
+    NEXT_FOLDER,
+    add_institution,
+    create_keys,
+    load_keys,
+    load_next_key,
+    rewrap,
+)
+from node.core.keys.grantee import CARD_FILE as READER_CARD_FILE
+from node.core.keys.grantee import create_grantee
+from node.core.keys.pkcs11 import TokenLocation, make_token_key
+from node.core.keys.wrapping import Protection
+from node.reporting.inspection.key_list import KeyList, build_key_list
+from node.reporting.inspection.store_reader import open_reader
+
+NEXT_CARD_FILE = "member.next.toml"
+
+
+def key_list(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """List a node's keys, and for which days it can read messages.
+
+    Keys are shown as fingerprints. Compare them with those that the members and institutions have received.
+    """
+    settings = load_owner_settings(folder)
+    wrapping = load_key_protection(settings)
+    keys = load_keys(settings.keys_folder, wrapping)
+    with open_reader(settings) as view:
+        found = build_key_list(view, keys, load_next_key(settings.keys_folder, wrapping))
+    if as_json:
+        print_json(found)
+    else:
+        _print(found)
+
+
+def add(
+    folder: Folder = HERE,
+    *,
+    institution: Annotated[
+        str, typer.Option(metavar="LEI", help="An institution of the network.", show_default=False)
+    ],
+) -> None:
+    """Make keys for one more institution and put them on the SP's card, so that it can delegate.
+
+    Then restart the node so that it has the keys. After that the institution runs `yakujo delegate`, and any
+    member runs `yakujo submit`.
+    """
+    settings = load_owner_settings(folder)
+    check_names(settings.sp, [institution])
+    keys = add_institution(settings.keys_folder, institution, load_key_protection(settings))
+    path = folder / CARD_FILE
+    bic = load_card(path).member.bic if path.exists() else settings.provider_bic
+    card = build_card(settings.sp, keys, bic)
+    write_toml(path, card)
+    make_console().print(f"{path}: keys for {institution}, {card.delegation_fingerprint(institution)}")
+
+
+def renew(folder: Folder = HERE) -> None:
+    """Make the SP's next signing key, and the card with which the members vote for it.
+
+    Restart the node before the vote, so that it has both keys. It signs with the old key until more than half
+    of the members have run `yakujo replace-key`, and then with the new one. When you run this command again
+    after a completed change, the new key takes the place of the old one.
+    """
+    settings = load_owner_settings(folder)
+    wrapping = load_key_protection(settings)
+    _promote(settings)
+    made = create_keys(settings.keys_folder / NEXT_FOLDER, [], wrapping)
+    card = MemberCard(member=build_card(settings.sp, made, settings.provider_bic).member, delegations={})
+    write_toml(folder / NEXT_CARD_FILE, card)
+    key = fingerprint(card.member.signing_key)
+    make_console().print(f"{folder / NEXT_CARD_FILE}: {settings.sp} will sign with the key {key}")
+
+
+def protect(
+    folder: Folder = HERE,
+    *,
+    old_passphrase_file: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="The passphrase that protects the keys now. Leave it out if none does.",
+            show_default=False,
+        ),
+    ] = None,
+    old_settings: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="A copy of the old node.toml beside the new one, if a token protects the keys now.",
+            show_default=False,
+        ),
+    ] = None,
+    make_key: Annotated[
+        bool, typer.Option("--make-token-key", help="First make the key on the token that node.toml names.")
+    ] = False,
+) -> None:
+    """Protect the node's keys as node.toml says: by a passphrase, a PKCS#11 token, or not at all.
+
+    Stop the node and change passphrase_file or [token] in node.toml first. If the command is interrupted, run
+    it again. Existing copies of the keys keep their old protection: make new copies and destroy the old ones.
+    """
+    settings = load_owner_settings(folder)
+    if old_settings is not None and not old_settings.is_file():
+        raise SettingsError(
+            f"there is no {old_settings}: name a copy of the old node.toml, beside the new one"
+        )
+    old = (
+        load_key_protection(load_settings(old_settings)) if old_settings else read_secret(old_passphrase_file)
+    )
+    new = load_key_protection(settings)
+    if make_key:
+        make_token_key(_token_of(settings))
+    for keys_folder in (settings.keys_folder, settings.keys_folder / NEXT_FOLDER):
+        if (keys_folder / KEY_FILE).exists():
+            _rewrap(keys_folder, old, new)
+    make_console().print(f"The keys in {settings.keys_folder} are protected as {folder / NODE_FILE} says.")
+
+
+def _rewrap(folder: Path, old: Protection, new: Protection) -> None:
+    """Change what protects the keys. Raises WrappingError, which says how to name what protects them now."""
+    try:
+        rewrap(folder, old, new)
+    except WrappingError as error:
+        if old is not None:
+            raise
+        how = "Name it with --old-passphrase-file, or the old node.toml of a token with --old-settings"
+        raise WrappingError(f"{error}. {how}") from error
+
+
+def reader(
+    folder: Annotated[
+        Path,
+        typer.Argument(
+            metavar="FOLDER",
+            help="The folder for the key. It is made if it does not exist.",
+            show_default=False,
+        ),
+    ],
+    *,
+    name: Annotated[str, typer.Option(help="The reader's name.", show_default=False)],
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Make a key for an auditor or another later reader, and the card that `yakujo keys grant` needs."""
+    made = create_grantee(folder, name, read_secret(passphrase_file))
+    make_console().print(
+        f"Made the key of {made.name} in {folder}: give {folder / READER_CARD_FILE} to the member"
+        " that grants access."
+    )
+
+
+def _token_of(settings: NodeSettings) -> TokenLocation:
+    token = settings.token
+    if token is None:
+        raise SettingsError("node.toml has no [token]: add it, or leave --make-token-key out")
+    return TokenLocation(token.module, token.token, token.key, read_secret_text(token.pin_file))
+
+
+def _promote(settings: NodeSettings) -> None:
+    """Replace the old signing key with the next one, if the members have accepted it."""
+    wrapping = load_key_protection(settings)
+    following = load_next_key(settings.keys_folder, wrapping)
+    if following is None:
+        return
+    with open_reader(settings) as view:
+        found = build_key_list(view, load_keys(settings.keys_folder, wrapping), following)
+    if any(one.in_use and one.is_next for one in found.signing):
+        replace_durably(settings.keys_folder / NEXT_FOLDER / KEY_FILE, settings.keys_folder / KEY_FILE)
+
+
+def _print(found: KeyList) -> None:
+    console = make_console()
+    for one in found.signing:
+        state = "in use" if one.in_use else "the members know another key"
+        if one.is_next and not one.in_use:
+            state = "the next key, not voted for yet"
+        console.print(f"{found.sp} signs with {one.key}: {state}")
+    rows = [
+        (
+            own.lei,
+            own.keys,
+            "yes" if own.delegated else "no",
+            own.announced_until.isoformat() if own.announced_until else "-",
+            own.name,
+        )
+        for own in found.institutions
+    ]
+    names = ("institution", "keys", "delegated", "days announced until", "name")
+    print_wide_table(console, names, rows, words=len(names), again=1)
+    console.print(f"{found.secrets} day secrets are held")
+    for chain in found.chains:
+        state = "read from the beginning" if chain.complete else "earlier days are not granted yet"
+        if chain.granted:
+            state = "access starts with the next message"
+        retired = ", retired" if chain.retired else ""
+        console.print(f"{chain.broker} with {chain.investor}: last of {chain.day}{retired}; {state}")

@@ -1,0 +1,234 @@
+"""`yakujo map`: draft, try, check and test mappings without a node."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from adapters.errors import YakujoError
+from canonical.message import Role
+from node.cli.map_output import (
+    print_difference,
+    print_examples,
+    print_mapping_findings,
+    print_mapping_trial,
+    print_new_mapping,
+)
+from node.cli.options import HERE, AsJson, load_lenient_settings, make_console, print_json
+from node.consortium.setup.node_folder import NODE_FILE
+from node.core.base.exit_codes import FOUND
+from node.onboarding.mapping_tools.check import MappingFinding, check_mapping_file
+from node.onboarding.mapping_tools.client_file import read_client_file
+from node.onboarding.mapping_tools.examples import find_example_folders, run_example_cases
+from node.onboarding.mapping_tools.mapping_diff import diff_mappings, list_example_inputs
+from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, message_name, save_new_mapping
+from node.onboarding.mapping_tools.selection import (
+    NoMappingError,
+    find_fitting_mappings,
+    load_client_mappings,
+    select_mapping,
+)
+from node.onboarding.mapping_tools.trial import try_mappings
+from node.reporting.inspection.store_reader import load_current_network
+
+Sample = Annotated[
+    Path, typer.Argument(metavar="FILE", help="A file as the client sends it.", show_default=False)
+]
+Mapping = Annotated[
+    str,
+    typer.Argument(
+        metavar="MAPPING", help="A mapping file, or the name of a shipped one.", show_default=False
+    ),
+]
+NodeFolder = Annotated[
+    Path,
+    typer.Option(
+        "--node",
+        metavar="FOLDER",
+        envvar="YAKUJO_FOLDER",
+        help="The node's folder, for --client. By default the current one.",
+        show_default=False,
+    ),
+]
+
+map = typer.Typer(  # noqa: A001 - the command's name
+    name="map",
+    help="Write the mapping for a client's files: a start from a sample, trials, checks, examples.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+
+
+@map.command()
+def new(
+    sample: Sample,
+    *,
+    output: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="MAPPING",
+            help="Write the mapping to this file, and beside it what it needs. By default it is printed.",
+        ),
+    ] = None,
+    fields: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="LIST",
+            help="The client's list of its fields: CSV or .xlsx with their names and bytes, or a copybook.",
+        ),
+    ] = None,
+    role: Annotated[
+        Role | None, typer.Option(help="Who sends such files. By default the fields tell it.")
+    ] = None,
+    as_json: AsJson = False,
+) -> None:
+    """Start a mapping from a sample: its layout, and what each field probably means.
+
+    Each guess has its reason in a remark, and CHECK where it may be wrong. Where the canonical layout needs a
+    field that the sample does not seem to have, the mapping says FILL IN. What the sample states and the
+    mapping may read wrongly is listed under `undecided`; the mapping cannot be used until that is settled.
+    """
+    name = message_name(output or sample)
+    found = draft_new_mapping(read_client_file(sample), name, role, fields.read_bytes() if fields else None)
+    files = save_new_mapping(found, output) if output else []
+    if as_json:
+        print_json(found)
+    elif output:
+        print_new_mapping(make_console(), found, files, check_mapping_file(str(output)), sample)
+    else:
+        print(found.file, end="")
+
+
+@map.command()
+def check(
+    mappings: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="MAPPING...", help="Mapping files, or names of shipped ones.", show_default=False
+        ),
+    ],
+    *,
+    as_json: AsJson = False,
+) -> None:
+    """List all mistakes of mapping files, each with its line and what to write.
+
+    What a draft leaves open is listed too, and is no mistake. Exit code 1: there are mistakes.
+    """
+    found: list[MappingFinding] = [fault for mapping in mappings for fault in check_mapping_file(mapping)]
+    if as_json:
+        print_json(found)
+    else:
+        print_mapping_findings(make_console(), found)
+    raise typer.Exit(FOUND if any(not fault.is_open for fault in found) else 0)
+
+
+@map.command("try")
+def try_(
+    file: Sample,
+    *,
+    mapping: Annotated[
+        str,
+        typer.Option(
+            metavar="MAPPING",
+            help="The mapping's file, or the name of a shipped one, such as delimited/allocations.",
+        ),
+    ] = "",
+    client: Annotated[
+        str, typer.Option(metavar="CLIENT", help="The client's file, or its name: its mappings are used.")
+    ] = "",
+    node: NodeFolder = HERE,
+    messages: Annotated[
+        int, typer.Option(min=1, help="How many messages to show, rejected ones first. All are read.")
+    ] = 10,
+    as_json: AsJson = False,
+) -> None:
+    """Show how a mapping reads a file: each field of the client beside its canonical field.
+
+    Without --mapping and --client, the shipped mappings that fit the file are used. Parties, securities and
+    funds are not looked up. Exit code 1: the node would reject some of the messages.
+    """
+    if mapping and client:
+        raise YakujoError("give --mapping or --client, not both")
+    raw = read_client_file(file)
+    if client:
+        mappings = load_client_mappings(client, node)
+    elif mapping:
+        one = select_mapping(mapping, raw)
+        mappings = {one.mapping.message: one}
+    else:
+        mappings = find_fitting_mappings(raw)
+        if not mappings:
+            text = (
+                "no shipped mapping reads it. Give --mapping with one that should, to see what is wrong; "
+                "or write one with `yakujo map new`"
+            )
+            raise NoMappingError(f"{file}: {text}")
+    settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None
+    found = try_mappings(raw, mappings, load_current_network(settings) if settings else None)
+    if as_json:
+        print_json(found)
+    else:
+        print_mapping_trial(make_console(), found, messages)
+    raise typer.Exit(FOUND if found.rejected else 0)
+
+
+@map.command("test")
+def run_examples(
+    mapping: Mapping,
+    *,
+    examples: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FOLDER",
+            help="The folder with the examples. By default examples/NAME beside the mapping.",
+        ),
+    ] = None,
+    accept: Annotated[
+        bool,
+        typer.Option("--accept", help="Save the results of this run as the expected ones. Read them first."),
+    ] = False,
+    as_json: AsJson = False,
+) -> None:
+    """Run the examples of a mapping, and show which give another result than expected.
+
+    Each example is a folder: a client's file (message.*) with what it says (said.json), or a canonical
+    message or answer (object.json) with what the client receives (written.*). Exit code 1: there is another
+    result than expected.
+    """
+    found = run_example_cases(
+        select_mapping(mapping), *([examples] if examples else find_example_folders(mapping)), accept=accept
+    )
+    if as_json:
+        print_json(found)
+    else:
+        print_examples(make_console(), found)
+    raise typer.Exit(FOUND if any(one.changes and not one.accepted for one in found) else 0)
+
+
+@map.command()
+def diff(
+    old: Mapping,
+    new: Mapping,
+    files: Annotated[
+        list[Path] | None,
+        typer.Argument(
+            metavar="[FILE...]",
+            help="Files of the client. By default the examples of the old mapping.",
+            show_default=False,
+        ),
+    ] = None,
+    *,
+    as_json: AsJson = False,
+) -> None:
+    """Show what another mapping changes: in its rules, and in what is read and written with it.
+
+    Exit code 1: there are differences.
+    """
+    samples = files or list_example_inputs(*find_example_folders(old))
+    raw = read_client_file(samples[0]) if samples else b""
+    found = diff_mappings(select_mapping(old, raw), select_mapping(new, raw), samples)
+    if as_json:
+        print_json(found)
+    else:
+        print_difference(make_console(), found)
+    raise typer.Exit(FOUND if found.rules or found.files else 0)

@@ -1,0 +1,266 @@
+"""`yakujo page`: manage the users of a node's web page."""
+
+import re
+import sys
+from collections.abc import Iterable
+from datetime import datetime
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.table import Table
+
+from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.consortium.setup.data_folder import is_running
+from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
+from node.consortium.setup.settings import SettingsError, load_settings_file, load_without_clients
+from node.core.base.output_model import OutputModel
+from node.core.base.private_file import make_private_folder, write_private
+from node.pipeline.clients.permissions import PageRole
+from node.reporting.inspection.store_reader import open_reader
+from node.reporting.inspection.user_activity import UserActivity, list_user_activity
+from node.web.page.export import csv_bytes, text
+from node.web.users.files import PersonSettings, load_user_settings, user_file
+from node.web.users.origins import list_origins
+from node.web.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, hash_password
+from node.web.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
+
+TRIAL = "trial"
+DAY = ["%Y-%m-%d"]
+Name = Annotated[
+    str,
+    typer.Argument(
+        metavar="NAME", help="The name by which the person signs in, such as tanaka.", show_default=False
+    ),
+]
+
+page = typer.Typer(
+    name="page",
+    help="Let people open the node's page in a browser.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+
+
+class UserListEntry(OutputModel):
+    """One user in `yakujo page people`. is_known: the running node has loaded the user."""
+
+    name: str
+    full_name: str
+    reads: str
+    roles: tuple[PageRole, ...]
+    has_password: bool
+    is_known: bool
+
+
+@page.command()
+def trial(
+    folder: Folder = HERE,
+    *,
+    broker: Annotated[
+        bool, typer.Option("--broker", help="As the broker, to answer what you do as the asset manager.")
+    ] = False,
+) -> None:
+    """Print an address that signs you in to a trial node's page, once.
+
+    Open it in a browser on this machine within ten minutes. You are then the asset manager's person in
+    people/trial.toml, which `yakujo init` has made. To be both sides at once, open the broker's address in a
+    private window.
+    """
+    _invite(f"{TRIAL}-broker" if broker else TRIAL, folder)
+
+
+@page.command()
+def invite(name: Name, folder: Folder = HERE) -> None:
+    """Print an address that signs a person in, once: for the first time, or if the password is lost.
+
+    It counts for ten minutes. Send it to that person alone.
+    """
+    _invite(name, folder)
+
+
+@page.command()
+def add(
+    name: Name,
+    folder: Folder = HERE,
+    *,
+    full_name: Annotated[str, typer.Option(metavar="TEXT", help="As colleagues know the person.")],
+    institution: Annotated[
+        str | None,
+        typer.Option(metavar="LEI", help="The employer, whose trades the person sees.", show_default=False),
+    ] = None,
+    client: Annotated[
+        str | None,
+        typer.Option(
+            metavar="CLIENT",
+            help="Instead of --institution: the client whose copies the person may read, as at a trust bank.",
+            show_default=False,
+        ),
+    ] = None,
+    role: Annotated[
+        list[PageRole] | None,
+        typer.Option(
+            help="What the person does: look at trades, act on them, approve what colleagues do, or operate "
+            "this node. Repeat it for more.",
+            show_default="look",
+        ),
+    ] = None,
+) -> None:
+    """Write the file of a person who may open the page: people/NAME.toml.
+
+    `yakujo reload` lets the person in. To take the right away, delete the file and reload again: that signs
+    the person out.
+    """
+    file = user_file(folder, name)
+    if file.exists():
+        raise SettingsError(f"{file} exists and is not overwritten: edit it")
+    given = {"institution": institution, "client": client, "roles": [str(one) for one in role or ()]}
+    tree = {"full_name": full_name, **{key: value for key, value in given.items() if value}}
+    make_private_folder(file.parent)
+    write_toml_data(file, tree)
+    try:
+        load_settings_file(file, PersonSettings)
+    except SettingsError:
+        file.unlink()
+        raise
+    steps = (_RELOAD if _serves_page(folder) else _SERVE) + _INVITE
+    make_console().print(steps.format(file=file, folder=folder, name=name), soft_wrap=True)
+
+
+def _serves_page(folder: Path) -> bool:
+    """Return whether the settings enable the page; True if they are unreadable, as `reload` reports that."""
+    try:
+        return load_without_clients(folder / NODE_FILE).page is not None
+    except SettingsError:
+        return True
+
+
+@page.command()
+def password(name: Name, folder: Folder = HERE) -> None:
+    """Ask for a new password of a person, twice, and keep its hash in the person's file.
+
+    It counts after `yakujo reload`, which also signs the person out.
+    """
+    file = user_file(folder, name)
+    load_settings_file(file, PersonSettings)
+    text = typer.prompt("New password", hide_input=True, confirmation_prompt="The same again")
+    if not CHARACTERS_MIN <= len(text) <= CHARACTERS_MAX:
+        raise SettingsError(
+            f"a password has {CHARACTERS_MIN} to {CHARACTERS_MAX} characters: choose another one"
+        )
+    line = f'password = "{hash_password(text, DEFAULT_COST)}"\n'
+    others = re.sub(r"(?m)^password\s*=.*\n?", "", file.read_text(encoding="utf-8"))
+    write_private(file, f"{others.rstrip()}\n{line}".encode())
+    make_console().print(
+        f"{file} has the new password. It counts after `yakujo reload {folder}`.", soft_wrap=True
+    )
+
+
+@page.command()
+def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """List the people who may open the page, and what each of them sees."""
+    settings = load_lenient_settings(folder)
+    entries = PageSessions(settings.data_folder).roster.entries
+    found = [
+        UserListEntry(
+            name=name,
+            full_name=one.full_name,
+            reads=one.client or one.institution or "",
+            roles=tuple(sorted(one.roles)),
+            has_password=one.password is not None,
+            is_known=name in entries,
+        )
+        for name, one in load_user_settings(settings)[0].items()
+    ]
+    if as_json:
+        print_json(found)
+        return
+    table = Table(box=None, pad_edge=False)
+    for heading in ("name", "full name", "reads as", "roles", "password", ""):
+        table.add_column(heading, overflow="fold")
+    for one in found:
+        told = "" if one.is_known else "after `yakujo reload`"
+        has = "yes" if one.has_password else "no"
+        table.add_row(one.name, one.full_name, one.reads, ", ".join(one.roles), has, told)
+    make_console().print(table if found else "Nobody may open the page: `yakujo page add` lets people in.")
+
+
+@page.command()
+def acts(
+    folder: Folder = HERE,
+    *,
+    institution: Annotated[
+        str | None,
+        typer.Option(
+            metavar="LEI", help="Whose people; needed where the node serves several.", show_default=False
+        ),
+    ] = None,
+    first: Annotated[
+        datetime,
+        typer.Option("--from", metavar="DAY", formats=DAY, help="The first day.", show_default=False),
+    ],
+    last: Annotated[
+        datetime, typer.Option("--to", metavar="DAY", formats=DAY, help="The last day.", show_default=False)
+    ],
+    as_json: AsJson = False,
+) -> None:
+    """Export the actions and trade notes of an institution's users, by name, for an auditor.
+
+    The output is CSV that spreadsheets open: `yakujo page acts --from DAY --to DAY > acts.csv`. Days whose
+    keys were destroyed are not included.
+    """
+    settings = load_lenient_settings(folder)
+    with open_reader(settings) as view:
+        served = sorted(view.register.now.served_by(settings.sp))
+        if institution not in served and (institution is not None or len(served) != 1):
+            raise SettingsError(f"name one of these with --institution: {', '.join(served) or 'none'}")
+        found = list_user_activity(view, institution or served[0], first.date(), last.date())
+    if as_json:
+        print_json(found)
+        return
+    sys.stdout.buffer.write(format_user_actions(found))
+
+
+def format_user_actions(found: Iterable[UserActivity]) -> bytes:
+    """Format users' actions as a CSV file that spreadsheets open directly."""
+    fields = list(UserActivity.model_fields)
+    return csv_bytes(fields, [[_cell(getattr(one, name)) for name in fields] for one in found])
+
+
+def _cell(value: object) -> object:
+    if isinstance(value, datetime):
+        return value.strftime("%Y-%m-%d %H:%M:%S")
+    return text(value) if isinstance(value, str) else value
+
+
+def _invite(name: str, folder: Path) -> None:
+    settings = load_lenient_settings(folder)
+    if settings.page is None:
+        raise SettingsError(f"{settings.file} has no [page]: add it, with a port, and restart the node")
+    if not is_running(settings.data_folder):
+        raise SettingsError(f"the page is served by the running node: start it with `yakujo run {folder}`")
+    secret = PageSessions(settings.data_folder).create_link(name)
+    if secret is None:
+        raise SettingsError(_why_unknown(name, folder))
+    print(f"{list_origins(settings.page)[0]}{SIGN_IN_PATH}/{secret}")
+    minutes = ADDRESS_SECONDS / 60
+    typer.echo(f"It signs {name} in once, within {minutes:.0f} minutes.", err=True)
+
+
+def _why_unknown(name: str, folder: Path) -> str:
+    if user_file(folder, name).exists():
+        return f"the running node does not know {name} yet: run `yakujo reload {folder}` first"
+    return f"there is no {user_file(folder, name)}: `yakujo page add {name} {folder}` makes it"
+
+
+_RELOAD = """\
+Made {file}. Next:
+  yakujo reload {folder}
+"""
+_SERVE = """\
+Made {file}. This node serves no page yet. Next:
+  add [page] with a port to {folder}/node.toml, and restart the node
+"""
+_INVITE = """\
+  yakujo page invite {name} {folder}    prints an address that signs the person in, once
+  yakujo page password {name} {folder}  sets a password for later"""

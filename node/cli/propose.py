@@ -1,0 +1,405 @@
+"""`yakujo propose`: start a decision that several members or both parties must approve.
+
+Votes on members are also top-level commands.
+"""
+
+import re
+from datetime import datetime
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from adapters.secret_files import read_secret
+from canonical.contracts import DRAFTS
+from node.cli.governance_submit import submit_all_and_exit, submit_and_exit
+from node.cli.options import (
+    HERE,
+    PATIENCE,
+    AsJson,
+    Folder,
+    IdentityFolder,
+    NetworkFile,
+    NoWait,
+    Number,
+    Output,
+    PassphraseFile,
+    Wait,
+    load_node_settings,
+    make_console,
+)
+from node.cli.ssi_import import propose_details
+from node.cli.statement_files import save_statement, save_statements
+from node.cli.votes import admit, remove, replace_key
+from node.consortium.network.act import ActivateContract, SetQuorum, StopContract
+from node.consortium.network.loader import load_network
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.setup.cards import SetupError
+from node.core.keys.identity import load_identity
+from node.core.rules.document import load_rules
+from node.operations.governance.master_files import (
+    build_deadlines_vote,
+    load_member_votes,
+    load_own_changes,
+    sign_correction,
+    sign_relationship,
+)
+from node.operations.governance.statements import sign_rules_agreement, validate_act
+from node.pipeline.contracts.versions import installed_contracts
+from node.reporting.inspection.store_reader import open_reader
+
+_CONTRACT_ID = re.compile("[a-z][a-z0-9_]*/[1-9][0-9]*:[0-9a-f]{64}")
+_FRACTION = re.compile("([0-9]{1,4})/([1-9][0-9]{0,3})")
+
+propose = typer.Typer(
+    name="propose",
+    help="Propose what several members or both sides must agree on. The others approve it by its id.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+
+
+@propose.command()
+def contract(
+    name: Annotated[
+        str,
+        typer.Argument(
+            metavar="CONTRACT",
+            help="The matching version: its name, such as matching/2, or its id.",
+            show_default=False,
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    since: Annotated[
+        int | None,
+        typer.Option(
+            "--from",
+            metavar="POSITION",
+            min=0,
+            help="The number of the first entry that it judges.",
+            show_default=False,
+        ),
+    ] = None,
+    notice: Annotated[
+        int | None,
+        typer.Option(
+            metavar="POSITIONS",
+            min=0,
+            help="Start this many entries after the vote is complete.",
+            show_default=False,
+        ),
+    ] = None,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote for a matching version (contract) to judge entries, by default right after the vote.
+
+    As many members must have installed it as must vote for it. If matching is stopped, the version judges all
+    entries since the stop. Exit code 1: the vote does not count, or is not on the ledger yet.
+    """
+    if since is not None and notice is not None:
+        raise SetupError("give either --from or --notice")
+    act = validate_act(ActivateContract, {"contract": _contract_id(name), "since": since, "notice": notice})
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
+
+
+@propose.command()
+def stop(
+    folder: Folder = HERE,
+    *,
+    reason: Annotated[str, typer.Option(help="The reason. Everybody can read it.", show_default=False)] = "",
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote to stop all matching: from the next entry on no node decides anything.
+
+    Nodes still take, order and keep messages, and earlier decisions stay as they are. Matching resumes when
+    the members propose and approve a matching version, the same or another. It then judges what arrived in
+    the meantime. A third of the members is enough for a stop, unless they have decided otherwise.
+    """
+    act = validate_act(StopContract, {"reason": reason})
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
+
+
+@propose.command()
+def quorum(
+    kind: Annotated[
+        str,
+        typer.Argument(
+            metavar="KIND", help="The kind of decision, from `yakujo decisions`.", show_default=False
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    over: Annotated[
+        str | None,
+        typer.Option("--over", metavar="1/2", help="More than this part of the members.", show_default=False),
+    ] = None,
+    least: Annotated[
+        str | None,
+        typer.Option(
+            "--least",
+            metavar="2/3",
+            help="At least this part of the members, rounded up.",
+            show_default=False,
+        ),
+    ] = None,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote on how many members must vote for one kind of decision."""
+    if (over is None) == (least is None):
+        raise SetupError("give either --over or --least")
+    part, of = _fraction(over or least or "")
+    act = validate_act(SetQuorum, {"about": kind, "over": over is not None, "part": part, "of": of})
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
+
+
+@propose.command()
+def deadline(
+    times: Annotated[
+        str,
+        typer.Argument(
+            metavar="TIMES", help="Times on the trade date, such as 15:45,16:00, or none.", show_default=False
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    since: Annotated[
+        datetime,
+        typer.Option(
+            "--from", metavar="DAY", formats=["%Y-%m-%d"], help="The first trade date.", show_default=False
+        ),
+    ],
+    at_once: Annotated[
+        bool,
+        typer.Option(
+            "--allege-at-once", help="Also tell the other side at once when its message is missing."
+        ),
+    ] = False,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote on the network's deadlines: the times at which both sides are reminded of unmatched trades.
+
+    They apply to trades from the given trade date on, in all relationships whose own rules name no times. The
+    date must still be in the future when the last vote arrives.
+    """
+    act = build_deadlines_vote(times, since.date(), at_once=at_once)
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
+
+
+@propose.command()
+def rules(
+    identity: IdentityFolder,
+    document: Annotated[
+        Path, typer.Argument(metavar="DOCUMENT", help="The rules, as TOML.", show_default=False)
+    ],
+    *,
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write an institution's statement that a rules document applies between it and the other side.
+
+    The rules apply once both sides have made the same statement, to trades from the document's trade date on.
+    That date must then still be in the future. The command writes the statement and, next to it, the document
+    with its own key. An SP of the institution submits both. On the ledger only the SPs of the two sides can
+    read the document.
+    """
+    who = load_identity(identity, read_secret(passphrase_file))
+    said, made = sign_rules_agreement(who, load_rules(document), load_network(network), number)
+    save_statement(said, output, made)
+
+
+@propose.command("master-data")
+def master_data(
+    file: Annotated[
+        Path,
+        typer.Argument(
+            metavar="FILE",
+            help="TOML, in the words of a network file; or a list, as CSV or an Excel workbook.",
+            show_default=False,
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    since: Annotated[
+        datetime | None,
+        typer.Option(
+            "--from",
+            metavar="DAY",
+            formats=["%Y-%m-%d"],
+            help="The first trade date that a market is for. By default as its file says, or in a week.",
+            show_default=False,
+        ),
+    ] = None,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote on master data that all members share. Each file holds one of four kinds.
+
+    [institution] with its [[relationships]]: a new institution, which then says itself who acts for it.
+    [[securities]]: new securities, or further names of known ones. [calendar]: a market's business days, as
+    `yakujo calendar make` drafts them. [market]: clock, deadlines, settlement days and needed details of what
+    is traded there, as in conf/markets.
+
+    A list of securities has the column isin and, if you like, japan_code and name. Of a long one the
+    members vote on what is new, in parts: the other members propose the same file.
+    """
+    settings = load_node_settings(folder)
+    with open_reader(settings) as view:
+        known = frozenset(load_network_state(view.connection, view.network).now.securities)
+    acts = load_member_votes(file, since.date() if since is not None else None, known=known)
+    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json)
+
+
+@propose.command("own-data")
+def own_data(
+    identity: IdentityFolder,
+    file: Annotated[
+        Path,
+        typer.Argument(
+            metavar="FILE",
+            help="TOML, in the words of a network file; or a list, as CSV or an Excel workbook.",
+            show_default=False,
+        ),
+    ],
+    *,
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write an institution's statement of its own master data, which applies as soon as it is on the ledger.
+
+    name, bic and [[codes]]: how messages name the institution. [[funds]]: accounts that it has. [[closed]]:
+    accounts that it no longer has. `yakujo submit` puts the statement on the ledger.
+
+    A list of funds has the column account and, if you like, alias, bic, jasdec, omgeo and dtcc: by which
+    codes brokers know the fund. Several in one cell have ; between them. A long list takes several numbers:
+    the command prints them.
+    """
+    who = load_identity(identity, read_secret(passphrase_file))
+    save_statements(load_own_changes(file, who, load_network(network), number), output)
+
+
+@propose.command()
+def relationship(
+    identity: IdentityFolder,
+    *,
+    broker: Annotated[str, typer.Option(metavar="LEI", help="One side.", show_default=False)],
+    investor: Annotated[str, typer.Option(metavar="LEI", help="The other side.", show_default=False)],
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write one side's statement that it confirms trades with the other. Both must be in the network.
+
+    The relationship starts once both sides have made the statement. Until they agree on rules, all figures
+    are compared exactly and nothing is calculated.
+    """
+    who = load_identity(identity, read_secret(passphrase_file))
+    said = sign_relationship(who, load_network(network), number, (broker, investor))
+    save_statement(said, output)
+
+
+@propose.command()
+def correction(
+    identity: IdentityFolder,
+    document: Annotated[
+        Path,
+        typer.Argument(metavar="DOCUMENT", help="The message that replaces the entry's.", show_default=False),
+    ],
+    *,
+    position: Annotated[
+        int, typer.Option(min=0, help="The number of the entry to correct.", show_default=False)
+    ],
+    broker: Annotated[str, typer.Option(metavar="LEI", help="One side.", show_default=False)],
+    investor: Annotated[str, typer.Option(metavar="LEI", help="The other side.", show_default=False)],
+    network: NetworkFile,
+    number: Number,
+    output: Output = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Write one side's statement that a document replaces what an entry of the ledger says.
+
+    The correction applies once the other side has approved it. The entry itself stays. The command writes the
+    statement and, next to it, the document with its own key. An SP of the institution submits both. On the
+    ledger only the SPs of the two sides can read the document.
+    """
+    who = load_identity(identity, read_secret(passphrase_file))
+    sides = (broker, investor)
+    said, made = sign_correction(who, document, load_network(network), number, sides=sides, position=position)
+    save_statement(said, output, made)
+
+
+@propose.command()
+def details(
+    file: Annotated[
+        Path,
+        typer.Argument(
+            metavar="FILE", help="A CSV file or Excel workbook that names its columns.", show_default=False
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    institution: Annotated[
+        str, typer.Option(metavar="LEI", help="Whose standing details they are.", show_default=False)
+    ],
+    person: Annotated[
+        str,
+        typer.Option(
+            metavar="NAME",
+            help="The full name of who proposes this: that person cannot approve it.",
+            show_default=False,
+        ),
+    ],
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+) -> None:
+    """Propose where an institution's trades settle. Somebody else of the institution approves it on the page.
+
+    The columns are account, market, currency, security, since, place, agent, participant and safekeeping, and
+    if you like account_name, cash_agent and cash_account. A row whose first four are empty is for all trades;
+    since is the first settlement date.
+    """
+    count, landed = propose_details(
+        load_node_settings(folder), file, institution, person, 0 if no_wait else wait
+    )
+    where = "on the ledger" if landed else "in the outbox, not on the ledger yet"
+    make_console().print(f"standing details proposed: {count}, {where}")
+
+
+propose.command()(admit)
+propose.command()(remove)
+propose.command()(replace_key)
+
+
+def _contract_id(name: str) -> str:
+    """The id of a contract of this release, by its name; an id stays what it is. Raises SetupError."""
+    known = {one.name: one.id for one in installed_contracts().values() if one.name not in DRAFTS}
+    if (draft := name.partition(":")[0]) in DRAFTS:
+        text = f"{draft} is a draft, which may still change: no network can change to it yet"
+        raise SetupError(f"{text}. Vote for {max(known)}, or wait for the release that closes {draft}")
+    if name in known or _CONTRACT_ID.fullmatch(name):
+        return known.get(name, name)
+    if ":" in name:
+        raise SetupError(
+            f"{name} is no matching version's id: write matching/2, a colon and 64 hexadecimal digits"
+        )
+    raise SetupError(f"this release has no matching version {name}: it has {', '.join(sorted(known))}")
+
+
+def _fraction(text: str) -> tuple[int, int]:
+    if not (found := _FRACTION.fullmatch(text)):
+        raise SetupError(f"{text} is not a simple fraction: write it as 1/2")
+    return int(found[1]), int(found[2])

@@ -1,0 +1,54 @@
+"""`yakujo reload`: apply changed settings to a running node."""
+
+import sys
+from pathlib import Path
+
+import typer
+
+from node.cli.options import HERE, AsJson, Folder, print_json
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import load_without_clients
+from node.core.base.exit_codes import FOUND
+from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
+
+FAILED = "nothing has changed: correct this, and run `yakujo reload` again"
+PARTLY_FAILED = "nothing else has changed: correct this, and run `yakujo reload` again"
+NOTHING_NEW = "nothing has changed: the node knows its settings as they are"
+
+
+def reload(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Apply changed settings without a restart: clients, mappings, certificates and tokens.
+
+    It takes over all that has changed in clients/, people/ and mappings, and the certificates, passwords,
+    tokens and other files that the settings name. Of node.toml it takes over `provider_bic`, the settings of
+    the page, and `route_tls`, which encrypts connections between members. Other settings there need a
+    restart, and the command names them.
+
+    The node checks all files first, as `yakujo check` does. If one is wrong, nothing changes, and the command
+    names all mistakes. Clients that stay as they are notice nothing. The node does the same at SIGHUP. Exit
+    code 1: something is wrong, and nothing has changed, except that people whose files are gone are signed
+    out.
+    """
+    run_operator_order(
+        folder, OperatorCommand(word=READ_AGAIN), as_json=as_json, nothing=NOTHING_NEW, failed=FAILED
+    )
+
+
+def run_operator_order(
+    folder: Path, order: OperatorCommand, *, as_json: bool, nothing: str = "", failed: str = ""
+) -> None:
+    """Send an operator's order to the running node, print the result and exit.
+
+    nothing: the text if there was nothing to do. failed: the text that follows a rejection.
+    """
+    outcome = send_command(load_without_clients(folder / NODE_FILE), order)
+    if as_json:
+        print_json(outcome)
+    else:
+        for text in outcome.done or (() if outcome.refused else (nothing,)):
+            print(text)
+        for text in outcome.refused:
+            print(f"refused: {text}", file=sys.stderr)
+        if outcome.refused and failed:
+            print(PARTLY_FAILED if outcome.changes else failed, file=sys.stderr)
+    raise typer.Exit(FOUND if outcome.refused else 0)

@@ -1,0 +1,44 @@
+"""`yakujo resend`: deliver answers to a client again."""
+
+from datetime import datetime, time
+from typing import Annotated
+from zoneinfo import ZoneInfo
+
+import typer
+
+from node.cli.options import HERE, AsJson, Folder, load_node_settings
+from node.cli.reload import run_operator_order
+from node.consortium.network.loader import load_network
+from node.daemon.operator_commands import DELIVER_AGAIN, OperatorCommand
+
+
+def resend(
+    client: Annotated[
+        str, typer.Argument(metavar="CLIENT", help="The client's name, as in its file.", show_default=False)
+    ],
+    folder: Folder = HERE,
+    *,
+    reference: Annotated[
+        str, typer.Option(help="Only answers to the message with this reference, of any day.")
+    ] = "",
+    since: Annotated[
+        datetime | None,
+        typer.Option(
+            metavar="TIME",
+            formats=["%Y-%m-%dT%H:%M", "%Y-%m-%d"],
+            help="What went out since then, in the market's time zone. By default since midnight.",
+            show_default=False,
+        ),
+    ] = None,
+    as_json: AsJson = False,
+) -> None:
+    """Deliver answers to a client again, in their order, if it has lost them.
+
+    `yakujo fix resend` does so from a FIX sequence number on. The node must run. Exit code 1: it was not
+    done.
+    """
+    zone = ZoneInfo(load_network(load_node_settings(folder).network_file).time_zone)
+    start = since or datetime.combine(datetime.now(zone).date(), time())
+    first = 0 if reference and since is None else round(start.replace(tzinfo=zone).timestamp() * 1_000_000)
+    order = OperatorCommand(word=DELIVER_AGAIN, client=client, number=first, reference=reference)
+    run_operator_order(folder, order, as_json=as_json)

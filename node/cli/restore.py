@@ -1,0 +1,174 @@
+"""`yakujo restore`: replace a damaged or lost store."""
+
+import asyncio
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Annotated, NoReturn
+
+import typer
+from rich.console import Console
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
+from rich.table import Table
+
+from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.exit_codes import FOUND
+from node.core.base.logs import LogLevel, configure_logging
+from node.daemon.catch_up import catch_up as caught_up
+from node.daemon.catch_up import check_can_catch_up
+from node.operations.recovery.restore import StoreRestoreReport, restore_store
+from node.operations.recovery.salvage import SalvageReport, TableSalvageReport
+from node.pipeline.replica.replica import LedgerHead
+
+SILENT_SECONDS = 30.0
+_SILENCE = (
+    "Nothing comes from the ledger: more than half of the members' nodes must run. It goes on by itself once "
+    "they do. `yakujo status` at another member names who is away."
+)
+_NAMED = 20  # on the screen; --json has all
+
+_WORDS = {
+    "raw": "messages of clients",
+    "submission": "what was submitted for them",
+    "delivery": "answers and copies",
+    "unwritten": "answers that could not be written",
+    "refused": "refusals",
+    "sealed_day": "old days in files",
+    "part": "parts of messages",
+    "outbox": "entries to publish",
+    "set_aside": "work that is set aside",
+    "lapsed_approval": "lapsed approvals",
+    "flight": "block in flight",
+    "second_flight": "second block in flight",
+}
+
+
+def restore(
+    folder: Folder = HERE,
+    *,
+    catch_up: Annotated[
+        bool,
+        typer.Option(
+            "--catch-up/--no-catch-up",
+            help="Fetch the ledger from the other members now, or when the node runs again.",
+        ),
+    ] = True,
+    as_json: AsJson = False,
+) -> None:
+    """Replace a damaged or lost store with a new one.
+
+    The command keeps what it can read of the data that is not on the ledger: clients' messages, submissions
+    that wait to be published, answers. It moves the old files into a folder next to the new store. The rest
+    comes from the other members, of which a majority must run. Stop the node first. Exit code 1: something
+    was lost, and the output says what.
+    """
+    if catch_up:
+        check_can_catch_up(load_node_settings(folder))
+    done = salvage_store(folder)
+    if as_json:
+        print_json(done)
+    else:
+        _print(make_console(), done)
+    if catch_up:
+        _catch_up(folder)
+    elif not as_json:
+        make_console().print(
+            "Next: `yakujo run`: the node gets the ledger from the other members, then serves its clients."
+        )
+    raise typer.Exit(FOUND if done.salvaged is not None and not done.salvaged.is_whole else 0)
+
+
+def salvage_store(folder: Path) -> StoreRestoreReport:
+    """Create a new store from the data that can be salvaged, without catching up with the ledger."""
+    return restore_store(load_node_settings(folder).data_folder)
+
+
+def _catch_up(folder: Path) -> None:
+    """Fetch the ledger from the other members, showing progress."""
+    configure_logging(level=LogLevel.WARNING)  # the node has logged the rest when it was new
+    console, began = make_console(), time.monotonic()
+    columns = (TextColumn("ledger"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
+    shown = sys.stderr.isatty()
+    with Progress(*columns, console=make_console(stderr=True), transient=True, disable=not shown) as bar:
+        at = asyncio.run(_caught_up_in_sight(load_node_settings(folder), bar))
+    seconds = time.monotonic() - began
+    console.print(
+        f"Has all {at.sequence:,} blocks, {at.size:,} entries, after {seconds:.1f} s; root {at.root}."
+    )
+    console.print("Next: `yakujo run` serves its clients again.")
+
+
+async def _caught_up_in_sight(settings: NodeSettings, bar: Progress) -> LedgerHead:
+    task = bar.add_task("blocks", total=None)
+    heard = time.monotonic()
+
+    def watch(done: int, total: int) -> None:
+        nonlocal heard
+        heard = time.monotonic()
+        bar.update(task, completed=done, total=total)
+
+    telling = asyncio.create_task(_tell_silence(lambda: heard, bar.console), name="telling silence")
+    try:
+        return await caught_up(settings, watch)
+    finally:
+        telling.cancel()
+
+
+async def _tell_silence(heard: Callable[[], float], console: Console) -> NoReturn:
+    """Print what the command waits for while nothing arrives. heard: the time of the last progress."""
+    while True:
+        await asyncio.sleep(SILENT_SECONDS)
+        if time.monotonic() - heard() >= SILENT_SECONDS:
+            console.print(_SILENCE)
+
+
+def _print(console: Console, done: StoreRestoreReport) -> None:
+    if done.aside is None:
+        console.print("There was no store. A new one was made.")
+    else:
+        console.print(f"The old store is in {done.aside}.", soft_wrap=True)
+    if done.salvaged is not None:
+        _print_salvaged(console, done.salvaged)
+
+
+def _print_salvaged(console: Console, found: SalvageReport) -> None:
+    table = Table(box=None, pad_edge=False)
+    for name in ("what", "kept", "lost"):
+        table.add_column(name)
+    for one in found.tables:
+        table.add_row(_WORDS[one.table], f"{one.kept:,}", _lost(one), style="red" if _lost(one) else None)
+    console.print(table)
+    for line in _findings(found):
+        console.print(f"! {line}", style="bold red", soft_wrap=True)
+
+
+def _lost(one: TableSalvageReport) -> str:
+    """Describe what is known to be lost from a table; empty if nothing."""
+    spans = ", ".join(f"{s.first}-{s.last}" if s.last > s.first else f"{s.first}" for s in one.lost[:_NAMED])
+    said = [f"{one.lost_rows:,} (numbers {spans}{', …' if len(one.lost) > _NAMED else ''})"] if spans else []
+    if one.broken and not one.lost_rows:
+        said.append(f"{one.broken:,} that cannot be read")
+    if one.gaps:
+        said.append(f"the contents of {one.gaps} places")
+    if one.may_lack_newest:
+        said.append("perhaps the newest")
+    return "; ".join(said)
+
+
+def _findings(found: SalvageReport) -> list[str]:
+    """List the losses that need the operator's action."""
+    lines = []
+    for lost in found.lost_arrivals[:_NAMED]:
+        lines.append(f"ask {lost.client} to send {lost.origin} again")
+    if (more := len(found.lost_arrivals) - _NAMED) > 0:
+        lines.append(f"and {more:,} more: see --json")
+    if found.altered:
+        numbers = ", ".join(map(str, found.altered[:_NAMED]))
+        lines.append(f"{len(found.altered):,} messages differ from what arrived: raw {numbers}")
+    if found.parts_dropped:
+        lines.append(
+            f"{found.parts_dropped:,} parts of messages are lost: their clients must send them again"
+        )
+    return lines

@@ -1,0 +1,178 @@
+"""`yakujo rules`: show, check, compare and try the rules that a broker and an investor agree on."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from pydantic import ValidationError
+from rich.table import Table
+
+from canonical.calendar import Calendar
+from canonical.market import Market
+from canonical.rules.spread import Remainder
+from node.cli.options import AsJson, load_node_settings, make_console, print_json
+from node.cli.rules_tables import COLOURS, build_amounts_table, build_rules_table, build_steps_table
+from node.core.base.exit_codes import FOUND
+from node.core.base.toml_files import explain_errors
+from node.core.rules.description import describe_document, diff_rules
+from node.core.rules.document import RulesDocument, RulesDocumentError, load_rules, read_rules_toml
+from node.core.rules.lint import lint_rules
+from node.core.rules.trial import SampleTradeResult, calculate_sample_trade
+from node.daemon.preflight import CheckSeverity, PreflightCheck
+from node.reporting.inspection.store_reader import open_reader
+
+Document = Annotated[
+    Path,
+    typer.Argument(metavar="FILE", help="A rules document, such as conf/rules.toml.", show_default=False),
+]
+
+rules = typer.Typer(
+    name="rules",
+    help="Work with what a broker and an asset manager agree on: tolerances, commission, tax, fees, "
+    "deadlines.",
+    no_args_is_help=True,
+    rich_markup_mode=None,
+)
+
+
+@rules.command()
+def show(file: Document, *, as_json: AsJson = False) -> None:
+    """Show all rules of a document in words, with the defaults for those that it leaves out."""
+    document = load_rules(file)
+    found = describe_document(document)
+    if as_json:
+        print_json(found)
+        return
+    console = make_console()
+    console.print(f"broker {document.broker}, investor {document.investor}")
+    console.print(f"version {document.version}, for trades from {document.from_trade_date} on")
+    console.print(build_rules_table(found.rules))
+
+
+@rules.command()
+def check(file: Document, *, as_json: AsJson = False) -> None:
+    """Check a rules document before it is signed: every error with its place and remedy, and odd values.
+
+    Places in lists count from 1. Exit code 1: there is at least one error.
+    """
+    found = _checks_of_document(file)
+    if as_json:
+        print_json(found)
+    else:
+        _print_checks(found)
+    raise typer.Exit(FOUND if any(one.verdict is CheckSeverity.ERROR for one in found) else 0)
+
+
+@rules.command()
+def diff(
+    old: Annotated[Path, typer.Argument(metavar="OLD", help="The old rules document.", show_default=False)],
+    new: Annotated[Path, typer.Argument(metavar="NEW", help="The new rules document.", show_default=False)],
+    *,
+    as_json: AsJson = False,
+) -> None:
+    """Show each rule that differs between two documents, with its old and new value.
+
+    A rule that one document leaves out and the other sets to its default does not differ. Exit code 1: there
+    is at least one difference.
+    """
+    found = diff_rules(load_rules(old), load_rules(new))
+    if as_json:
+        print_json(found)
+    elif not found:
+        make_console().print("no differences")
+    else:
+        table = Table(box=None, pad_edge=False)
+        for name in ("rule", "before", "after"):
+            table.add_column(name, overflow="fold")
+        for one in found:
+            table.add_row(one.place, one.before or "-", one.after or "-")
+        make_console().print(table)
+    raise typer.Exit(FOUND if found else 0)
+
+
+@rules.command(name="try")
+def try_(
+    file: Document,
+    trade: Annotated[
+        Path,
+        typer.Argument(
+            metavar="TRADE",
+            help="A trade, such as conf/trade.toml, or a canonical message in JSON.",
+            show_default=False,
+        ),
+    ],
+    *,
+    remainder: Annotated[
+        Remainder,
+        typer.Option(help="Which fund gets the remainder of a spread amount if the rules do not say."),
+    ] = Remainder.LARGER_FRACTION,
+    node: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FOLDER",
+            help="A node's folder. Its network's current calendars and markets give the settlement date.",
+            show_default=False,
+        ),
+    ] = None,
+    as_json: AsJson = False,
+) -> None:
+    """Calculate a trade by a rules document, and show each step of the calculation.
+
+    Exit code 1: the trade cannot be calculated, and the output gives all reasons.
+    """
+    found = calculate_sample_trade(load_rules(file).rules, trade, remainder, *_master_data(node))
+    if as_json:
+        print_json(found)
+    else:
+        _print_trial(found)
+    raise typer.Exit(FOUND if found.problems else 0)
+
+
+def _checks_of_document(path: Path) -> list[PreflightCheck]:
+    """List a document's errors by place; if there are none, a success line and any advice."""
+    try:
+        document = RulesDocument.model_validate(read_rules_toml(path))
+    except RulesDocumentError as error:
+        return [PreflightCheck(subject="document", verdict=CheckSeverity.ERROR, text=str(error))]
+    except ValidationError as error:
+        faults = explain_errors(error, RulesDocument)
+        return [
+            PreflightCheck(subject=place, verdict=CheckSeverity.ERROR, text=text) for place, text in faults
+        ]
+    text = f"version {document.version}, for trades from {document.from_trade_date} on"
+    well = PreflightCheck(subject="document", verdict=CheckSeverity.OK, text=text)
+    advice = lint_rules(document)
+    return [
+        well,
+        *(PreflightCheck(subject=place, verdict=CheckSeverity.WARNING, text=text) for place, text in advice),
+    ]
+
+
+def _master_data(folder: Path | None) -> tuple[tuple[Calendar, ...], tuple[Market, ...]]:
+    """The calendars and markets that a node's network has now; none where no node is named."""
+    if folder is None:
+        return (), ()
+    with open_reader(load_node_settings(folder)) as view:
+        return view.register.now.calendars, view.register.now.markets
+
+
+def _print_trial(found: SampleTradeResult) -> None:
+    console = make_console()
+    if found.calculation is not None:
+        console.print(build_amounts_table(found.calculation))
+        console.print()
+        console.print(build_steps_table(found.calculation))
+    if found.settlement_date is not None:
+        console.print(f"settlement date: {found.settlement_date}")
+    for problem in found.problems:
+        value = f" ({problem.value})" if problem.value else ""
+        console.print(f"{problem.field}{value}: {problem.text}", style="red", soft_wrap=True)
+
+
+def _print_checks(found: list[PreflightCheck]) -> None:
+    table = Table(box=None, pad_edge=False)
+    for name in ("", "place", "finding"):
+        table.add_column(name, overflow="fold")
+    for one in found:
+        table.add_row(one.verdict.value, one.subject, one.text, style=COLOURS[one.verdict])
+    make_console().print(table)

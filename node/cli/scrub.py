@@ -1,0 +1,86 @@
+"""`yakujo scrub`: check the archive for corruption."""
+
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.console import Console
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
+
+from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
+from node.consortium.network.loader import load_network
+from node.core.base.exit_codes import FOUND
+from node.core.store.store import STORE_FILE, read_store
+from node.reporting.audit.nightly import GENTLE_SHARE
+from node.reporting.audit.scrub import ScrubReport
+from node.reporting.audit.scrub import scrub as scrubbed
+from node.reporting.audit.scrub_verifier import build_verifier
+
+_MEGABYTE = 1_000_000
+
+
+def scrub(
+    folder: Folder = HERE,
+    *,
+    gentle: Annotated[
+        bool, typer.Option("--gentle", help="Pause between reads, as the nightly scrub does.")
+    ] = False,
+    as_json: AsJson = False,
+) -> None:
+    """Read the whole archive again and check it: digest, signature and order of every block, all tables.
+
+    It works with and without a running node, and changes nothing. Exit code 1: something has changed since it
+    was written. `yakujo restore` repairs a damaged store.
+    """
+    with _bar(shown=sys.stderr.isatty()) as progress:
+        found = _scrubbed(folder, progress, gentle=gentle)
+    if as_json:
+        print_json(found)
+    else:
+        _print(make_console(), found)
+    raise typer.Exit(FOUND if found.found else 0)
+
+
+def _scrubbed(folder: Path, progress: Callable[[int, int], None], *, gentle: bool) -> ScrubReport:
+    settings = load_node_settings(folder)
+    network, path = load_network(settings.network_file), settings.data_folder / STORE_FILE
+    with closing(read_store(path)) as connection:
+        open_block, follow = build_verifier(network, connection)
+        rest = _rest if gentle else _work_on
+        return scrubbed(connection, open_block, follow=follow, progress=progress, rest=rest)
+
+
+def _rest(seconds: float) -> None:
+    time.sleep(seconds * (1 / GENTLE_SHARE - 1))
+
+
+def _work_on(_: float) -> None:
+    """Do not pause."""
+
+
+@contextmanager
+def _bar(*, shown: bool) -> Iterator[Callable[[int, int], None]]:
+    """Show a progress bar on standard error if `shown`."""
+    columns = (TextColumn("blocks"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
+    with Progress(*columns, console=Console(stderr=True), transient=True, disable=not shown) as bar:
+        task = bar.add_task("blocks", total=None)
+        yield lambda done, total: bar.update(task, completed=done, total=total)
+
+
+def _print(console: Console, found: ScrubReport) -> None:
+    for finding in found.findings:
+        where = f"sequence {finding.sequence}: " if finding.sequence is not None else ""
+        console.print(f"! {where}{finding.text}", style="bold red", soft_wrap=True)
+    if found.found > len(found.findings):
+        console.print(f"! and {found.found - len(found.findings):,} more", style="bold red")
+    rate = found.bytes / _MEGABYTE / max(found.seconds, 0.001)
+    console.print(
+        f"{found.blocks:,} blocks, {found.entries:,} entries, {found.messages:,} raw messages,"
+        f" {found.bytes / _MEGABYTE:,.1f} MB of blocks in {found.seconds:,.1f} s, {rate:,.0f} MB/s:"
+        f" {f'{found.found:,} findings' if found.found else 'nothing found'}",
+        soft_wrap=True,
+    )

@@ -1,0 +1,60 @@
+"""Import standing settlement instructions (SSIs) from a file, for `yakujo propose details`."""
+
+from pathlib import Path
+
+from node.cli.options import make_console
+from node.consortium.network_state.ledger_time import machine_clock
+from node.consortium.setup.cards import SetupError
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.identity import is_same_person
+from node.core.base.list_files import read_list_rows
+from node.operations.governance.act_submission import submit_entries
+from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, build_ssi_entry
+from node.pipeline.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi_rows
+from node.reporting.inspection.store_reader import open_reader
+from node.web.users.roster import Roster
+
+
+def propose_details(
+    settings: NodeSettings, file: Path, institution: str, person: str, wait_seconds: float
+) -> tuple[int, bool]:
+    """Propose the SSIs in a CSV file or workbook; return their count and whether they are on the ledger.
+
+    Raises SetupError, ActSubmissionError.
+    """
+    try:
+        details = parse_ssi_rows(read_list_rows(file, FIELDS, ("since",), SetupError))
+    except SsiFieldsError as error:
+        raise SetupError(f"{file}, {error}") from error
+    with open_reader(settings) as view:
+        if institution not in view.register.now.served_by(view.settings.sp):
+            raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
+        name, full_name = _identify(settings, institution, person)
+        parts = [details[first : first + DETAILS_MAX] for first in range(0, len(details), DETAILS_MAX)]
+        entries = [
+            build_ssi_entry(
+                view.register,
+                institution,
+                SsiProposal(person=name, full_name=full_name, at=machine_clock(), details=part),
+            )
+            for part in parts
+        ]
+    return len(details), submit_entries(settings, entries, wait_seconds)
+
+
+def _identify(settings: NodeSettings, institution: str, typed: str) -> tuple[str, str]:
+    """Return the sign-in name and full name of the firm's one person so called; else warn, and keep the name.
+
+    An unknown name is no error: the person may sign in at another SP, or nowhere.
+    """
+    people = (entry.person for entry in Roster(settings.data_folder).entries.values())
+    names = [(one.name, one.full_name) for one in people if one.rights.institution == institution]
+    found = [one for one in names if is_same_person([typed], one)]
+    if len(found) == 1:
+        return found[0]
+    matches = "several people" if found else "nobody"
+    make_console(stderr=True).print(
+        f'warning: --person "{typed}" matches {matches} of {institution} in `yakujo page people`. If the name'
+        " is misspelt, the proposer can approve this alone: have it turned down, and propose it again"
+    )
+    return typed, typed

@@ -1,0 +1,106 @@
+"""`yakujo stats`: report confirmation statistics from the ledger."""
+
+import asyncio
+import logging
+import sys
+from datetime import datetime
+from pathlib import Path
+from typing import Annotated
+
+import structlog
+import typer
+
+from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.cli.progress_bar import progress_bar
+from node.cli.stats_output import print_stats
+from node.core.base.exit_codes import FOUND
+from node.core.store.internal_errors import reporting_bugs
+from node.core.store.store import STORE_FILE
+from node.reporting.audit.keys import load_own_keys
+from node.reporting.inspection.store_reader import StoreReader, open_reader
+from node.reporting.stats.replay_check import build_verified_report
+from node.reporting.stats.report import FiguresReport
+from node.reporting.stats.report_builder import StatsQuery, assert_served, build_report
+from node.reporting.stats.tables import write_csv
+
+By = Annotated[
+    datetime,
+    typer.Option(
+        metavar="TIME",
+        formats=["%H:%M", "%H:%M:%S"],
+        help="A match is on time until this time of the trade date, by the clock of the trade's market.",
+    ),
+]
+Institution = Annotated[
+    str | None,
+    typer.Option(
+        metavar="LEI",
+        help="Count only this institution's relationships, with a scorecard for each counterparty. "
+        "This node's SP must act for it.",
+        show_default=False,
+    ),
+]
+At = Annotated[
+    int | None,
+    typer.Option(
+        metavar="POSITION",
+        min=0,
+        help="Count up to the entry with this number. By default everything.",
+        show_default=False,
+    ),
+]
+Sheets = Annotated[
+    Path | None,
+    typer.Option(
+        "--csv", metavar="DIRECTORY", help="Write all tables to this folder as CSV.", show_default=False
+    ),
+]
+
+
+def stats(
+    folder: Folder = HERE,
+    *,
+    institution: Institution = None,
+    by: By = "16:00",  # type: ignore[assignment] # typer reads it as it would what is typed
+    at: At = None,
+    verify: Annotated[
+        bool,
+        typer.Option(
+            "--verify",
+            help="Also repeat the matching from the archive, and say whether the numbers are the same.",
+        ),
+    ] = False,
+    sheets: Sheets = None,
+    as_json: AsJson = False,
+) -> None:
+    """Count how trades were confirmed: on time, late, still open, corrected, by whom and why.
+
+    It counts the trades that this node can read. All numbers come from the ledger alone, and times are ledger
+    time. Two nodes that can read the same trades get the same statistics for any point of the ledger.
+    docs/operators/statistics.md explains each number. Exit code 0: done. 1: with --verify, the store differs
+    from what the ledger gives. 2: the statistics could not be computed.
+    """
+    settings = load_lenient_settings(folder)
+    asked = StatsQuery(by.time(), at, institution)
+    with open_reader(settings) as view, reporting_bugs(settings.data_folder, "counting statistics"):
+        if institution is not None:
+            assert_served(view.connection, view.network, settings.sp, institution)
+        found = _verified(view, asked) if verify else build_report(view.connection, view.network, asked)
+        written = write_csv(found, sheets) if sheets is not None else []
+        if as_json:
+            print_json(found)
+        else:
+            print_stats(make_console(), view, found)
+            for path in written:
+                make_console().print(f"written: {path}", soft_wrap=True)
+    raise typer.Exit(FOUND if found.verification is not None and not found.verification.same else 0)
+
+
+def _verified(view: StoreReader, asked: StatsQuery) -> FiguresReport:
+    """Compute and verify the statistics at one ledger position, ignoring later entries."""
+    # What a replay logs, the node has logged when it was new.
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
+    keys = load_own_keys(view.settings, is_own=True)
+    with progress_bar(shown=sys.stderr.isatty()) as watcher:
+        path = view.settings.data_folder / STORE_FILE
+        return asyncio.run(build_verified_report(path, view.network, keys, asked, watcher))

@@ -1,0 +1,155 @@
+"""`yakujo status`: show a node's health."""
+
+import typer
+from rich.console import Console
+from rich.table import Table
+
+from node.cli.market_clock import MarketClock
+from node.cli.options import HERE, AsJson, Folder, make_console, print_json
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import load_valid_settings
+from node.core.base.exit_codes import FOUND, LACKS_CONTRACT
+from node.pipeline.contracts.matching_status import NodeState
+from node.reporting.audit.scrub import ScrubReport
+from node.reporting.inspection.config_errors import list_config_errors
+from node.reporting.inspection.status import NodeStatus, read_node_status
+from node.reporting.inspection.store_reader import open_reader
+
+
+def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+    """Show a node's health: ledger, other members, clients, waiting messages, trades, alarms.
+
+    Lines that begin with ! need your attention. The command works with and without a running node. Exit code
+    0: all is well. 1: something needs your attention. 2: there is no such node, or its node.toml is wrong. 3:
+    the node runs but matches nothing, because it lacks the matching version (contract) that the output names.
+    """
+    settings, unreadable = load_valid_settings(folder / NODE_FILE)
+    with open_reader(settings) as view:
+        found = read_node_status(view, list_config_errors(view, unreadable))
+        clock = MarketClock(view.network.time_zone)
+    if as_json:
+        print_json(found)
+    else:
+        print_status(found, clock, make_console())
+    if found.state is NodeState.LACKS_CONTRACT:
+        raise typer.Exit(LACKS_CONTRACT)
+    raise typer.Exit(FOUND if found.findings else 0)
+
+
+def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> None:
+    """Print a node's status: ledger, members, clients, sessions, votes and findings."""
+    table = Table(show_header=False, box=None, pad_edge=False)
+    for name, value in _lines(found, clock):
+        table.add_row(name, value)
+    console.print(table)
+    console.print(_members(found, clock))
+    for queue in found.deliveries:
+        waits = f", {queue.waiting} waiting since {clock.at(queue.oldest)}" if queue.waiting else ""
+        held = f", {queue.held_back} kept back: it hears through another provider" if queue.held_back else ""
+        console.print(f"client {queue.client}: {queue.delivered} delivered{held}{waits}")
+    for file in found.files:
+        console.print(f"file {file.name} of {file.client}: {file.stored:,} of {file.rows:,} rows taken")
+    for session in found.sessions:
+        away = "logged off by an operator" if session.held_off else "away"
+        state = "logged on" if session.connected else away
+        numbers = f"next numbers {session.next_sent} out, {session.next_received} in"
+        console.print(f"FIX {session.session} at {session.address}: {state}, {numbers}")
+    for refused in found.refused_logons:
+        times = f", {refused.times} times" if refused.times > 1 else ""
+        whose = f"of {refused.client}, " if refused.client else ""
+        console.print(
+            f"logon refused, {whose}{refused.peer}, {clock.at(refused.at)}{times}: {refused.reason}"
+        )
+    for operated in found.operated:
+        console.print(f"{clock.at(operated.at)} done for an operator: {operated.text}")
+    for vote in found.votes:
+        console.print(f"open vote {vote}. `yakujo approve` votes for it", soft_wrap=True)
+    for finding in found.findings:
+        console.print(f"! {finding}", style="bold red")
+
+
+def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
+    running = "not running"
+    if found.running:
+        running = f"running, process {found.pid}" if found.pid else "starting"
+    if found.reading:
+        running += f", {found.reading.told}"
+    last = f", last block {clock.at(found.last_block)} by {found.last_block_sp}" if found.last_block else ""
+    passed = f", {found.passed_over} blocks skipped" if found.passed_over else ""
+    agreed = f"all members have signed up to {found.agreed_size}" if found.agreed_size is not None else "open"
+    waiting = f"{found.outbox} {'entry' if found.outbox == 1 else 'entries'}"
+    disk = f"{found.disk.used_percent} % used, {_size(found.disk.free_bytes)} free"
+    return [
+        ("node", f"{found.sp}, {running}"),
+        ("processes", _processes(found)),
+        ("network", found.network),
+        ("times", f"by the clock of {clock.time_zone}"),
+        ("ledger", f"{found.sequence} blocks, {found.size} entries{last}{passed}"),
+        ("root", found.root),
+        ("ledger time", _time(found, clock)),
+        ("agreement", agreed),
+        ("watchdog", f"{found.guard.word.value}: {found.guard.text}" if found.guard else "-"),
+        ("scrub", _scrub(found.last_scrub, clock)),
+        ("unpublished", f"{waiting}{', a block is in flight' if found.in_flight else ''}"),
+        ("matching", _matching(found)),
+        ("arrived", _arrived(found)),
+        ("results", _counted(found.results)),
+        ("trades", _trades(found)),
+        ("disk", f"{disk}, store {_size(found.disk.store_bytes)}"),
+    ]
+
+
+def _processes(found: NodeStatus) -> str:
+    return ", ".join(f"{one.name} {one.memory_bytes / 1_000_000:.0f} MB" for one in found.processes) or "-"
+
+
+def _time(found: NodeStatus, clock: MarketClock) -> str:
+    if found.time is None:
+        return "none yet"
+    stands = (
+        f", does not advance: it waits for {', '.join(held)}" if (held := found.time.held_back_by) else ""
+    )
+    return f"{clock.at(found.time.at)}, {found.time.lag_seconds:.1f} s behind this clock{stands}"
+
+
+def _arrived(found: NodeStatus) -> str:
+    refused = found.refused_among_ordered
+    return _counted(found.arrivals) + (
+        f"; {refused} messages in ordered files were rejected" if refused else ""
+    )
+
+
+def _trades(found: NodeStatus) -> str:
+    waits = found.awaiting_trust_bank
+    return _counted(found.trades) + (f"; {waits} wait for a trust bank's affirmation" if waits else "")
+
+
+def _matching(found: NodeStatus) -> str:
+    if found.waits is None:
+        return "running" if found.running else "not running"
+    return f"stopped: {found.waits.text}; {found.waits.submissions} submissions wait"
+
+
+def _scrub(last: ScrubReport | None, clock: MarketClock) -> str:
+    if last is None:
+        return "none yet"
+    return f"{clock.at(last.began)}: {last.blocks} blocks, {last.found or 'no'} findings"
+
+
+def _members(found: NodeStatus, clock: MarketClock) -> Table:
+    table = Table(
+        "member", "blocks", "last block", "signed up to", "entries since", "agrees", box=None, pad_edge=False
+    )
+    for member in found.members:
+        agrees = {True: "yes", False: "NO", None: "-"}[member.agrees]
+        signed, lag = ("-" if n is None else str(n) for n in (member.signed_size, member.lag))
+        table.add_row(member.sp, str(member.blocks), clock.at(member.last_block), signed, lag, agrees)
+    return table
+
+
+def _size(count: int) -> str:
+    return f"{count / 1_000_000_000:.1f} GB" if count >= 1_000_000_000 else f"{count / 1_000_000:.1f} MB"  # noqa: PLR2004 - bytes in a GB
+
+
+def _counted(counts: dict[str, int]) -> str:
+    return ", ".join(f"{count} {name}" for name, count in counts.items()) or "none"

@@ -1,0 +1,39 @@
+"""`yakujo submit`: put an institution's signed statement on the ledger."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.cli.governance_submit import submit_all_and_exit
+from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
+from node.consortium.network.loader import load_network
+from node.operations.governance.statements import read_opening, read_statements
+
+
+def submit(
+    file: Annotated[
+        Path, typer.Argument(metavar="FILE", help="The institution's signed statement.", show_default=False)
+    ],
+    folder: Folder = HERE,
+    *,
+    document: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="The document that the statement names, as `yakujo propose` wrote it.",
+            show_default=False,
+        ),
+    ] = None,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Put an institution's signed statement on the ledger. It may be about any SP.
+
+    Any member can submit it: the institution's signature counts, not the member's. Exit code 1: the statement
+    does not count, or is not on the ledger yet.
+    """
+    settings, acts = load_node_settings(folder), read_statements(file)
+    opened = read_opening(document, load_network(settings.network_file).id) if document is not None else None
+    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json, document=opened)

@@ -1,0 +1,179 @@
+"""`yakujo today`: summarize a day's open trades by break."""
+
+import os
+import re
+from collections.abc import Sequence
+from datetime import UTC, date, datetime
+from typing import Annotated
+
+import typer
+from rich.console import Console
+from rich.table import Table
+
+from adapters.messages import render
+from node.cli.line_wrapping import WrappedText
+from node.cli.market_clock import MarketClock
+from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.cli.plain_table import escape_controls
+from node.consortium.setup.settings import SettingsError
+from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
+from node.reporting.breaks.models import Acts, OpenCause, Today, Words
+from node.reporting.inspection.store_reader import StoreReader, open_reader
+from node.reporting.trade_index.index import TradeIndex
+
+FILLING_MAX = 60.0  # seconds, for an index that has to be made first
+REFERENCES_MAX = 3
+WIDTH_MAX = 80
+
+Institution = Annotated[
+    str | None,
+    typer.Option(
+        metavar="NAME", help="Only this institution, by its name or LEI. By default each that the SP serves."
+    ),
+]
+Japanese = Annotated[
+    bool | None,
+    typer.Option(
+        "--japanese/--english",
+        help="Tell it in this language. By default in Japanese where `LANG` asks for it, else in English.",
+        show_default=False,
+    ),
+]
+
+
+def today(
+    folder: Folder = HERE,
+    *,
+    institution: Institution = None,
+    day: Annotated[
+        datetime | None,
+        typer.Option(
+            metavar="DAY",
+            formats=["%Y-%m-%d"],
+            help="The trade date. By default the latest that has trades.",
+            show_default=False,
+        ),
+    ] = None,
+    japanese: Japanese = None,
+    as_json: AsJson = False,
+) -> None:
+    """Show how many trades are open, why, and who must act, from each institution's side.
+
+    Trades with the same cause are grouped together. `yakujo why` explains a single one.
+    """
+    settings = load_lenient_settings(folder)
+    with TradeIndex(settings.data_folder) as index, open_reader(settings) as view:
+        asked = day.date() if day is not None else None
+        found = [
+            summarize_day(view, index, lei, asked, datetime.now(UTC), seconds_max=FILLING_MAX)
+            for lei in list_served_leis(view, institution)
+        ]
+        earlier = [index.open_before(one.institution_lei, one.day, 1) for one in found]
+        clock = MarketClock(view.network.time_zone)
+    if as_json:
+        print_json(found)
+        return
+    console, language = make_narrow_console(), terminal_language(japanese=japanese)
+    if not found:
+        console.print("this SP serves no institution")
+    for number, (one, before) in enumerate(zip(found, earlier, strict=True)):
+        console.print("\n" if number else "", end="")
+        _print(console, one, clock, before[0].trade_date if before else None, language)
+
+
+def terminal_language(*, japanese: bool | None) -> str:
+    """Return the language that the option asks for, else that of the terminal."""
+    if japanese is not None:
+        return "ja" if japanese else "en"
+    set_to = (os.environ.get(name) for name in ("LC_ALL", "LC_MESSAGES", "LANG"))  # the first one counts
+    return "ja" if re.match(r"ja(?![a-z])", next(filter(None, set_to), "")) else "en"
+
+
+def list_served_leis(view: StoreReader, name: str | None) -> list[str]:
+    """List the LEIs of the institutions served, or only of the one `name` matches. Raises SettingsError."""
+    known = view.register.now.by_lei
+    leis = sorted(view.register.served_by(view.settings.sp), key=lambda lei: known[lei].name)
+    if name is None:
+        return leis
+    chosen = [lei for lei in leis if name.casefold() in (lei.casefold(), known[lei].name.casefold())]
+    if not chosen:
+        names = ", ".join(known[lei].name for lei in leis) or "none"
+        raise SettingsError(f"this SP does not serve {name}: it serves {names}")
+    return chosen
+
+
+def make_narrow_console() -> Console:
+    """Create a console of at most 80 columns, for readable prose."""
+    console = make_console()
+    console.width = min(console.width, WIDTH_MAX)
+    return console
+
+
+def choose_translation(words: Words, language: str) -> str:
+    """Return a text in the requested language, with control characters escaped."""
+    return escape_controls(words.ja if language == "ja" else words.en)
+
+
+def _print(console: Console, one: Today, clock: MarketClock, earlier: date | None, language: str) -> None:
+    """Print one institution's day. earlier: the latest earlier trade date with open trades."""
+    console.print(escape_controls(one.institution), style="dim")
+    console.print(WrappedText(choose_translation(one.headline, language), "bold"))
+    console.print(_when(one, clock, language), style="dim")
+    waiting = [cause for cause in one.causes if cause.acts is Acts.THEY]
+    needing = [cause for cause in one.causes if cause.acts is not Acts.THEY]
+    for heading, causes in (
+        ("section_delayed", one.delayed),
+        ("terminal_need_you", [cause for cause in needing if not cause.one_sided]),
+        ("terminal_one_sided", [cause for cause in needing if cause.one_sided]),
+        ("section_rejected", one.rejected),
+        ("terminal_wait", waiting),
+        ("section_settlement", one.settlement),
+    ):
+        if causes:
+            console.print(f"\n{render(language, heading)}", style="bold")
+            console.print(_table(causes, language))
+    for line in _below(one, earlier, language):
+        console.print()
+        console.print(WrappedText(line))
+
+
+def _when(one: Today, clock: MarketClock, language: str) -> str:
+    at, until = clock.at(one.at)[11:16], clock.at(one.deadline)[11:16]
+    place = clock.time_zone.rpartition("/")[2].replace("_", " ")
+    deadline = render(language, "terminal_deadline", time=until) if one.deadline else ""
+    return render(language, "terminal_as_of", day=one.day, time=at, place=place) + deadline
+
+
+def _table(causes: Sequence[OpenCause], language: str) -> Table:
+    """Build a table of breaks, with the number of trades for each."""
+    table = Table.grid(padding=(0, 2))
+    table.add_column(justify="right", no_wrap=True)
+    table.add_column(overflow="fold")
+    for cause in causes:
+        table.add_row(str(cause.count), WrappedText(choose_translation(cause.title, language), "bold"))
+        table.add_row("", WrappedText(choose_translation(cause.text, language)))
+        if cause.step is not None:
+            table.add_row("", WrappedText(choose_translation(cause.step, language), "green"))
+        if cause.rows and (
+            cause.count > 1 or cause.step is None or (cause.rows[0].reference or "") not in cause.step.en
+        ):
+            table.add_row("", WrappedText(format_references(cause, language), "dim"))
+    return table
+
+
+def format_references(cause: OpenCause, language: str) -> str:
+    """Format the first few references of a break's trades, for use with `yakujo why`."""
+    names = list(dict.fromkeys(row.reference or row.trade for row in cause.rows))
+    shown = ", ".join(map(escape_controls, names[:REFERENCES_MAX]))
+    every = cause.count if cause.more else len(names)
+    more = every - min(len(names), REFERENCES_MAX)
+    return render(language, "and_more", names=shown, count=more) if more > 0 else shown
+
+
+def _below(one: Today, earlier: date | None, language: str) -> list[str]:
+    """Return the further lines that follow the summary sentence."""
+    told = [render(language, "terminal_unknown", count=one.unknown)] if one.unknown else []
+    if earlier is not None:
+        code = "terminal_earlier_many" if one.earlier >= EARLIER_MAX else "terminal_earlier"
+        told.append(render(language, code, count=one.earlier, day=earlier))
+    return told

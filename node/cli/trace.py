@@ -1,0 +1,74 @@
+"""`yakujo trace`: show the history of a trade or message."""
+
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.cli.market_clock import MarketClock
+from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.cli.trace_detail import print_trace
+from node.cli.trace_summary import print_timeline, print_trace_summary
+from node.core.base.private_file import name_file_in_errors
+from node.reporting.inspection.rejections import read_rejection_texts
+from node.reporting.inspection.store_reader import open_reader
+from node.reporting.inspection.trade_trace import iter_raw_files
+from node.reporting.inspection.trade_trace import trace as traced
+
+
+def trace(
+    name: Annotated[
+        str,
+        typer.Argument(
+            metavar="REF",
+            help="A client's reference, the id of a trade or delivery, the SHA-256 of raw bytes, "
+            "raw:12 for a received message, or position:34 for an entry of the ledger.",
+            show_default=False,
+        ),
+    ],
+    folder: Folder = HERE,
+    *,
+    canonical: Annotated[
+        bool, typer.Option("--canonical", help="Show all fields as they were read.")
+    ] = False,
+    full: Annotated[
+        bool, typer.Option("--full", help="Show each message and answer in full, and what was passed over.")
+    ] = False,
+    save: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="DIRECTORY",
+            help="Write all raw messages and answers to this folder.",
+            show_default=False,
+        ),
+    ] = None,
+    as_json: AsJson = False,
+) -> None:
+    """Show the status of a trade, the reasons and its history, or why a message was rejected.
+
+    With --full it shows each message as it arrived and as it was read, its entry number on the ledger, the
+    results, and each answer that a client received. Exit code 2: nothing has this name.
+    """
+    with open_reader(load_lenient_settings(folder)) as view:
+        found = traced(view, name)
+        clock = MarketClock(view.network.time_zone)
+        refusals = read_rejection_texts(view, [said.source for said in found.messages])
+        if save is not None:
+            _save(iter_raw_files(view, found), save)
+    if as_json:
+        print_json(found)
+        return
+    console = make_console()
+    print_trace_summary(console, found, refusals)
+    if full or canonical:
+        print_trace(console, found, clock, in_full=canonical)
+    else:
+        print_timeline(console, found, clock)
+
+
+def _save(files: Iterable[tuple[str, bytes]], folder: Path) -> None:
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    for name, raw in files:
+        with name_file_in_errors(folder / name):
+            (folder / name).write_bytes(raw)

@@ -1,0 +1,205 @@
+"""Print the long form of `yakujo trace`: every message, result and settlement instruction."""
+
+import json
+from collections.abc import Iterator
+
+from rich.console import Console
+from rich.padding import Padding
+from rich.rule import Rule
+from rich.text import Text
+
+from canonical.amounts import Price, plain
+from canonical.answer_text import awaited_text, unaffirmed_text
+from canonical.difference_words import difference_text, explained
+from canonical.message import (
+    AllocationInstruction,
+    CalculationRequest,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Message,
+)
+from canonical.result import Rejection, Result
+from canonical.submission import Submission
+from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
+from node.cli.market_clock import MarketClock
+from node.cli.trace_summary import format_message_title, format_settlement
+from node.reporting.inspection.trace_models import (
+    FundSettlement,
+    Trace,
+    TracedArrival,
+    TracedDelivery,
+    TracedMessage,
+)
+
+INDENT = 9
+FUNDS_MAX = 20
+PASSED_OVER_MAX = 20
+CONTRACT_CHARACTERS = 27  # its name and enough of the digest to tell versions apart
+
+
+def print_trace(console: Console, found: Trace, clock: MarketClock, *, in_full: bool) -> None:
+    """Print a whole trace. in_full: show canonical messages verbatim instead of summarized."""
+    console.print(f"times by the clock of {clock.time_zone}", style="dim")
+    for number, said in enumerate(found.messages, start=1):
+        console.print(Rule(f"{number}. {format_message_title(said)}", align="left"))
+        _print_message(console, said, clock, in_full=in_full)
+    if found.results:
+        console.print(Rule("results", align="left"))
+    for result in found.results:
+        _print_result(console, result)
+    if found.settling:
+        console.print(Rule("settlement", align="left"))
+    for one in found.settling:
+        _print_settling(console, one)
+    shortened = any(not part.whole for part in _native(found))
+    if shortened:
+        console.print("Some texts are shortened: --save DIRECTORY writes them whole.", style="dim")
+
+
+def _print_settling(console: Console, one: FundSettlement) -> None:
+    console.print(f"{format_settlement(one)}, {one.net} {one.currency} as {one.reference}", soft_wrap=True)
+    for why in one.why:
+        console.print(f"{' ' * INDENT}{why}", style="yellow", soft_wrap=True)
+
+
+def _native(found: Trace) -> Iterator[TracedArrival | TracedDelivery]:
+    for said in found.messages:
+        yield from said.arrivals
+        yield from said.deliveries
+
+
+def _kind_and_reference(message: Message) -> str:
+    return f"{message.kind.value.replace('_', ' ')} {message.reference}"
+
+
+def _print_message(console: Console, said: TracedMessage, clock: MarketClock, *, in_full: bool) -> None:
+    for arrival in said.arrivals:
+        _print_arrival(console, arrival, clock)
+    if not said.arrivals:
+        console.print("arrived  at another service provider, which keeps the raw message")
+    if said.canonical is not None:
+        _print_canonical(console, said.canonical, in_full=in_full)
+    if said.place is not None:
+        place = said.place
+        block = f"block {place.sequence}, number {place.seq} of {place.sp}, {clock.at(place.time)}"
+        console.print(f"ordered  at position {place.position} in {block}")
+        for words in place.corrected:
+            console.print(f"corrected  {words}", soft_wrap=True)
+    if said.entry is not None:
+        console.print(f"contract {said.entry.contract[:CONTRACT_CHARACTERS]}: {said.entry.kind}")
+    for problem in said.entry.problems if isinstance(said.entry, Rejection) else ():
+        was = f", was {problem.value!r}" if problem.value else ""
+        console.print(f"         {problem.field}: {problem.text} ({problem.rule}{was})", style="red")
+    for delivery in said.deliveries:
+        _print_delivery(console, delivery, clock)
+
+
+def _print_arrival(console: Console, raw: TracedArrival, clock: MarketClock) -> None:
+    is_lost = raw.state == "ordered" and not raw.bytes
+    which = f"raw:{raw.id}, {'lost with an earlier store' if is_lost else f'{raw.bytes} bytes'}, {raw.state}"
+    console.print(f"arrived  {clock.at(raw.received)} from {raw.client} as {which}")
+    if raw.act is not None:
+        console.print(f"act      {raw.act}")
+    console.print(f"SHA-256  {raw.digest}", style="dim")
+    _print_native(console, raw.text)
+    for number, passed in enumerate(raw.passed_over[:PASSED_OVER_MAX]):
+        was = f" (was: {passed.value})" if passed.value else ""
+        start = "passed over  " if number == 0 else " " * 13
+        console.print(f"{start}{passed.field}: {passed.text}{was}", style="yellow", soft_wrap=True)
+    if len(raw.passed_over) > PASSED_OVER_MAX:
+        console.print(f"{' ' * 13}… and {len(raw.passed_over) - PASSED_OVER_MAX} more: --json has them")
+
+
+def _print_canonical(console: Console, submission: Submission, *, in_full: bool) -> None:
+    if in_full:
+        tree = submission.model_dump(mode="json", exclude_none=True)
+        console.print("said")
+        console.print(Padding(Text(json.dumps(tree, indent=1, ensure_ascii=False)), (0, 0, 0, INDENT)))
+        return
+    for message in submission.messages:
+        console.print(f"said     {_kind_and_reference(message)}")
+        for line in describe_message(message):
+            console.print(" " * INDENT + line)
+
+
+def describe_message(message: Message) -> Iterator[str]:
+    """Yield summary lines for a canonical message, omitting the fields that all messages share."""
+    if isinstance(message, ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation):
+        yield _terms_in_words(message.terms, message.block)
+    for name in ("cancels", "replaces", "answers", "agreed", "affirmed", "about", "adopts", "remarks"):
+        if (value := getattr(message, name, None)) is not None:
+            yield f"{name}: {value}"
+    if isinstance(message, CalculationRequest) and message.net is not None:
+        yield f"net: {plain(message.net.amount)} {message.net.currency}"
+    if message.links:
+        yield "links: " + ", ".join(f"{link.kind.value} {link.value}" for link in message.links)
+    parts = [*getattr(message, "allocations", ()), *getattr(message, "funds", ())]
+    yield from (_part_in_words(part) for part in parts[:FUNDS_MAX])
+    if len(parts) > FUNDS_MAX:
+        yield f"… and {len(parts) - FUNDS_MAX} more"
+
+
+def _terms_in_words(terms: Terms, block: BlockFigures | None) -> str:
+    figures = f" {block.quantity:,} at {_price(block.price)}" if block is not None else ""
+    security = " / ".join(filter(None, (terms.instrument.isin, terms.instrument.japan_code)))
+    model = f", matching model {terms.matching_model.replace('_', ' ')}" if terms.matching_model else ""
+    dates = f"{terms.trade_date}, settles {terms.settlement_date}"
+    return f"{terms.side.value}{figures} of {security}, {dates}{model}"
+
+
+def _part_in_words(part: Allocation | FundFigures) -> str:
+    at_price = f" at {_price(part.price)}" if part.price is not None else ""
+    shown = f"{part.account.code}: {part.quantity:,}{at_price}"
+    if isinstance(part, Allocation):
+        return shown
+    charges = [("commission", part.commission), ("consumption tax", part.consumption_tax)]
+    charges += [(fee.kind.value.replace("_", " "), fee.charge) for fee in part.fees]
+    listed = "".join(f", {name} {charge.amount:,}" for name, charge in charges)
+    return f"{shown}{listed}, net {part.net.amount:,} {part.net.currency}"
+
+
+def _price(price: Price) -> str:
+    return f"{price.value} {price.currency}"
+
+
+def _print_delivery(console: Console, delivery: TracedDelivery, clock: MarketClock) -> None:
+    when = f"waiting since {clock.at(delivery.queued)}"
+    if delivery.delivered:
+        ready = clock.format_ready_since(delivery.queued, delivery.delivered)
+        when = f"delivered {clock.at(delivery.delivered)}{ready}"
+    elif delivery.held_back:
+        when = "kept back: the client hears through another provider"
+    style = "red" if delivery.kind == "refusal" else "green" if delivery.delivered else "yellow"
+    console.print(f"told     {delivery.client}: {delivery.kind} {delivery.status}, {when}", style=style)
+    console.print(f"         {delivery.id}", style="dim", soft_wrap=True)
+    _print_native(console, delivery.text)
+    for lost in delivery.lost:
+        said = " ".join(filter(None, (lost.field, lost.value and f"{lost.value!r}", lost.text)))
+        console.print(f"lost     {said}", style="yellow", soft_wrap=True)
+
+
+def _print_native(console: Console, text: str) -> None:
+    console.print(Padding(Text(text, style="cyan", overflow="fold"), (0, 0, 0, INDENT)))
+
+
+def _print_result(console: Console, result: Result) -> None:
+    console.print(
+        f"position {result.position}: {result.status}, block {result.block.status}, "
+        f"{result.funds_matched} of {result.funds_total} funds matched ({result.id})"
+    )
+    if result.waiting is not None:
+        text = awaited_text(result.waiting.of, result.waiting.until)
+        console.print(f"         both sides agree; {text}", style="yellow")
+    if result.block.differences:
+        console.print(f"         block: {difference_text(result.block.differences)}", style="red")
+    for fund in result.funds:
+        if fund.differences:
+            console.print(
+                f"         fund {fund.account.code}: {difference_text(fund.differences)}", style="red"
+            )
+        if fund.unaffirmed:
+            text = unaffirmed_text(explained(fund.unaffirmed, result.unaffirmed, fund.account.code))
+            console.print(f"         fund {fund.account.code}: {text}", style="yellow")
+    if result.candidates:
+        console.print(f"         fits equally well: {', '.join(result.candidates)}", style="yellow")

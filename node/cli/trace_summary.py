@@ -1,0 +1,236 @@
+"""Print the short form of `yakujo trace`: each trade's status, then a timeline of its messages."""
+
+from collections import Counter
+from collections.abc import Container, Iterator, Mapping, Sequence
+from datetime import datetime
+from itertools import chain
+from operator import itemgetter
+from typing import TypeAlias
+
+from rich.console import Console
+from rich.table import Table
+from rich.text import Text
+
+from canonical.answer_text import awaited_text, change_text, problem_text, unaffirmed_text
+from canonical.difference_words import difference_text, explained
+from canonical.message import Role
+from canonical.result import Partner, Rejection, Result
+from canonical.settlement.lifecycle import State
+from canonical.submission import Submission
+from node.cli.market_clock import MarketClock
+from node.cli.plain_table import escape_controls
+from node.cli.trades import IN_WORDS, MARKS, format_deal
+from node.pipeline.contracts.matching_status import ContractWait
+from node.reporting.inspection.trace_models import FundSettlement, Trace, TracedDelivery, TracedMessage
+from node.reporting.inspection.trades import TradeRow
+from node.reporting.inspection.user_activity import UserActivity
+
+FUNDS_MAX = 20
+EVENTS_MAX = 40
+
+Line: TypeAlias = tuple[str, str]
+"""A label and its text."""
+Event: TypeAlias = tuple[datetime, datetime, str]
+"""A timeline event: when it arrived or was queued, when it arrived or was sent, and its text."""
+
+_DONE = {
+    "note": "wrote a note",
+    "taken": "has the trade in hand",
+    "handed_back": "handed the trade back",
+    "reminder": "reminded the other side",
+}
+_FATES = {
+    "held": "waits for its other parts",
+    "stored": "waits to be read",
+    "ordered": "on its way to the ledger, or not decided yet",
+}
+
+
+def print_trace_summary(console: Console, found: Trace, refusals: Mapping[str, str]) -> None:
+    """Print each trade's status and reasons. refusals: the rejection texts, by message source."""
+    if found.waits is not None:
+        _print_wait(console, found.waits)
+    for text in found.set_aside:
+        console.print(text, style="bold red")
+    last = {result.trade: result for result in found.results}
+    spoke = {said.sender for said in found.messages if said.canonical is not None}
+    for row in found.trades:
+        funds = f", {row.funds_matched} of {row.funds_total} funds matched" if row.funds_total else ""
+        console.print(
+            f"{row.trade}  {row.status}: {IN_WORDS[row.status]}{funds}", style=MARKS.get(row.status, "bold")
+        )
+        partner = found.partners.get(row.trade)
+        meant = [("probably meant", _of_partner(partner))] if partner is not None else []
+        utis = [(f"UTI of {code}", uti) for code, uti in found.utis.get(row.trade, {}).items()]
+        settling = [("settlement", text) for text in _of_settlement(found, row.trade)]
+        lines = _of_trade(row, last.get(row.trade), spoke)
+        _print_lines(console, [*lines, *meant, *utis[:FUNDS_MAX], *settling])
+    if not found.trades:
+        waits = any(said.place is None and said.arrivals[0].state in _FATES for said in found.messages)
+        console.print(f"{found.asked} belongs to no trade{' yet' if waits else ''}")
+    for said in found.messages:
+        if told := refusals.get(said.source):
+            _print_lines(
+                console, [("refused", f"{format_message_title(said)}. {_who_was_told(said)}: {told}")]
+            )
+        if said.place is not None and said.place.corrected:
+            _print_lines(console, [("corrected", words) for words in said.place.corrected])
+
+
+def _who_was_told(said: TracedMessage) -> str:
+    """Say who was informed of a rejection; custodians' formats have no rejection message."""
+    is_told = any(one.kind == "refusal" for one in said.deliveries)
+    return "The client was told" if is_told else "The client gets no answer"
+
+
+def _of_settlement(found: Trace, trade: str) -> Iterator[str]:
+    """Yield each fund's settlement status, with its custodian's reasons."""
+    for one in [fund for fund in found.settling if fund.trade == trade][:FUNDS_MAX]:
+        yield ": ".join(filter(None, (format_settlement(one), "; ".join(one.why))))
+
+
+def format_settlement(one: FundSettlement) -> str:
+    """Format the status of a fund's latest settlement instruction as one line."""
+    said = f", {one.said.replace('_', ' ')}" if one.said and one.said != one.standing else ""
+    part = (
+        f", {one.settled} of {one.quantity} settled"
+        if one.settled != "0" and one.standing != "settled"
+        else ""
+    )
+    if one.state in (State.WRITTEN, State.REFUSED_BY_NETWORK):
+        return f"{one.institution}, {one.account}: {one.state.replace('_', ' ')}"
+    more = f", {one.state}" if one.state in (State.HELD, State.REVERSED) else ""
+    return f"{one.institution}, {one.account}: {one.standing}{more}{said}{part}"
+
+
+def print_timeline(console: Console, found: Trace, clock: MarketClock) -> None:
+    """Print inbound messages, answers and user actions in time order, one per line."""
+    console.print(f"\nWhat came and went, by the clock of {clock.time_zone}:")
+    people = ((one.at, one.at, _of_person(one)) for one in found.people)
+    course = sorted(
+        chain((event for said in found.messages for event in _course(said, clock)), people), key=itemgetter(0)
+    )
+    if (more := len(course) - EVENTS_MAX) > 0:
+        console.print(f"and {more} lines before these")
+    _print_lines(console, [(clock.at(at), text) for _, at, text in course[-EVENTS_MAX:]])
+    if any(one.passed_over for said in found.messages for one in said.arrivals):
+        console.print("Some fields were not used: --full names them.", style="yellow")
+    if any(one.lost for said in found.messages for one in said.deliveries):
+        console.print("Some answers could not say everything: --full names what is missing.", style="yellow")
+    console.print("--full shows each message and answer as it came and went.", style="dim")
+
+
+def _course(said: TracedMessage, clock: MarketClock) -> Iterator[Event]:
+    """Yield the events of a message and its answers, grouping similar ones."""
+    names = [f"raw:{arrival.id}" for arrival in said.arrivals]
+    names += [f"position:{said.place.position}"] if said.place is not None else []
+    begun = said.arrivals[0].received if said.arrivals else said.place.time if said.place else None
+    if begun is not None:
+        yield begun, begun, f"{format_message_title(said)} ({', '.join(names)})"
+    alike: dict[tuple[str, str, str, str], list[TracedDelivery]] = {}
+    for one in said.deliveries:
+        alike.setdefault((one.client, one.kind, one.status, _why_not_told(one)), []).append(one)
+    for (client, kind, status, why_not), parts in alike.items():
+        what = f"{'copy of ' if kind == 'copy' else ''}{status.replace('_', ' ')}"
+        times = f", {len(parts)} times" if len(parts) > 1 else ""
+        begun, ended = parts[0].queued, parts[-1].delivered
+        yield (
+            begun,
+            ended or begun,
+            f"to {client}: {what}{times}{why_not}{clock.format_ready_since(begun, ended)}",
+        )
+
+
+def _why_not_told(one: TracedDelivery) -> str:
+    if one.held_back:
+        return ", kept back: the client hears through another provider"
+    return "" if one.delivered else ", waits for the client"
+
+
+def _of_person(one: UserActivity) -> str:
+    """Describe a user's action or note."""
+    who = f"{one.full_name} ({one.person})" if one.person else one.full_name
+    what = " ".join(filter(None, (_DONE.get(one.did, one.did), one.act)))
+    return f"{who} of {one.institution}: {what}{f': {one.text}' if one.text else ''}"
+
+
+def _print_wait(console: Console, waits: ContractWait) -> None:
+    told = f"{waits.text}; {waits.submissions} submissions wait to be decided"
+    console.print(told, style="bold red", soft_wrap=True)
+    if waits.contract is not None:
+        console.print(f"needed: the release that has {waits.contract}", style="red", soft_wrap=True)
+
+
+def format_message_title(said: TracedMessage) -> str:
+    """Format a traced message's heading: its sender, kinds and state."""
+    if said.canonical is None:
+        state = said.arrivals[0].state
+        return f"{said.sender}: {said.fault or _FATES.get(state, 'not on the ledger')}"
+    what = ", ".join(_kinds(said.canonical))
+    act = next((f" - {one.act}" for one in said.arrivals if one.act is not None), "")
+    return f"{said.sender}: {what}{act}" + (" - refused" if isinstance(said.entry, Rejection) else "")
+
+
+def _kinds(submission: Submission) -> Iterator[str]:
+    """The kinds of messages, each with its reference or how many there are."""
+    counts = Counter(message.kind for message in submission.messages)
+    for kind, count in counts.items():
+        first = next(message for message in submission.messages if message.kind is kind)
+        called = first.reference
+        if called == submission.source:  # it has none, as an acknowledgement in FIX
+            called = f"of {answered}" if (answered := getattr(first, "answers", "")) else ""
+        name = f"{kind.value.replace('_', ' ')} {called}".rstrip()
+        yield name + (f" and {count - 1} more" if count > 1 else "")
+
+
+def _print_lines(console: Console, lines: Iterator[Line] | Sequence[Line]) -> None:
+    """Print labels with wrapped text beside them, breaking at spaces and never inside an id."""
+    table = Table.grid(padding=(0, 2))
+    table.add_column(no_wrap=True)
+    table.add_column(overflow="fold")
+    for about, text in lines:
+        table.add_row(Text(about, style="dim"), Text(escape_controls(text)))
+    console.print(table)
+
+
+def _of_trade(row: TradeRow, told: Result | None, spoke: Container[str]) -> Iterator[Line]:
+    """Yield a trade's detail lines. spoke: the institutions that have submitted messages for it."""
+    yield "trade", format_deal(row)
+    for about, name, references in (
+        ("broker", row.broker, row.broker_references),
+        ("asset manager", row.investor, row.investor_references),
+    ):
+        without = "an answer without a reference" if name in spoke else "nothing yet"
+        yield about, f"{name}: {', '.join(references) or without}"
+    if told is not None and told.status is row.status:
+        yield from _of_result(told)
+
+
+def _of_partner(partner: Partner) -> str:
+    return f"{', '.join(partner.references)}, which fits in all but {difference_text(partner.apart)}"
+
+
+def _of_result(told: Result) -> Iterator[Line]:
+    if told.waiting is not None:
+        yield "waits", f"both sides agree; {awaited_text(told.waiting.of, told.waiting.until)}"
+    if told.change is not None:
+        yield "change", change_text(told, Role.INVESTOR if told.change.by is Role.BROKER else Role.BROKER)
+    if told.block.differences:
+        yield "block", difference_text(explained(told.block.differences, told.diagnosis, None))
+    funds = list(_of_funds(told))
+    yield from funds[:FUNDS_MAX]
+    if len(funds) > FUNDS_MAX:
+        yield "", f"and {len(funds) - FUNDS_MAX} more funds: --full shows them"
+    if told.problems:
+        yield "not calculated", problem_text(told.problems)
+    if told.candidates:
+        yield "fits as well", ", ".join(told.candidates)
+
+
+def _of_funds(told: Result) -> Iterator[Line]:
+    for fund in told.funds:
+        code = fund.account.code
+        if fund.differences:
+            yield f"fund {code}", difference_text(explained(fund.differences, told.diagnosis, code))
+        if fund.unaffirmed:
+            yield f"fund {code}", unaffirmed_text(explained(fund.unaffirmed, told.unaffirmed, code))

@@ -1,0 +1,162 @@
+"""`yakujo trades`: list the trades that this node can read."""
+
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import Annotated
+
+import typer
+from rich.cells import cell_len
+from rich.console import Console
+from rich.measure import Measurement
+from rich.table import Table
+
+from canonical.answer_text import awaited_text
+from canonical.result import TradeStatus
+from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
+from node.reporting.inspection.store_reader import open_reader
+from node.reporting.inspection.trade_trace import escape_non_utf8
+from node.reporting.inspection.trades import TradeRow, list_trades
+
+SHOWN_MAX = 2
+WIDEST = 10_000  # characters, of a table that nothing narrows
+IN_WORDS = {
+    TradeStatus.UNMATCHED: "the other side has sent nothing that fits",
+    TradeStatus.PENDING: "something is missing",
+    TradeStatus.MISMATCHED: "figures differ",
+    TradeStatus.DISQUALIFIED: "funds do not add up to the block",
+    TradeStatus.MATCH_AGREED: "match agreed",
+    TradeStatus.CANCELLED: "cancelled",
+    TradeStatus.CHANGE_REQUESTED: "one side asks for a change",
+    TradeStatus.CANCEL_AGREED: "cancelled by both sides",
+    TradeStatus.UNKNOWN: "unknown, because it rests on a day whose keys were destroyed",
+}
+MARKS = {
+    TradeStatus.MATCH_AGREED: "green",
+    TradeStatus.MISMATCHED: "red",
+    TradeStatus.DISQUALIFIED: "red",
+    TradeStatus.CHANGE_REQUESTED: "yellow",
+    TradeStatus.CANCELLED: "dim",
+    TradeStatus.UNKNOWN: "yellow",
+    TradeStatus.CANCEL_AGREED: "dim",
+}
+
+
+def trades(
+    folder: Folder = HERE,
+    *,
+    status: Annotated[
+        list[TradeStatus] | None,
+        typer.Option(
+            case_sensitive=False,
+            help="Only trades with this status; give it again for another. NMAT: no counterpart. PEND: "
+            "something is missing. MISM: figures differ. DISQ: funds do not add up to the block. MAGR: match "
+            "agreed. CANC: cancelled. CREQ: change requested. CANA: cancelled by both sides. UNKN: unknown, "
+            "because it rests on a destroyed day.",
+        ),
+    ] = None,
+    reference: Annotated[
+        str | None, typer.Option(help="Only trades with a message that has this reference.")
+    ] = None,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1_000_000, help="The highest number of trades to list.")
+    ] = 50,
+    as_json: AsJson = False,
+) -> None:
+    """List the trades that this node can read, the latest first.
+
+    In a narrow window a trade takes up to four lines.
+    """
+    with open_reader(load_lenient_settings(folder)) as view:
+        rows = list_trades(view, status or (), escape_non_utf8(reference) if reference else reference, limit)
+    if as_json:
+        print_json(rows)
+        return
+    console = make_console()
+    if not rows:
+        console.print("no trades")
+        return
+    print_trades(console, rows)
+    if any(row.status is TradeStatus.UNKNOWN for row in rows):
+        console.print(f"UNKN: {IN_WORDS[TradeStatus.UNKNOWN]}", soft_wrap=True)
+    if len(rows) == limit and reference is None:
+        console.print(f"the latest {limit}: see more with --limit")
+
+
+def print_trades(console: Console, rows: list[TradeRow]) -> None:
+    """Print trades as a table if it fits, otherwise as lines that keep ids and references whole.
+
+    Redirected output has one line per trade.
+    """
+    table = build_trade_table(rows)
+    width = Measurement.get(console, console.options.update(max_width=WIDEST), table).maximum
+    if not console.is_terminal:
+        console.width = max(console.width, width)
+    if width <= console.width:
+        console.print(table)
+        return
+    for row in rows:
+        console.print(
+            f"{row.trade}  {row.status}  {format_deal(row)}", style=MARKS.get(row.status), soft_wrap=True
+        )
+        for line in _below(row, console.width - 2):
+            console.print(f"  {line}", soft_wrap=True)
+
+
+def _below(row: TradeRow, width: int) -> Iterator[str]:
+    """Both sides with their references, in one line if that fits, and what is open."""
+    broker = f"{row.broker}: {_some(row.broker_references) or 'nothing yet'}"
+    investor = f"{row.investor}: {_some(row.investor_references) or 'nothing yet'}"
+    both = f"{broker} = {investor}"
+    yield from [both] if cell_len(both) <= width else [broker, investor]
+    funds = f"{row.funds_matched} of {row.funds_total} funds match" if row.funds_total else ""
+    if row.status is not TradeStatus.MATCH_AGREED and (found := "; ".join(filter(None, (funds, _open(row))))):
+        yield found
+
+
+def format_deal(row: TradeRow) -> str:
+    """Format a trade's terms: "buy 30,000 of 7203 at 2845.5 on 2026-11-20"."""
+    quantity = f"{Decimal(row.quantity):,} of " if row.quantity else ""
+    price = f" at {row.price}" if row.price else ""
+    return f"{row.side} {quantity}{row.japan_code or row.isin or ''}{price} on {row.trade_date}"
+
+
+def _open(row: TradeRow) -> str:
+    """Name the fields that differ, or the side whose message is missing."""
+    if row.differing:
+        return _some(row.differing)
+    return awaited_text(row.waiting.of, row.waiting.until) if row.waiting else ""
+
+
+def build_trade_table(rows: list[TradeRow]) -> Table:
+    """Build a table with one row per trade."""
+    table = Table(box=None, pad_edge=False)
+    for name in ("trade", "status", "side", "security", "quantity", "price", "trade date", "funds", "broker"):
+        table.add_column(name, justify="right" if name in {"quantity", "price", "funds"} else "left")
+    for name in ("investor", "differing", "references"):
+        table.add_column(name, overflow="fold")
+    for row in rows:
+        table.add_row(*_cells(row), style=MARKS.get(row.status))
+    return table
+
+
+def _cells(row: TradeRow) -> list[str]:
+    return [
+        row.trade,
+        row.status.value,
+        row.side.value,
+        row.japan_code or row.isin or "",
+        f"{Decimal(row.quantity):,}" if row.quantity else "",
+        row.price or "",
+        row.trade_date.isoformat(),
+        f"{row.funds_matched}/{row.funds_total}",
+        row.broker,
+        row.investor,
+        _open(row),
+        " = ".join(filter(None, (_some(row.broker_references), _some(row.investor_references)))),
+    ]
+
+
+def _some(names: tuple[str, ...]) -> str:
+    """The first few; `yakujo trace` and --json show all."""
+    more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
+    return ", ".join(names[:SHOWN_MAX]) + more

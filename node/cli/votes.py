@@ -1,0 +1,71 @@
+"""`yakujo admit`, `yakujo remove` and `yakujo replace-key`: votes that need a majority of members."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.cli.governance_submit import submit_and_exit
+from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
+from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
+from node.consortium.setup.cards import load_card, validate_sp_name
+
+Card = Annotated[Path, typer.Argument(metavar="CARD", help="The SP's member.toml.", show_default=False)]
+
+
+def admit(
+    card: Card,
+    folder: Folder = HERE,
+    *,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote to admit an SP as a member.
+
+    It becomes a member once more than half of the members have voted for the same card. Compare the card's
+    fingerprint with the SP over another channel. Exit code 1: the vote does not count, or is not on the
+    ledger yet.
+    """
+    act = AdmitMember(member=load_card(card).member)
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
+
+
+def remove(
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The member's name.", show_default=False)],
+    folder: Folder = HERE,
+    *,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote to remove a member.
+
+    Once more than half of the members have voted for it, the nodes skip its blocks and its delegations end.
+    Before a node votes against its own SP, the command asks whoever sits at a terminal. Exit code 1: the vote
+    does not count, or is not on the ledger yet.
+    """
+    act = RemoveMember(sp=validate_sp_name(sp))
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
+
+
+def replace_key(
+    card: Annotated[
+        Path,
+        typer.Argument(metavar="CARD", help="The card that `yakujo keys renew` wrote.", show_default=False),
+    ],
+    folder: Folder = HERE,
+    *,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote to replace a member's signing key.
+
+    The new key applies once more than half of the members have voted for the same card. Compare the card's
+    fingerprint with the member over another channel. Exit code 1: the vote does not count, or is not on the
+    ledger yet.
+    """
+    member = load_card(card).member
+    act = ReplaceMemberKey(sp=member.sp, signing_key=member.signing_key)
+    submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)

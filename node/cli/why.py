@@ -1,0 +1,174 @@
+"""`yakujo why`: explain why one trade is open and who must act."""
+
+import shlex
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated
+
+import typer
+from rich.console import Console
+from rich.table import Table
+
+from adapters.messages import render, with_slashes
+from node.cli.line_wrapping import WrappedText
+from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, print_json
+from node.cli.plain_table import escape_controls
+from node.cli.today import (
+    FILLING_MAX,
+    Institution,
+    Japanese,
+    choose_translation,
+    list_served_leis,
+    make_narrow_console,
+    terminal_language,
+)
+from node.reporting.breaks.break_groups import DAYS
+from node.reporting.breaks.day_summary import explain_trade
+from node.reporting.breaks.models import FigurePair, TradeExplanation
+from node.reporting.breaks.values import format_value
+from node.reporting.inspection.store_reader import StoreReader, open_reader
+from node.reporting.inspection.trade_trace import TraceNotFoundError, escape_non_utf8
+from node.reporting.trade_index.file import IndexUnusableError
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.search_query import CHARACTERS_MAX, SearchLimitError, SearchQuery
+from node.reporting.trade_index.text_folding import fold_text
+from node.reporting.trade_index.trades import IndexedTrade
+
+MEANT_MAX = 3  # references that are named where another is asked for
+FIGURES_MAX = 3  # lines: with who acts and how, a trade takes about ten
+
+
+def why(
+    reference: Annotated[
+        str,
+        typer.Argument(metavar="REF", help="A client's reference, or the id of a trade.", show_default=False),
+    ],
+    folder: Folder = HERE,
+    *,
+    institution: Institution = None,
+    japanese: Japanese = None,
+    rows: Annotated[
+        bool,
+        typer.Option(
+            "--rows", help="Print only the corrected rows, ready to send, for who sends files of rows."
+        ),
+    ] = False,
+    as_json: AsJson = False,
+) -> None:
+    """Say why a trade is open, with both figures, who must act, and how.
+
+    `yakujo trace` has its whole history. Exit code 2: no institution of this SP has a trade of this name.
+    """
+    with open_reader(load_lenient_settings(folder)) as view:
+        name, at = escape_non_utf8(reference), datetime.now(UTC)
+        institutions = list_served_leis(view, institution)
+        asked = (explain_trade(view, lei, name, at) for lei in institutions)
+        found: list[TradeExplanation] = [one for one in asked if one is not None]
+        if not found:
+            raise TraceNotFoundError(explain_unknown_reference(view, institutions, name))
+    if as_json:
+        print_json(found)
+        return
+    if rows:
+        _print_rows(found)
+        return
+    console, language = make_narrow_console(), terminal_language(japanese=japanese)
+    for number, one in enumerate(found):
+        console.print("\n" if number else "", end="")
+        _print(console, one, folder, language)
+
+
+def explain_unknown_reference(view: StoreReader, institutions: Sequence[str], name: str) -> str:
+    """Build the error text for an unknown reference, suggesting similar ones."""
+    found = list[IndexedTrade]()
+    with suppress(SearchLimitError, IndexUnusableError), TradeIndex(view.settings.data_folder) as index:
+        index.catch_up(view, FILLING_MAX)
+        asked = SearchQuery(reference=name[:CHARACTERS_MAX], limit=MEANT_MAX)
+        found = [trade for lei in institutions for trade in index.search(lei, asked).trades]
+    names = [one for trade in found for one in (*trade.broker_references, *trade.investor_references)]
+    near = [one for one in names if fold_text(name) in fold_text(one)]
+    same = [one for one in near if fold_text(name) == fold_text(one)]
+    meant = dict.fromkeys(map(escape_controls, same or near))
+    beginning = f"no trade has the reference or id {name!r}"
+    if meant:
+        return f"{beginning}: did you mean {' or '.join(list(meant)[:MEANT_MAX])}?"
+    return f"{beginning}: `yakujo trace` says what has become of the message, if it came here"
+
+
+def _print(console: Console, one: TradeExplanation, folder: Path, language: str) -> None:
+    console.print(WrappedText(choose_translation(one.title, language), "bold"))
+    console.print(WrappedText(_sides(one, language), "dim"))
+    console.print(WrappedText(choose_translation(one.reason, language)))
+    if one.delayed is not None:
+        console.print(WrappedText(choose_translation(one.delayed, language), "red"))
+    if one.figures:
+        console.print(_figures(one, language))
+    console.print(WrappedText(_acts(one, language), "green" if one.step else ""))
+    if one.rows:
+        line = render(language, "terminal_rows", command=format_rows_command(one.yours[0], folder))
+        console.print(line, style="dim", soft_wrap=True)
+
+
+def format_rows_command(reference: str, folder: Path) -> str:
+    """Format the `yakujo why --rows` command, shell-quoted because a reference may hold anything."""
+    where = () if folder == HERE else (str(folder),)
+    return shlex.join(["yakujo", "why", escape_controls(reference), *where, "--rows"])
+
+
+def _print_rows(found: Sequence[TradeExplanation]) -> None:
+    """Print the corrected rows in file form. Raises TraceNotFoundError if there are none."""
+    ready = [each for one in found for each in one.rows]
+    if not ready:
+        text = (
+            "no rows can be made for it: correct it in your own system, as `yakujo why` without --rows says"
+        )
+        raise TraceNotFoundError(text)
+    for each in ready:
+        print(*filter(None, (each.header, each.row)), sep="\n")
+
+
+def _sides(one: TradeExplanation, language: str) -> str:
+    """Name the viewing institution and each side's reference."""
+    nothing = render(language, "terminal_nothing_sent")
+    own, theirs = one.yours[:1] or (nothing,), one.theirs[:1] or (nothing,)
+    return escape_controls(f"{one.institution}: {own[0]}; {one.counterparty}: {theirs[0]}")
+
+
+def _figures(one: TradeExplanation, language: str) -> Table:
+    """Both sides' figures, the reader's first."""
+    table, nothing = Table.grid(padding=(0, 3)), render(language, "no_value")
+    for place in range(3):
+        table.add_column(justify="left" if not place else "right")
+    table.add_row("", render(language, "party_you"), escape_controls(one.counterparty), style="dim")
+    count = len(one.figures)
+    shown = count if count <= FIGURES_MAX else FIGURES_MAX - 1
+    for figure in one.figures[:shown]:
+        values = [
+            escape_controls(format_value(figure.field, value or nothing))
+            for value in (figure.yours, figure.theirs)
+        ]
+        if language == "ja" and figure.field in DAYS:
+            values = list(map(with_slashes, values))
+        table.add_row(_name(figure, language), *values)
+    if more := count - shown:
+        table.add_row(render(language, "terminal_more_figures", count=more), "", "")
+    return table
+
+
+def _name(figure: FigurePair, language: str) -> str:
+    name = choose_translation(figure.name, language)
+    if figure.account is None:
+        return name
+    return render(language, "terminal_fund_figure", field=name, account=escape_controls(figure.account))
+
+
+def _acts(one: TradeExplanation, language: str) -> str:
+    """Return the sentence that says who must act, and how."""
+    if one.whose is None:
+        return ""
+    whose, step = (
+        choose_translation(words, language) if words is not None else "" for words in (one.whose, one.step)
+    )
+    return render(language, "terminal_acts", party=whose, step=step).rstrip()

@@ -1,0 +1,380 @@
+"""The day secrets that this node holds, and the choice of which one encrypts or decrypts an entry.
+
+A relationship's secrets form a chain, each naming its predecessor. If two name the same one, as when both
+sides create a secret at once, only the first in ledger order is used. Nor is a secret used whose creator
+missed a governance act, as the readers may have changed. So all nodes agree without coordination, and a late
+joiner knows whether it has every secret, which it needs to reach the same results.
+
+Secrets are decrypted only in memory, so a copied disk is useless without the institutions' private keys. For
+the writer's thread only.
+"""
+
+import sqlite3
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass
+from datetime import date
+from typing import TypeAlias
+
+from adapters.errors import YakujoError
+from node.consortium.encryption.cipher import (
+    FIRST,
+    BadCiphertextError,
+    DaySecret,
+    DecryptedSecret,
+    ReaderKeys,
+    decrypt_grant,
+    decrypt_secret,
+    encrypt_secret,
+    new_secret,
+)
+from node.consortium.encryption.institution_secrets import InstitutionSecrets
+from node.consortium.network_state.state import NetworkState
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.entry import GrantEntry, KeyEntry, SealedEntry, decode_entry, encode_entry
+from node.core.store.store import fetch_all
+
+PartyPair: TypeAlias = tuple[str, str]
+"""The LEIs of a relationship's broker and investor."""
+
+
+class SecretsUnreadableError(YakujoError):
+    """A stored day secret or document can no longer be decrypted, because a private key is missing."""
+
+
+@dataclass(slots=True)
+class SecretChain:
+    """The state of one relationship's chain of day secrets.
+
+    last: the key id of the current secret, for business day `day`. retired: it may no longer encrypt.
+    complete: this node was given every secret from the first on. granted: known only from grants, which do
+    not show where the chain ends; the next secret does.
+    """
+
+    last: bytes
+    day: date
+    retired: bool = False
+    complete: bool = False
+    granted: bool = False
+
+
+class DaySecrets:
+    """This node's day secrets, which it decrypts and creates. own: the secrets of single institutions."""
+
+    def __init__(self, sp: str, register: NetworkState, ring: KeyRing) -> None:
+        self._sp = sp
+        self._register = register
+        self._ring = ring
+        self._by_id: dict[bytes, DaySecret] = {}
+        self._chains: dict[PartyPair, SecretChain] = {}
+        self._destroyed: dict[bytes, str] = {}
+        self.own = InstitutionSecrets(register, ring)
+
+    def apply_key_entry(
+        self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str
+    ) -> DaySecret | None:
+        """Process a key entry from a block of `sp`; return its secret if readable here and valid.
+
+        Raises BadCiphertextError for an entry that no honest author would write.
+        """
+        row = (entry.key_id, entry.day.isoformat())
+        connection.execute("INSERT OR IGNORE INTO known_key VALUES (?, ?)", row)
+        opened = self._opened(entry, self._ring.keys.decryption_keys(entry.day))
+        if opened is None:
+            self._note_destroyed(connection, entry, position)
+            return None
+        secret = opened.secret
+        self._check_author(secret, sp)
+        if not self._follows(secret):
+            return None
+        before = self._chains.get(_relationship(secret))
+        self._by_id[secret.key_id] = secret
+        store_day_key(connection, entry, position)
+        chain = SecretChain(secret.key_id, secret.day)
+        goes_on = before is not None and before.complete and not self._has_missed(secret, before)
+        chain.complete = goes_on or self._reaches_back(connection, secret)
+        self._keep_chain(connection, _relationship(secret), chain)
+        return secret
+
+    def apply_grant(
+        self, connection: sqlite3.Connection, entry: GrantEntry, position: int, sp: str
+    ) -> DaySecret | None:
+        """Process a grant from a block of `sp`; return its secret if it is readable here and new."""
+        if entry.key_id in self._by_id:
+            return None
+        opened = self._opened(entry, self._ring.keys.decryption_keys(entry.day))
+        if opened is None:
+            return None
+        self._check_author(opened.secret, sp)
+        known = connection.execute("SELECT 1 FROM known_key WHERE key_id = ?", (entry.key_id,)).fetchone()
+        if known is None:
+            raise BadCiphertextError(f"{sp} granted a secret that was never on the ledger")
+        self._by_id[entry.key_id] = opened.secret
+        store_day_key(connection, entry, position)
+        self._complete(connection, _relationship(opened.secret))
+        return opened.secret
+
+    def load(self, connection: sqlite3.Connection) -> None:
+        """Decrypt the day secrets in the store. Raises SecretsUnreadableError."""
+        for (raw,) in fetch_all(connection, "SELECT entry FROM day_key ORDER BY position"):
+            entry = decode_entry(raw)
+            assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
+            opened = self._opened(entry, self._ring.keys.decryption_keys(entry.day))
+            if opened is None:
+                raise SecretsUnreadableError(
+                    "a day secret that this node could open before cannot be opened now: "
+                    "a private key is missing from its keys folder; restore it"
+                )
+            self._by_id[entry.key_id] = opened.secret
+        for broker, investor, last, day, *marks in fetch_all(connection, "SELECT * FROM chain"):
+            self._chains[broker, investor] = SecretChain(last, date.fromisoformat(day), *map(bool, marks))
+        self._destroyed = dict(fetch_all(connection, "SELECT key_id, day FROM destroyed_key"))
+
+    def for_entry(self, entry: SealedEntry) -> DaySecret | None:
+        """Return the secret that decrypts an entry; None if this node lacks it."""
+        return self._by_id.get(entry.key_id)
+
+    def by_id(self, key_id: bytes) -> DaySecret | None:
+        """Return the secret with this key id; None if this node lacks it."""
+        return self._by_id.get(key_id)
+
+    def current_secret(self, broker: str, investor: str, day: date) -> DaySecret | None:
+        """Return the secret to encrypt with on a business day; None if one must be published first."""
+        if broker == investor:
+            return self.own.current_secret(broker, day)
+        chain = self._chains.get((broker, investor))
+        # A later day's secret is also valid: clocks differ around midnight, and a chain does not go back.
+        usable = chain is not None and not chain.retired and chain.day >= day
+        return self._by_id.get(chain.last) if chain is not None and usable else None
+
+    def create_entry(self, broker: str, investor: str, day: date) -> KeyEntry | None:
+        """Create a relationship's next secret as a key entry. It is used only once it is on the ledger.
+
+        None if this node does not know the chain, because it got its delegation later and must wait for a
+        grant or for another node's secret.
+        """
+        if broker == investor:
+            return self.own.create_entry(broker, day)
+        chain = self._chains.get((broker, investor))
+        if chain is None and not self._was_founded(broker, investor):
+            return None
+        previous, latest = (chain.last, chain.day) if chain is not None else (FIRST, day)
+        named = (self._register.id, broker, investor, max(day, latest), previous)
+        secret = new_secret(*named, acts=self._register.acts)
+        readers = self._register.reader_keys(broker, investor, secret.day)
+        return encrypt_secret(secret, readers) if readers else None  # all delegations may have run out
+
+    def create_missing_entries(self, lei: str, day: date) -> list[KeyEntry]:
+        """Create key entries for an institution's relationships that have no secret for a business day."""
+        sides = [one for one in self._register.now.rules if lei in one]
+        made = (self.create_entry(*one, day) for one in sides if self.current_secret(*one, day) is None)
+        return [entry for entry in made if entry is not None]
+
+    def acts_for(self, lei: str) -> bool:
+        """Return whether this node's SP currently acts for an institution."""
+        return lei in self._register.served_by(self._sp)
+
+    def is_complete(self, broker: str, investor: str) -> bool:
+        """Return whether this node was given every day secret of the relationship, from the first on."""
+        chain = self._chains.get((broker, investor))
+        return chain is not None and chain.complete
+
+    def complete(self) -> frozenset[PartyPair]:
+        """Return the relationships for which this node was given every day secret."""
+        return frozenset(relationship for relationship, chain in self._chains.items() if chain.complete)
+
+    def key_ids(self, broker: str, investor: str) -> frozenset[bytes]:
+        """Return the key ids of the relationship's day secrets that this node holds."""
+        held = (broker, investor)
+        return frozenset(key_id for key_id, one in self._by_id.items() if _relationship(one) == held)
+
+    def for_institution(self, lei: str) -> list[DaySecret]:
+        """Return the day secrets of all of an institution's relationships held here, ordered by day."""
+        found = [one for one in self._by_id.values() if lei in _relationship(one)]
+        return sorted(found, key=lambda one: (one.day, one.key_id))
+
+    def retire(self, connection: sqlite3.Connection, key_id: bytes) -> None:
+        """Stop encrypting with the secret that has this key id."""
+        for relationship, chain in self._chains.items():
+            if chain.last == key_id:
+                chain.retired = True
+                self._keep_chain(connection, relationship, chain)
+
+    def retire_institution(self, connection: sqlite3.Connection, lei: str) -> None:
+        """Retire the current secrets of an institution's relationships, because its readers have changed."""
+        for relationship, chain in self._chains.items():
+            if lei in relationship:
+                chain.retired = True
+                self._keep_chain(connection, relationship, chain)
+
+    def forget(self, connection: sqlite3.Connection, gone: Iterable[DaySecret]) -> None:
+        """Delete secrets from memory and from the store. Their chains' state remains."""
+        for secret in gone:
+            del self._by_id[secret.key_id]
+            connection.execute("DELETE FROM day_key WHERE key_id = ?", (secret.key_id,))
+
+    def opens_without_day_key(self, connection: sqlite3.Connection, key_id: bytes) -> bool:
+        """Return whether a long-lived key decrypts a secret, as when no day key had been announced."""
+        row = connection.execute("SELECT entry FROM day_key WHERE key_id = ?", (key_id,)).fetchone()
+        entry = decode_entry(row[0])
+        assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
+        keys = {lei: [own.encryption.private] for lei, own in self._ring.keys.institutions.items()}
+        return self._opened(entry, keys) is not None
+
+    def _opened(self, entry: KeyEntry | GrantEntry, keys: ReaderKeys) -> DecryptedSecret | None:
+        if isinstance(entry, GrantEntry):
+            return decrypt_grant(entry, self._register.id, keys)
+        return decrypt_secret(entry, self._register.id, keys)
+
+    def _check_author(self, secret: DaySecret, sp: str) -> None:
+        """Reject a secret from an SP that acts for neither party, as that SP would know it."""
+        relationship = _relationship(secret)
+        if not self._register.is_relationship(*relationship):
+            raise BadCiphertextError("a day secret names a relationship that this network does not have")
+        if not self._register.served_by(sp) & set(relationship):
+            raise BadCiphertextError(f"{sp} made a day secret for two institutions, but it acts for neither")
+
+    def _follows(self, secret: DaySecret) -> bool:
+        """Whether a secret is the next in its chain."""
+        chain = self._chains.get(_relationship(secret))
+        if secret.acts != self._register.acts:  # made before an act that may have changed who reads
+            return False
+        if any(self._is_shredded(lei, secret.day) for lei in _relationship(secret)):
+            return False
+        if chain is not None:
+            follows = secret.previous == chain.last or secret.previous in self._destroyed
+            return (follows or self._has_missed(secret, chain)) and secret.day >= chain.day
+        is_first = secret.previous == FIRST or secret.previous in self._destroyed
+        return is_first or not self._was_founded(secret.broker, secret.investor)
+
+    def _has_missed(self, secret: DaySecret, chain: SecretChain) -> bool:
+        """Return whether this node lost access for a while after the chain's last secret."""
+        last = self._by_id.get(chain.last)
+        return last is not None and not self._register.served_throughout(
+            self._sp, _relationship(secret), last.acts, secret.acts
+        )
+
+    def _was_founded(self, broker: str, investor: str) -> bool:
+        """Whether this node's keys have been able to read all of a relationship since its beginning."""
+        held = frozenset(own.encryption.public_text for own in self._ring.keys.institutions.values())
+        return self._register.beginnings.served_from_start(self._sp, broker, investor, held)
+
+    def _note_destroyed(self, connection: sqlite3.Connection, entry: KeyEntry, position: int) -> None:
+        """Record a possible secret of a day destroyed here, because its successor will name it."""
+        own = self._ring.keys.institutions.items()
+        # No valid secret is made for a day after its destruction; a late one must not make the sides diverge.
+        if any(entry.day not in keys.days and not self._is_shredded(lei, entry.day) for lei, keys in own):
+            self._keep_destroyed(connection, entry.key_id, entry.day.isoformat(), position)
+
+    def _keep_destroyed(self, connection: sqlite3.Connection, key_id: bytes, day: str, position: int) -> None:
+        self._destroyed[key_id] = day
+        row = (key_id, position, day)
+        connection.execute("INSERT OR IGNORE INTO destroyed_key VALUES (?, ?, ?)", row)
+
+    def _is_shredded(self, lei: str, day: date) -> bool:
+        return day in self._register.shredded.get(lei, ())
+
+    def has_gaps(self, broker: str, investor: str) -> bool:
+        """Return whether this node had to skip days of the relationship because they were destroyed."""
+        if not self._destroyed:
+            return False
+        held = [self._by_id[key_id] for key_id in self.key_ids(broker, investor)]
+        return any(one.previous in self._destroyed for one in held) or bool(self._after_all(held))
+
+    def gaps(
+        self, connection: sqlite3.Connection, broker: str, investor: str
+    ) -> list[tuple[str, int | None]]:
+        """Return the skipped destroyed days, each with the next secret's position, or None if none yet."""
+        held = [self._by_id[key_id] for key_id in self.key_ids(broker, investor)]
+        found: list[tuple[str, int | None]] = [(day, None) for day in self._after_all(held)]
+        for one in held:
+            if one.previous in self._destroyed:
+                query = "SELECT position FROM day_key WHERE key_id = ?"
+                ((position,),) = fetch_all(connection, query, one.key_id)
+                found.append((self._destroyed[one.previous], position))
+        return found
+
+    def latest(self, broker: str, investor: str, gone: Collection[bytes]) -> bytes | None:
+        """Return the key id of the relationship's latest secret held here, ignoring those in `gone`."""
+        held = [self._by_id[key_id] for key_id in self.key_ids(broker, investor) if key_id not in gone]
+        return max(held, key=lambda one: (one.day, one.key_id)).key_id if held else None
+
+    def is_idle_since(self, broker: str, investor: str, day: date) -> bool:
+        """Return whether the relationship's latest known secret is from before `day`."""
+        chain = self._chains.get((broker, investor))
+        return chain is not None and chain.day < day
+
+    def _after_all(self, held: Sequence[DaySecret]) -> list[str]:
+        """Return the destroyed days after the relationship's last secret, which may have had secrets too."""
+        if not held:
+            return []
+        last, sides = max(one.day for one in held), _relationship(held[0])
+        followed = {one.previous for one in self._by_id.values()}
+        return [
+            day
+            for key_id, day in self._destroyed.items()
+            if key_id not in followed
+            and day >= last.isoformat()
+            and any(self._is_shredded(lei, date.fromisoformat(day)) for lei in sides)
+        ]
+
+    def _complete(self, connection: sqlite3.Connection, relationship: PartyPair) -> None:
+        """Update a chain after a grant, which may have added its end or filled its last gap."""
+        chain = self._chains.get(relationship)
+        if chain is None or chain.granted:
+            chain = self._granted_chain(relationship)
+        else:
+            chain.complete = self._reaches_back(connection, self._by_id.get(chain.last))
+        self._keep_chain(connection, relationship, chain)
+
+    def _reaches_back(self, connection: sqlite3.Connection, secret: DaySecret | None) -> bool:
+        """Return whether this node has all earlier secrets, except those of destroyed days."""
+        while secret is not None and secret.previous != FIRST and secret.previous not in self._destroyed:
+            before = self._by_id.get(secret.previous)
+            if before is None and (day := self._destroyed_day(connection, secret)) is not None:
+                self._keep_destroyed(connection, secret.previous, day, position=-1)
+                return True
+            secret = before
+        return secret is not None
+
+    def _destroyed_day(self, connection: sqlite3.Connection, secret: DaySecret) -> str | None:
+        """The day of the secret before this one, if a side has had it destroyed: nobody grants that."""
+        rows = fetch_all(connection, "SELECT day FROM known_key WHERE key_id = ?", secret.previous)
+        day = rows[0][0] if rows else ""
+        sides = _relationship(secret)
+        return day if day and any(self._is_shredded(lei, date.fromisoformat(day)) for lei in sides) else None
+
+    def _granted_chain(self, relationship: PartyPair) -> SecretChain:
+        """Grants come in any order: the last secret is the one that no other follows."""
+        held = [one for one in self._by_id.values() if _relationship(one) == relationship]
+        followed = {one.previous for one in held}
+        last = max((one for one in held if one.key_id not in followed), key=lambda one: (one.day, one.key_id))
+        return SecretChain(last.key_id, last.day, retired=True, granted=True)
+
+    def _keep_chain(
+        self, connection: sqlite3.Connection, relationship: PartyPair, chain: SecretChain
+    ) -> None:
+        self._chains[relationship] = chain
+        store_chain(connection, relationship, chain)
+
+
+def secret_parties(secret: DaySecret | None) -> PartyPair | None:
+    """Return the LEIs of a day secret's broker and investor; None for None."""
+    return _relationship(secret) if secret is not None else None
+
+
+def _relationship(secret: DaySecret) -> PartyPair:
+    return secret.broker, secret.investor
+
+
+def store_day_key(connection: sqlite3.Connection, entry: KeyEntry | GrantEntry, position: int) -> None:
+    """Store a day secret, still sealed, unless it is stored already."""
+    connection.execute(
+        "INSERT INTO day_key VALUES (?, ?, ?) ON CONFLICT (key_id) DO NOTHING",
+        (entry.key_id, encode_entry(entry), position),
+    )
+
+
+def store_chain(connection: sqlite3.Connection, relationship: PartyPair, chain: SecretChain) -> None:
+    """Store which day secret of a relationship is in force."""
+    values = (*relationship, chain.last, chain.day.isoformat(), chain.retired, chain.complete, chain.granted)
+    connection.execute("INSERT OR REPLACE INTO chain VALUES (?, ?, ?, ?, ?, ?, ?)", values)

@@ -1,0 +1,185 @@
+"""Generation of the embedded nats-server's configuration files, on which node.consortium.nats.process runs it.
+
+render_server_config      normal operation as a cluster member
+render_isolated_config   the same store in isolation, to inspect its contents
+render_probe_config      in the cluster without a store, to query the peers while the own server is down
+"""
+
+import json
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+PAYLOAD_BYTES_MAX = 1024 * 1024  # of one message; a block with its headers stays below
+VERSION_MIN = (2, 15, 1)  # before, `sync_interval: always` is slow and damaged snapshots delete streams
+LOG_BYTES_MAX = 8 * 1024 * 1024
+LOG_FILES_MAX = 4
+USER = "yakujo"
+ROUTE_FILE = "route.pem"
+
+_ANY_PORT = "127.0.0.1:-1"
+_NOWHERE = "127.0.0.1:1"  # tcpmux (RFC 1078), which nobody serves
+_STORE_MAX = "1PB"
+
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
+_ADDRESS = re.compile(r"[A-Za-z0-9_.:\[\]-]+:\d{1,5}")
+_SECRET = re.compile(r"[A-Za-z0-9_-]{16,128}")
+
+
+@dataclass(frozen=True, slots=True)
+class NatsServerSettings:
+    """The settings of one embedded nats-server.
+
+    name: the SP's, unique in the cluster. directory: for its store, log and configuration. The client and
+    monitoring ports listen on loopback only, the cluster port on `cluster_host`. cluster: the shared name,
+    derived from the network's id. cluster_secret: shared by the members. routes: host:port of the other
+    members' cluster ports. binary: None finds the installed one. stream: the stream that clients may not
+    delete.
+    """
+
+    name: str
+    directory: Path
+    client_port: int
+    cluster_port: int
+    monitor_port: int
+    cluster: str
+    cluster_secret: str = field(repr=False)
+    routes: tuple[str, ...] = ()
+    cluster_host: str = "127.0.0.1"
+    binary: Path | None = None
+    stream: str | None = None
+
+    @property
+    def route_file(self) -> Path:
+        """The file with the server's TLS key and certificate. Routes are encrypted if it exists."""
+        return self.directory / ROUTE_FILE
+
+    @property
+    def members_file(self) -> Path:
+        """The file with the certificates of the members whose servers may connect."""
+        return self.directory / "members.pem"
+
+
+def settings_problems(settings: NatsServerSettings) -> Iterator[str]:
+    """Yield a sentence for each setting that cannot be written safely into a nats-server configuration."""
+    if not (_NAME.fullmatch(settings.name) and _NAME.fullmatch(settings.cluster)):
+        yield "names of server and cluster are letters, digits, _ and -, at most 64"
+    if settings.routes and not _SECRET.fullmatch(settings.cluster_secret):
+        yield "the cluster secret is 16 to 128 letters, digits, _ and -"
+    for route in settings.routes:
+        if not _ADDRESS.fullmatch(route):
+            yield f"the route {route!r} is not host:port"
+
+
+def render_server_config(settings: NatsServerSettings, password: str) -> str:
+    """Return the text of nats.conf. It contains secrets: write it with mode 0600."""
+    lines = [
+        f"server_name: {_quoted(settings.name)}",
+        f'listen: "127.0.0.1:{settings.client_port}"',
+        f'http: "127.0.0.1:{settings.monitor_port}"',
+        *_common(settings, "nats", password),
+        _jetstream(settings),
+    ]
+    if settings.routes:
+        lines += _cluster(settings, f"{settings.cluster_host}:{settings.cluster_port}", settings.routes)
+    return _text(lines)
+
+
+def render_isolated_config(settings: NatsServerSettings, password: str) -> str:
+    """Return the text of examining.conf, which runs the server's store on random ports without peers.
+
+    Without a quorum the server can neither lead nor vote, and the node's clients cannot find it.
+    """
+    lines = [
+        f"server_name: {_quoted(settings.name)}",
+        *_on_any_ports(settings),
+        *_common(settings, "examining", password),
+        _jetstream(settings),
+    ]
+    if settings.routes:  # without a cluster a server passes over a replicated stream
+        lines += _cluster(settings, _ANY_PORT, (_NOWHERE,))
+    return _text(lines)
+
+
+def render_probe_config(settings: NatsServerSettings, password: str) -> str:
+    """Return the text of asking.conf, which joins the cluster under another name without JetStream."""
+    lines = [
+        f"server_name: {_quoted(f'{settings.name}-asks')}",
+        *_on_any_ports(settings),
+        *_common(settings, "asking", password),
+        *_cluster(settings, _ANY_PORT, settings.routes),
+    ]
+    return _text(lines)
+
+
+def _common(settings: NatsServerSettings, stem: str, password: str) -> list[str]:
+    directory = settings.directory.absolute()
+    return [
+        f"max_payload: {PAYLOAD_BYTES_MAX}",
+        f"pid_file: {_quoted(str(directory / f'{stem}.pid'))}",
+        f"log_file: {_quoted(str(directory / f'{stem}.log'))}",
+        f"logfile_size_limit: {LOG_BYTES_MAX}",
+        f"logfile_max_num: {LOG_FILES_MAX}",
+        # As a list: a server that reads its configuration again ends connections of a user who is not in it.
+        f"authorization {{ users: [{{ user: {USER}, password: {_quoted(password)}{_denied(settings)} }}] }}",
+    ]
+
+
+def _denied(settings: NatsServerSettings) -> str:
+    """Return the permission that denies deleting the stream, which would stop the ledger for all members.
+
+    It binds only local clients: nats-server does not check requests that arrive over a route.
+    """
+    if settings.stream is None:
+        return ""
+    deletion = _quoted(f"$JS.API.STREAM.DELETE.{settings.stream}")
+    return f", permissions: {{ publish: {{ deny: [{deletion}] }} }}"
+
+
+def _on_any_ports(settings: NatsServerSettings) -> list[str]:
+    """Ports that the system chooses; NatsProcess.ports reads which."""
+    return [
+        f'listen: "{_ANY_PORT}"',
+        f'http: "{_ANY_PORT}"',
+        f"ports_file_dir: {_quoted(str(settings.directory.absolute()))}",
+    ]
+
+
+def _jetstream(settings: NatsServerSettings) -> str:
+    """Where the store is. Its limit is the disk, which the guard watches, not what was free at the start."""
+    store = _quoted(str(settings.directory.absolute() / "store"))
+    return f"jetstream {{ store_dir: {store}, sync_interval: always, max_file_store: {_STORE_MAX} }}"
+
+
+def _cluster(settings: NatsServerSettings, listen: str, routes: tuple[str, ...]) -> list[str]:
+    secret = settings.cluster_secret
+    urls = ", ".join(_quoted(f"nats-route://{USER}:{secret}@{route}") for route in routes)
+    return [
+        "cluster {",
+        f"  name: {_quoted(settings.cluster)}",
+        f'  listen: "{listen}"',
+        f"  authorization {{ user: {USER}, password: {_quoted(secret)}, timeout: 5 }}",
+        f"  routes: [{urls}]",
+        "  no_advertise: true",
+        *_encryption(settings),
+        "}",
+    ]
+
+
+def _encryption(settings: NatsServerSettings) -> list[str]:
+    """Mutual TLS, where there is what it needs (node.consortium.nats.route_certificates)."""
+    if not settings.route_file.exists():
+        return []
+    own = _quoted(str(settings.route_file.absolute()))
+    members = _quoted(str(settings.members_file.absolute()))
+    return [f"  tls {{ cert_file: {own}, key_file: {own}, ca_file: {members}, verify: true, timeout: 5 }}"]
+
+
+def _text(lines: list[str]) -> str:
+    return "\n".join(lines) + "\n"
+
+
+def _quoted(text: str) -> str:
+    """`text` as a string of the configuration language."""
+    return json.dumps(text, ensure_ascii=False)

@@ -1,0 +1,52 @@
+"""Plain explanations, from the nats-server's log, of why it cannot connect to another member's server."""
+
+import re
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+
+from node.consortium.nats.config import NatsServerSettings
+
+RECENT = timedelta(minutes=1)
+LOG_TAIL_BYTES = 32_768
+
+_LINE = re.compile(
+    r"\[\d+\] (\S+ \S+) \[ERR\] (\S+):(\d+) - rid:\d+ - (?:TLS route handshake|Route) [Ee]rror:? (.*)"
+)
+_START = "[INF] Starting nats-server"
+_NOT_NAMED = "its certificate does not name this address: its node.toml must have it in routes"
+_WHY = {
+    "Authorization Violation": "it has another cluster secret: all members need the same file",
+    "first record does not look like": "its connections are in clear: give both nodes the same route_tls",
+    "unknown authority": "its key is not the one that the members have voted for, as far as this node knows",
+    "wanted to match": _NOT_NAMED,
+    "certificate is valid for": _NOT_NAMED,
+    "not yet valid": "its certificate does not hold at this time: compare the clocks of both machines",
+}
+
+
+def find_route_errors(server: NatsServerSettings) -> dict[str, str]:
+    """Return the last minute's failed connections to peers, as cause and remedy by peer address."""
+    try:
+        with (server.directory / "nats.log").open("rb") as file:
+            file.seek(max(0, file.seek(0, 2) - LOG_TAIL_BYTES))
+            lines = file.read().decode(errors="replace").splitlines()
+    except OSError:
+        return {}
+    return _troubles(server, lines)
+
+
+def _troubles(server: NatsServerSettings, lines: Iterable[str]) -> dict[str, str]:
+    """Consider only outgoing connections, because anybody can cause incoming ones."""
+    ports = {route.rpartition(":")[2] for route in server.routes}
+    found: dict[str, str] = {}
+    since = datetime.now() - RECENT  # noqa: DTZ005 - the log has local time
+    for line in lines:
+        if _START in line:  # what was wrong before may be mended
+            found.clear()
+        if (error := _LINE.match(line)) is None or error[3] not in ports:
+            continue
+        if datetime.strptime(error[1], "%Y/%m/%d %H:%M:%S.%f") < since:  # noqa: DTZ007 - as above
+            continue
+        if why := next((why for sign, why in _WHY.items() if sign in error[4]), None):
+            found[f"{error[2]}:{error[3]}"] = why
+    return found

@@ -1,0 +1,198 @@
+"""The network file (genesis): the public data that all SPs agree on before the ledger's first entry.
+
+The SHA-256 of its canonical bytes, without the founders' signatures, is the network's id, which every block
+carries. A node with a different file is in a different network. Later changes are governance acts on the
+ledger (node.consortium.network.act, node.consortium.network_state.state).
+"""
+
+import datetime
+import hashlib
+from functools import cached_property
+from typing import Annotated, Any, Literal
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+from pydantic import Field
+
+from canonical.base import Canonical
+from canonical.calendar import Calendar
+from canonical.encoding import canonical_bytes
+from canonical.identifiers import VISIBLE, Bic, Code, FundAccount, Isin, Lei, LocalCode
+from canonical.market import Market
+from canonical.message import Role
+from canonical.rules import Rules
+from canonical.rules.timetable import Deadlines
+from node.core.keys.node_keys import parse_signing_key
+
+ContractName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*/[1-9][0-9]*$")]
+SpName = Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9-]{0,31}$")]
+Name = Annotated[str, Field(max_length=140), VISIBLE]
+"""The display name of an institution or a security, limited as in ISO 20022 (Max140Text)."""
+
+
+FIRST_CONTRACT = "matching/1"
+
+
+class Member(Canonical):
+    """A service provider (SP) in the network. signing_key: verifies its blocks. bic: for message headers."""
+
+    sp: SpName
+    signing_key: str
+    bic: Bic | None = None
+
+
+class Delegation(Canonical):
+    """An institution's authorisation of an SP to act for it. Day secrets are encrypted to `encryption_key`.
+
+    signing_key: verifies its attestations. until: the last valid business day. signature: by the
+    institution's identity key (node.consortium.network.founding_signatures); empty inside a governance act,
+    which is signed as a whole.
+    """
+
+    sp: SpName
+    encryption_key: str
+    signing_key: str
+    until: datetime.date | None = None
+    signature: str = ""
+
+    def is_valid_on(self, day: datetime.date) -> bool:
+        """Return whether the delegation is still valid on a business day."""
+        return self.until is None or day <= self.until
+
+
+def delegation_id(lei: str, delegation: Delegation) -> bytes:
+    """Return a 16-byte id that refers to a delegation without naming its institution."""
+    said = f"yakujo delegation 1\n{lei}\n{delegation.sp}\n{delegation.encryption_key}"
+    return hashlib.sha256(said.encode()).digest()[:16]
+
+
+class Institution(Canonical):
+    """A broker or an investor, with the identifiers that messages may use for it.
+
+    identity_key: the Ed25519 key with which it authorises SPs (node.core.keys.identity); no SP holds it.
+    """
+
+    lei: Lei
+    name: Name
+    role: Role
+    identity_key: str
+    bic: Bic | None = None
+    codes: tuple[LocalCode, ...] = ()
+    delegations: tuple[Delegation, ...] = ()
+
+
+class Relationship(Canonical):
+    """A broker and an investor that confirm trades with one another."""
+
+    broker: Lei
+    investor: Lei
+    rules: Rules = Rules()
+
+
+class Security(Canonical):
+    """An instrument that the members trade, by both of its codes."""
+
+    isin: Isin
+    japan_code: Code | None = None
+    name: Name = ""
+
+
+class FundEntry(Canonical):
+    """An investor's fund. account: its code on the ledger. aliases: the codes that brokers use for it."""
+
+    investor: Lei
+    account: FundAccount
+    aliases: tuple[FundAccount, ...] = ()
+
+
+class NetworkDeadlines(Deadlines):
+    """The network's default times for reminding each side of unmatched trades, from a trade date on.
+
+    They apply to all relationships whose rules set no times of their own.
+    """
+
+    from_trade_date: datetime.date = datetime.date.min
+
+
+class FoundingSignature(Canonical):
+    """A founding SP's Ed25519 signature of the network file, in base64."""
+
+    sp: SpName
+    signature: str
+
+
+def _none(given: tuple[Canonical, ...]) -> bool:
+    return not given
+
+
+def _is_false(given: bool) -> bool:  # noqa: FBT001 - the form of pydantic's callback
+    return not given
+
+
+class Network(Canonical):
+    """A network's members, institutions and master data. replicas: of the ledger. time_zone: of trade dates.
+
+    calendars: for settlement. shadow: a dry run, in which clients get no answers. route_tls: the members'
+    nats-servers encrypt their connections. deadlines, markets: if several cover a trade date, the last
+    applies. contract: the matching version until the members vote for another; by default FIRST_CONTRACT.
+    """
+
+    name: Code
+    replicas: Literal[1, 3, 5]
+    shadow: Annotated[bool, Field(exclude_if=_is_false)] = False  # keeps existing networks' ids
+    route_tls: Annotated[bool, Field(exclude_if=_is_false)] = False
+    time_zone: str = "Asia/Tokyo"
+    contract: ContractName | None = None
+    members: Annotated[tuple[Member, ...], Field(min_length=1)]
+    institutions: tuple[Institution, ...] = ()
+    relationships: tuple[Relationship, ...] = ()
+    securities: tuple[Security, ...] = ()
+    calendars: tuple[Calendar, ...] = ()
+    # keeps existing networks' ids
+    deadlines: Annotated[tuple[NetworkDeadlines, ...], Field(exclude_if=_none)] = ()
+    markets: Annotated[tuple[Market, ...], Field(exclude_if=_none)] = ()  # by matching/4 and later
+    funds: tuple[FundEntry, ...] = ()
+    signatures: tuple[FoundingSignature, ...] = ()
+
+    @cached_property
+    def id(self) -> bytes:
+        """The network's id, 32 bytes."""
+        unsigned = self.model_copy(update={"signatures": ()})
+        return hashlib.sha256(b"yakujo network 1\n" + canonical_bytes(unsigned)).digest()
+
+    @property
+    def first_contract(self) -> str:
+        """The name of the matching version that applies until the members vote for another."""
+        return self.contract or FIRST_CONTRACT
+
+    @cached_property
+    def signing_keys(self) -> dict[str, Ed25519PublicKey]:
+        """The members' keys by SP name."""
+        return {member.sp: parse_signing_key(member.signing_key) for member in self.members}
+
+    @cached_property
+    def by_lei(self) -> dict[str, Institution]:
+        """Institutions by LEI."""
+        return {institution.lei: institution for institution in self.institutions}
+
+    @cached_property
+    def rules(self) -> dict[tuple[str, str], Rules]:
+        """The rules of each relationship by broker and investor."""
+        return {(r.broker, r.investor): r.rules for r in self.relationships}
+
+    @cached_property
+    def _served(self) -> dict[str, frozenset[str]]:
+        sps = [member.sp for member in self.members]
+        return {
+            sp: frozenset(i.lei for i in self.institutions if any(d.sp == sp for d in i.delegations))
+            for sp in sps
+        }
+
+    def served_by(self, sp: str) -> frozenset[str]:
+        """Return the LEIs of the institutions that have delegated to `sp`; empty for a non-member."""
+        return self._served.get(sp, frozenset())
+
+
+def copy_network(network: Network, **changes: Any) -> Network:
+    """Return a copy of a network with some fields changed, without the original's cached properties."""
+    fields = {name: getattr(network, name) for name in Network.model_fields}
+    return Network(**{**fields, **changes})

@@ -1,0 +1,100 @@
+"""Ledger time: the current time as derived from the ledger alone, the only basis for deadlines and expiry.
+
+It is the latest instant that more than half of the current members have reached, each by the timestamp of its
+last valid block, and it never goes back. So it follows the members' clocks while fewer than half are wrong or
+absent (docs/why/ledger.md). All times here are microseconds since 1970, UTC.
+"""
+
+import datetime
+import sqlite3
+import time
+from collections.abc import Callable, Iterable
+from zoneinfo import ZoneInfo
+
+from node.core.store.store import save_setting, settings_matching
+
+TIME_MAX = 253_402_214_400_000_000  # the start of the last day of 9999, valid in any time zone
+
+_LAST = "time/"  # settings: the time of each SP's last block
+_EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
+
+MicrosecondClock = Callable[[], int]
+"""A function that returns the current time in microseconds since 1970, UTC."""
+
+
+class LedgerTime:
+    """Tracks ledger time, the time that most members' blocks have reached. For the writer's thread only."""
+
+    def __init__(self) -> None:
+        self.now = 0
+        self._last: dict[str, int] = {}
+
+    def load(self, connection: sqlite3.Connection) -> None:
+        """Load ledger time and each SP's last timestamp from the store."""
+        self._last = read_last_block_times(connection)
+        self.now = read_ledger_time(connection)
+
+    def take(self, connection: sqlite3.Connection, sp: str, at: int, members: Iterable[str]) -> int:
+        """Record in the store a block that `sp` made at time `at`, and return the new ledger time.
+
+        members: the SPs that were members before this block.
+        """
+        now = self.advance(sp, at, members)
+        save_setting(connection, f"{_LAST}{sp}", str(self._last[sp]))
+        return now
+
+    def advance(self, sp: str, at: int, members: Iterable[str]) -> int:
+        """Advance in memory by a block that `sp` made at time `at`, and return the new ledger time."""
+        self._last[sp] = min(at, TIME_MAX)
+        self.now = max(self.now, majority_time([self._last.get(member, 0) for member in members]))
+        return self.now
+
+    def copy(self) -> "LedgerTime":
+        """Return an independent copy."""
+        found = LedgerTime()
+        found.now, found._last = self.now, dict(self._last)
+        return found
+
+    def digest_lines(self) -> str:
+        """Return the state that determines the next ledger time, as text for a digest."""
+        return f"time {self.now}\n" + "".join(f"time {sp} {at}\n" for sp, at in sorted(self._last.items()))
+
+
+def majority_time(times: list[int]) -> int:
+    """Return the latest time that more than half have reached: the earlier of 2, the middle of 3.
+
+    times: one per member, 0 for a member without a block.
+    """
+    return sorted(times, reverse=True)[len(times) // 2]
+
+
+def read_last_block_times(connection: sqlite3.Connection) -> dict[str, int]:
+    """Return the timestamp of each SP's last valid block, from the store."""
+    stored = settings_matching(connection, f"{_LAST}*")
+    return {name.removeprefix(_LAST): int(value) for name, value in stored.items()}
+
+
+def read_ledger_time(connection: sqlite3.Connection) -> int:
+    """Return the store's ledger time in microseconds since 1970; 0 before the first block."""
+    row = connection.execute("SELECT time FROM archive ORDER BY sequence DESC LIMIT 1").fetchone()
+    return int(row[0]) if row is not None else 0
+
+
+def from_microseconds(microseconds: int) -> datetime.datetime:
+    """Convert microseconds since 1970 to a UTC datetime, capped at TIME_MAX."""
+    return _EPOCH + datetime.timedelta(microseconds=min(microseconds, TIME_MAX))
+
+
+def to_local_time(microseconds: int, time_zone: str) -> datetime.datetime:
+    """Convert microseconds since 1970 to a datetime in the named time zone."""
+    return from_microseconds(microseconds).astimezone(ZoneInfo(time_zone))
+
+
+def to_microseconds(at: datetime.datetime) -> int:
+    """Convert a timezone-aware datetime to microseconds since 1970."""
+    return (at - _EPOCH) // datetime.timedelta(microseconds=1)
+
+
+def machine_clock() -> int:
+    """Return this machine's current time in microseconds since 1970."""
+    return time.time_ns() // 1000

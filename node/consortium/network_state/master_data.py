@@ -1,0 +1,136 @@
+"""Applying governance acts to master data. The changed network is validated like a network file."""
+
+import datetime
+from typing import Any
+
+from canonical.calendar import calendar_named
+from canonical.market import Market
+from node.consortium.network.act_statements import DeclareCodes, DeclareFunds, StartRelationship
+from node.consortium.network.act_votes import (
+    AdmitInstitution,
+    ListSecurities,
+    SetCalendar,
+    SetDeadlines,
+    SetMarket,
+    Vote,
+)
+from node.consortium.network.faults import network_faults
+from node.consortium.network.network_file import FundEntry, Network, Relationship, copy_network
+from node.consortium.network_state.member_changes import MembershipVote, apply_membership_vote
+from node.consortium.network_state.proposals import ActRejectedError
+
+CommonAct = AdmitInstitution | ListSecurities | SetCalendar | SetDeadlines | SetMarket
+OwnAct = StartRelationship | DeclareCodes | DeclareFunds
+MasterAct = CommonAct | OwnAct
+
+
+def apply_master_data(network: Network, act: MasterAct) -> Network:
+    """Return the network after a master data change. Raises ActRejectedError if it becomes inconsistent."""
+    after = _with_common(network, act) if isinstance(act, CommonAct) else _with_own(network, act)
+    if fault := next(network_faults(after), None):
+        raise ActRejectedError(_of_act(fault))
+    return after
+
+
+def _of_act(fault: str) -> str:
+    """Reword a network's error for the act's author, to whom its list indexes mean nothing."""
+    place, _, text = fault.partition(": ")
+    value = text.removesuffix(" stands twice")
+    if value == text:
+        return f"{place.rpartition('.')[2]}: {text}"
+    return f"{value} would stand twice, because another of the network's {place.partition('.')[0]} has it"
+
+
+def apply_vote(network: Network, act: CommonAct | MembershipVote) -> Network:
+    """Return the network after a passed vote on members or master data. Raises ActRejectedError."""
+    return (
+        apply_master_data(network, act) if isinstance(act, CommonAct) else apply_membership_vote(network, act)
+    )
+
+
+def check_not_retroactive(act: Vote, day: datetime.date) -> None:
+    """Raise ActRejectedError if a vote cast on `day` sets deadlines or a market for that day or earlier."""
+    match act:
+        case SetDeadlines(deadlines=dated) | SetMarket(market=dated):
+            since = dated.from_trade_date
+            if since <= day:
+                text = f"this is for trades from {since} on, and it is {day} already"
+                raise ActRejectedError(f"{text}: name a later day")
+
+
+def _with_common(network: Network, act: CommonAct) -> Network:
+    match act:
+        case AdmitInstitution():
+            return _with_institution(network, act)
+        case ListSecurities():
+            known = {one.isin: one for one in network.securities}
+            listed = {**known, **{one.isin: one for one in act.securities}}
+            return copy_network(network, securities=tuple(listed.values()))
+        case SetCalendar():
+            if act.calendar in network.calendars:
+                raise ActRejectedError(f"calendar {act.calendar.name} says so already")
+            named = {one.name: one for one in network.calendars} | {act.calendar.name: act.calendar}
+            return copy_network(network, calendars=tuple(named.values()))
+        case SetDeadlines():
+            if act.deadlines in network.deadlines[-1:]:
+                raise ActRejectedError("the deadlines are these already")
+            return copy_network(network, deadlines=(*network.deadlines, act.deadlines))
+        case SetMarket():
+            return _with_market(network, act.market)
+
+
+def _with_market(network: Network, market: Market) -> Network:
+    if market in network.markets:
+        raise ActRejectedError(f"market {market.name} is so already")
+    if calendar_named(network.calendars, market.calendar) is None:
+        raise ActRejectedError(f"there is no calendar {market.calendar}: vote on that first")
+    return copy_network(network, markets=(*network.markets, market))
+
+
+def _with_own(network: Network, act: OwnAct) -> Network:
+    match act:
+        case StartRelationship():
+            return _with_relationship(network, act)
+        case DeclareFunds():
+            return _with_funds(network, act)
+        case DeclareCodes():
+            called = {"name": act.name, "bic": act.bic, "codes": act.codes}
+            own = network.by_lei[act.institution].model_copy(update=called)
+            others = [one for one in network.institutions if one.lei != act.institution]
+            return copy_network(network, institutions=tuple(sorted([*others, own], key=lambda one: one.lei)))
+
+
+def _with_institution(network: Network, act: AdmitInstitution) -> Network:
+    new = act.institution
+    if new.lei in network.by_lei:
+        raise ActRejectedError(f"{new.lei} is in this network already")
+    if new.delegations:
+        raise ActRejectedError("who acts for an institution it says itself, once it is in the network")
+    for one in act.relationships:
+        if new.lei not in (one.broker, one.investor):
+            raise ActRejectedError(f"{one.broker} and {one.investor}: not a relationship of {new.lei}")
+    institutions = tuple(sorted([*network.institutions, new], key=lambda one: one.lei))
+    return copy_network(
+        network, institutions=institutions, relationships=(*network.relationships, *act.relationships)
+    )
+
+
+def _with_relationship(network: Network, act: StartRelationship) -> Network:
+    if act.institution not in (act.broker, act.investor):
+        raise ActRejectedError("only the two sides begin a relationship")
+    if (act.broker, act.investor) in network.rules:
+        raise ActRejectedError("the two confirm trades with one another already")
+    new = Relationship(broker=act.broker, investor=act.investor)
+    return copy_network(network, relationships=(*network.relationships, new))
+
+
+def _with_funds(network: Network, act: DeclareFunds) -> Network:
+    if any(one.investor != act.institution for one in act.funds):
+        raise ActRejectedError("an institution states its own funds alone")
+    own = {one.account: one for one in network.funds if one.investor == act.institution}
+    if unknown := [account for account in act.closed if account not in own]:
+        raise ActRejectedError(f"{unknown[0].code} is none of its funds, and cannot be closed")
+    stated: dict[Any, FundEntry] = {**own, **{one.account: one for one in act.funds}}
+    kept = [one for account, one in stated.items() if account not in act.closed]
+    others = [one for one in network.funds if one.investor != act.institution]
+    return copy_network(network, funds=(*others, *kept))

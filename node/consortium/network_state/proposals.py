@@ -1,0 +1,102 @@
+"""Governance proposals that need several parties' approval, with their supporters and state."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+from node.consortium.network.act_statements import JointStatement
+from node.consortium.network.act_votes import Vote
+
+
+class ActRejectedError(Exception):
+    """A governance act is rejected and has no effect; the message gives the reason."""
+
+
+class ProposalState(StrEnum):
+    """The state of a governance proposal."""
+
+    PENDING = "pending"
+    DECIDED = "decided"
+    WITHDRAWN = "withdrawn"  # by all its supporters
+    POINTLESS = "pointless"  # another decision has left nothing to decide
+
+
+@dataclass(slots=True)
+class Proposal:
+    """A governance change that needs the approval of several members, or of both sides of a relationship.
+
+    said: each supporter (SP or LEI) with its ledger position. needed: the quorum as of the last vote. ended:
+    the position where it stopped being pending. since: the position from which it is in effect.
+    """
+
+    id: str
+    act: Vote | JointStatement
+    said: dict[str, int] = field(default_factory=dict)
+    needed: int = 0
+    state: ProposalState = ProposalState.PENDING
+    ended: int | None = None
+    since: int | None = None
+
+    def end(self, state: ProposalState, position: int) -> None:
+        """Record the proposal's final state and the ledger position where it was reached."""
+        self.state, self.ended = state, position
+
+
+class Proposals:
+    """All governance proposals, in the order in which they were first made."""
+
+    def __init__(self) -> None:
+        self.all: list[Proposal] = []
+        self._open: dict[str, Proposal] = {}
+
+    @property
+    def open(self) -> list[Proposal]:
+        """The proposals that are still pending."""
+        return list(self._open.values())
+
+    def say(
+        self, name: str, act: Vote | JointStatement, who: str, needed: int, position: int
+    ) -> Proposal | None:
+        """Add `who`'s support to proposal `name`; return the proposal if that decides it, else None.
+
+        Raises ActRejectedError for repeated support, unless that completes a quorum which has shrunk: a
+        proposal never takes effect through an unrelated act.
+        """
+        found = self._open.get(name) or Proposal(name, act)
+        is_complete = len({*found.said, who}) >= needed
+        if who in found.said and not is_complete:
+            raise ActRejectedError(f"{who} has said so already")
+        if name not in self._open:
+            self._open[name] = found
+            self.all.append(found)
+        found.said.setdefault(who, position)
+        found.needed = needed
+        if not is_complete:
+            return None
+        del self._open[name]
+        found.end(ProposalState.DECIDED, position)
+        return found
+
+    def withdraw(self, name: str, who: str, position: int) -> None:
+        """Withdraw `who`'s support. Raises ActRejectedError if it gave none or the proposal is decided."""
+        found = self._open.get(name)
+        if found is None or who not in found.said:
+            raise ActRejectedError(f"{who} has said nothing that is pending and has this id")
+        del found.said[who]
+        if not found.said:
+            del self._open[name]
+            found.end(ProposalState.WITHDRAWN, position)
+
+    def prune(
+        self,
+        is_possible: Callable[[Vote | JointStatement], bool],
+        counts: Callable[[str], bool],
+        position: int,
+    ) -> None:
+        """Close proposals that another decision made pointless, and drop former members' votes."""
+        for name, one in list(self._open.items()):
+            if not is_possible(one.act):
+                del self._open[name]
+                one.end(ProposalState.POINTLESS, position)
+            elif isinstance(one.act, Vote):
+                one.said = {who: at for who, at in one.said.items() if counts(who)}

@@ -1,0 +1,48 @@
+"""Tracking which SPs could read a relationship from its first message on; part of the network state."""
+
+from collections.abc import Callable, Collection
+
+from node.consortium.network.network_file import Delegation, Network
+
+DelegationAt = Callable[[str, str, int], Delegation | None]
+"""A lookup of a delegation by LEI, SP and ledger position."""
+
+
+class RelationshipStarts:
+    """A record of each institution's first delegation, and of the position where each relationship began."""
+
+    def __init__(self, genesis: Network, delegation: DelegationAt) -> None:
+        self._genesis = genesis
+        self._delegation = delegation
+        self._first: dict[str, Delegation] = {}
+        self._begun: dict[tuple[str, str], int] = {}
+
+    def record_delegation(self, lei: str, delegation: Delegation) -> None:
+        """Record a delegation if it is the first of an institution that joined after the founding."""
+        if lei not in self._genesis.by_lei:
+            self._first.setdefault(lei, delegation)
+
+    def record_relationship(self, broker: str, investor: str, position: int) -> None:
+        """Record the ledger position at which two institutions began their relationship."""
+        self._begun[broker, investor] = position
+
+    def served_from_start(
+        self, sp: str, broker: str, investor: str, held: Collection[str] | None = None
+    ) -> bool:
+        """Return whether the SP acted for the broker or the investor when their relationship began.
+
+        held: if given, that delegation's public encryption key must also be among these.
+        """
+        begun = self._begun.get((broker, investor))
+        known = (
+            self._founding(lei, sp) if begun is None else self._delegation(lei, sp, begun)
+            for lei in (broker, investor)
+        )
+        return any(one is not None and (held is None or one.encryption_key in held) for one in known)
+
+    def _founding(self, lei: str, sp: str) -> Delegation | None:
+        """What the SP acted with for the institution when that came into the network."""
+        founded = self._genesis.by_lei.get(lei)
+        known = founded.delegations if founded is not None else ()
+        first = self._first.get(lei)
+        return next((d for d in (*known, *([first] if first is not None else [])) if d.sp == sp), None)

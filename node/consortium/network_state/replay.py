@@ -1,0 +1,83 @@
+"""Rebuilding the network state, and listing its history, from the governance acts in a store."""
+
+import datetime
+import sqlite3
+from contextlib import suppress
+from typing import NamedTuple
+
+from node.consortium.network.act import ActInvalidError, decode_act
+from node.consortium.network.act_descriptions import describe_act
+from node.consortium.network.loader import NetworkError
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.core.store.store import fetch_all, read_setting
+
+
+class ActRow(NamedTuple):
+    """A stored governance act. act: its description. in_effect: it took effect here. fault: why rejected."""
+
+    position: int
+    sp: str
+    day: datetime.date
+    act: str
+    in_effect: bool
+    fault: str | None
+
+
+def replay_acts(register: NetworkState, connection: sqlite3.Connection, after: int = -1) -> int:
+    """Apply the store's valid governance acts after position `after`; return the last one's position."""
+    query = "SELECT sp, act, position, day FROM act WHERE fault IS NULL AND position > ? ORDER BY position"
+    for sp, raw, position, day in fetch_all(connection, query, after):
+        register.apply(sp, decode_act(raw.encode()), position, datetime.date.fromisoformat(day))
+        after = position
+    return after
+
+
+def load_announced_keys(register: NetworkState, connection: sqlite3.Connection) -> None:
+    """Load the announced day keys into a network state that already has the store's acts."""
+    for sp, delegation, day, key in fetch_all(connection, "SELECT sp, delegation, day, key FROM announced"):
+        with suppress(ActRejectedError):  # it was of a delegation that has ended since
+            register.announce(sp, delegation, datetime.date.fromisoformat(day), key)
+
+
+def load_network_state(connection: sqlite3.Connection, network: Network) -> NetworkState:
+    """Rebuild the network state from a store. Raises NetworkError if it belongs to another network."""
+    check_same_network(connection, network)
+    register = NetworkState(network)
+    replay_acts(register, connection)
+    load_announced_keys(register, connection)
+    return register
+
+
+def check_same_network(connection: sqlite3.Connection, network: Network) -> None:
+    """Raise NetworkError if the store belongs to another network."""
+    if read_setting(connection, "network") not in (None, network.id.hex()):
+        raise NetworkError(
+            "the store belongs to another network: restore the network file that it was made with"
+        )
+
+
+def list_governance_acts(connection: sqlite3.Connection) -> list[ActRow]:
+    """Return all governance acts in ledger order, including rejected ones."""
+    rows = fetch_all(connection, "SELECT position, sp, day, act, in_effect, fault FROM act ORDER BY position")
+    return [
+        ActRow(position, sp, datetime.date.fromisoformat(day), _words(raw), bool(in_effect), fault)
+        for position, sp, day, raw, in_effect, fault in rows
+    ]
+
+
+def list_corrections(connection: sqlite3.Connection, position: int) -> tuple[str, ...]:
+    """Describe each correction that both sides have agreed to the entry at a position."""
+    query = (
+        "SELECT position, act FROM act WHERE in_effect = 1 AND json_valid(act)"
+        " AND json_extract(act, '$.act') = 'correct' AND json_extract(act, '$.position') = ?"
+        " ORDER BY position"
+    )
+    return tuple(f"by entry {at}: {_words(raw)}" for at, raw in fetch_all(connection, query, position))
+
+
+def _words(raw: str) -> str:
+    try:
+        return describe_act(decode_act(raw.encode()))
+    except ActInvalidError:
+        return "no act of this version"

@@ -1,0 +1,106 @@
+"""The agreed versions of each relationship's rules; part of the network state.
+
+Every node knows which document was agreed and from when it applies. Only the two sides' nodes know its
+contents, without which they cannot match the relationship's trades.
+"""
+
+import datetime
+from bisect import bisect_left
+from collections.abc import Set
+
+from canonical.rules.versions import RulesVersions
+from node.consortium.network.act_statements import AgreeRules
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.proposals import ActRejectedError
+from node.core.rules.document import RulesDocument
+
+FIRST_VERSION = 1
+
+
+def rules_alarm_key(broker: str, investor: str) -> str:
+    """Return the key of the alarm raised when a node lacks the rules to match a relationship's trades."""
+    return f"rules/{broker}/{investor}"
+
+
+class RulesHistory:
+    """All versions of every relationship's rules. The first version applies from the beginning."""
+
+    def __init__(self) -> None:
+        self._agreed: dict[tuple[str, str], list[tuple[int, AgreeRules]]] = {}
+        self._documents: dict[str, RulesDocument] = {}
+
+    def add_document(self, name: str, document: RulesDocument) -> None:
+        """Record the decrypted rules document with the id `name`."""
+        self._documents[name] = document
+
+    def document(self, name: str) -> RulesDocument | None:
+        """Return the rules document with an id; None if this node lacks it. Thread-safe."""
+        return self._documents.get(name)
+
+    def known(self, but: Set[str]) -> dict[str, RulesDocument]:
+        """Return the known rules documents by id, except the ids in `but`. Thread-safe."""
+        if len(self._documents) == len(but):
+            return {}
+        return {name: one for name, one in self._documents.copy().items() if name not in but}
+
+    def missing(self, broker: str, investor: str) -> tuple[AgreeRules, ...]:
+        """Return a relationship's agreements on rules whose documents this node lacks."""
+        agreed = self._agreed.get((broker, investor), ())
+        return tuple(act for _, act in agreed if not self.is_known(act))
+
+    def is_known(self, act: AgreeRules) -> bool:
+        """Return whether this node has the document that an agreement names, and the two match."""
+        return matches_agreement(self._documents.get(act.document), act)
+
+    def on(self, network: Network, broker: str, investor: str, position: int) -> RulesVersions:
+        """Return a relationship's rules by trade date, as of a ledger position. network: the current one.
+
+        None of their documents may be missing.
+        """
+        agreed = self._agreed.get((broker, investor), [])
+        known = agreed[: bisect_left(agreed, position, key=lambda one: one[0])]
+        later = tuple((act.from_trade_date, self._documents[act.document].rules) for _, act in known)
+        return RulesVersions(network.rules[broker, investor], later)
+
+    def next_version(self, broker: str, investor: str) -> int:
+        """Return the version number that a relationship's next rules must have."""
+        return len(self._agreed.get((broker, investor), ())) + FIRST_VERSION + 1
+
+    def is_next(self, act: AgreeRules) -> bool:
+        """Return whether proposed rules have the next version number."""
+        return act.version == self.next_version(act.broker, act.investor)
+
+    def check(self, network: Network, act: AgreeRules, day: datetime.date) -> None:
+        """Raise ActRejectedError if these rules cannot be agreed on the ledger date `day`."""
+        if (act.broker, act.investor) not in network.rules:
+            raise ActRejectedError("this network has no such relationship")
+        if act.institution not in (act.broker, act.investor):
+            raise ActRejectedError("only the two sides agree on their rules")
+        if act.version != (due := self.next_version(act.broker, act.investor)):
+            raise ActRejectedError(f"these rules have version {act.version}; the next one is {due}")
+        if act.from_trade_date <= day:
+            text = f"they are for trades from {act.from_trade_date} on, and it is {day} already"
+            raise ActRejectedError(f"{text}: rules hold for days to come")
+
+    def agree(self, act: AgreeRules, position: int) -> None:
+        """Record agreed rules, which apply to the entries after `position`."""
+        self._agreed.setdefault((act.broker, act.investor), []).append((position, act))
+
+    def versions(self, broker: str, investor: str) -> list[tuple[int, AgreeRules]]:
+        """Return a relationship's agreements after version 1, each with the position that completed it."""
+        return list(self._agreed.get((broker, investor), ()))
+
+    def state(self) -> list[object]:
+        """Return all agreements and their positions as plain data, for the network state's digest."""
+        return [
+            [broker, investor, [[at, act.id] for at, act in agreed]]
+            for (broker, investor), agreed in sorted(self._agreed.items())
+        ]
+
+
+def matches_agreement(document: RulesDocument | None, act: AgreeRules) -> bool:
+    """Return whether a rules document has the parties, version and start date that an agreement names."""
+    if document is None:
+        return False
+    said = (document.broker, document.investor, document.version, document.from_trade_date)
+    return said == (act.broker, act.investor, act.version, act.from_trade_date)

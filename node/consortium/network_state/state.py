@@ -1,0 +1,387 @@
+"""The network state: the network file with all later governance acts applied.
+
+Every node derives the same state from the same ledger. An act takes effect from the next entry. A rejected
+act is stored with its reason and changes nothing.
+"""
+
+import datetime
+import hashlib
+import json
+from bisect import bisect_left
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from operator import itemgetter
+from typing import Any
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
+
+from canonical.base import Model
+from canonical.encoding import canonical_bytes
+from canonical.rules import Rules
+from canonical.rules.versions import RulesVersions
+from node.consortium.network.act import (
+    ActivateContract,
+    AdmitInstitution,
+    AdmitMember,
+    AgreeRules,
+    CorrectEntry,
+    DeclareCodes,
+    DeclareFunds,
+    Delegate,
+    DestroyDay,
+    GovernanceAct,
+    InstalledContracts,
+    InstitutionAct,
+    JointStatement,
+    ListSecurities,
+    MembersAct,
+    RemoveMember,
+    ReplaceMemberKey,
+    SetCalendar,
+    SetDeadlines,
+    SetMarket,
+    SetQuorum,
+    StartRelationship,
+    StopContract,
+    Vote,
+    WithdrawStatement,
+    WithdrawVote,
+    act_digest,
+)
+from node.consortium.network.act_votes import DEFAULT_QUORUMS, Quorum
+from node.consortium.network.network_file import Delegation, Institution, Network
+from node.consortium.network_state.announced_keys import AnnouncedKeys
+from node.consortium.network_state.contract_history import ContractHistory
+from node.consortium.network_state.master_data import apply_master_data, apply_vote, check_not_retroactive
+from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members
+from node.consortium.network_state.proposals import ActRejectedError, Proposals
+from node.consortium.network_state.relationship_starts import RelationshipStarts
+from node.consortium.network_state.rules_history import RulesHistory
+from node.consortium.network_state.vote_checks import (
+    check_activation,
+    check_markets,
+    check_quorum,
+    check_stop,
+)
+from node.core.keys.identity import verify_statement
+
+__all__ = ["ActRejectedError", "NetworkState"]
+
+BOTH_SIDES = 2
+
+
+class NetworkState:
+    """The network's members, delegations and rules.
+
+    Only the writer's thread changes it; results are immutable.
+
+    genesis: the network file. now: the network after the last act. contracts: the matching version by
+    position. installed: the contracts that each member has announced. quorums: by kind of vote. corrections:
+    by position, each with where it was agreed. numbers: of each institution's last statement. shredded: each
+    institution's destroyed days. beginnings: where relationships and delegations began.
+    """
+
+    def __init__(self, genesis: Network) -> None:
+        self.genesis = genesis
+        self.id = genesis.id
+        self.now = genesis
+        self.proposals = Proposals()
+        self.contracts = ContractHistory(genesis.first_contract)
+        self.installed: dict[str, tuple[str, ...]] = {}
+        self.quorums: Mapping[str, Quorum] = DEFAULT_QUORUMS
+        self.agreed = RulesHistory()
+        self.corrections: dict[int, list[tuple[int, CorrectEntry]]] = {}
+        self.shredded: dict[str, tuple[datetime.date, ...]] = {}
+        self._shredded_at: dict[tuple[str, datetime.date], int] = {}
+        self.numbers: dict[str, int] = {}
+        self._past_keys = PastKeys(genesis)
+        self._announced = AnnouncedKeys(genesis)
+        self.beginnings = RelationshipStarts(genesis, self.delegation)
+        self._digest: bytes | None = None
+        self._history: list[tuple[int, Network]] = [(-1, genesis)]
+
+    @property
+    def signing_keys(self) -> dict[str, Ed25519PublicKey]:
+        """The members' keys by SP name."""
+        return self.now.signing_keys
+
+    @property
+    def pending(self) -> dict[str, tuple[Vote | JointStatement, tuple[str, ...]]]:
+        """The undecided proposals by id, each with its act and its supporters."""
+        return {one.id: (one.act, tuple(sorted(one.said))) for one in self.proposals.open}
+
+    def is_relationship(self, broker: str, investor: str) -> bool:
+        """Return whether this broker and investor have a relationship for confirming trades."""
+        return (broker, investor) in self.now.rules
+
+    def rules_versions(self, broker: str, investor: str, position: int) -> RulesVersions:
+        """Return a relationship's rules for all trade dates, as of a position. All must be known here."""
+        agreed = self.agreed.on(self.now, broker, investor, position)
+        deadlines = tuple((one.from_trade_date, one) for one in self.at(position).deadlines)
+        return replace(agreed, deadlines=deadlines) if deadlines else agreed
+
+    def rules_for(self, broker: str, investor: str, trade_date: datetime.date, position: int) -> Rules:
+        """Return a relationship's rules for one trade date, as of a ledger position."""
+        return self.rules_versions(broker, investor, position).on(trade_date)
+
+    def past_keys(self, sp: str) -> tuple[str, ...]:
+        """Return all signing keys that an SP has had as a member, oldest first."""
+        return self._past_keys.of(sp)
+
+    def is_member(self, sp: str) -> bool:
+        """Return whether an SP is currently a member."""
+        return sp in self.now.signing_keys
+
+    def served_by(self, sp: str) -> frozenset[str]:
+        """Return the LEIs of the institutions that an SP currently acts for."""
+        return self.now.served_by(sp)
+
+    def at(self, position: int) -> Network:
+        """Return the network as it applied to the entry at a ledger position."""
+        return self._history[bisect_left(self._history, position, key=itemgetter(0)) - 1][1]
+
+    def delegation(self, lei: str, sp: str, position: int) -> Delegation | None:
+        """Return an institution's delegation to an SP at a ledger position; None if there was none."""
+        institution = self.at(position).by_lei.get(lei)
+        return next((d for d in institution.delegations if d.sp == sp), None) if institution else None
+
+    def served_throughout(self, sp: str, leis: Iterable[str], first: int, last: int) -> bool:
+        """Return whether an SP acted for one of `leis` at every count of acts from `first` to `last`."""
+        either = frozenset(leis)
+        return all(network.served_by(sp) & either for _, network in self._history[first : last + 1])
+
+    def reader_keys(self, broker: str, investor: str, day: datetime.date) -> list[MLKEM768X25519PublicKey]:
+        """Return the public keys to which a relationship's day secret is encrypted, one per delegation."""
+        return [*self.institution_reader_keys(broker, day), *self.institution_reader_keys(investor, day)]
+
+    def institution_reader_keys(self, lei: str, day: datetime.date) -> list[MLKEM768X25519PublicKey]:
+        """Return the public encryption keys of an institution's delegations that are valid on a day."""
+        return [
+            self._announced.reader_key(lei, delegation, day)
+            for delegation in self.now.by_lei[lei].delegations
+            if delegation.is_valid_on(day)
+        ]
+
+    def reader_key(self, lei: str, sp: str, day: datetime.date) -> MLKEM768X25519PublicKey | None:
+        """Return an SP's public encryption key for an institution's day; None without a delegation."""
+        return self._announced.reader_key(lei, own, day) if (own := self._now(lei, sp)) is not None else None
+
+    def next_number(self, lei: str) -> int:
+        """Return the number that the institution's next governance statement must have."""
+        return self.numbers.get(lei, 0) + 1
+
+    @property
+    def acts(self) -> int:
+        """The number of governance acts that have changed the network so far."""
+        return len(self._history) - 1
+
+    def needed(self, kind: str) -> int:
+        """Return how many members must vote for a proposal of this kind."""
+        return self.quorums[kind].needed(len(self.now.members))
+
+    def needed_for(self, act: Vote | JointStatement) -> int:
+        """Return how many parties must support a vote or joint statement for it to take effect."""
+        return self.needed(act.kind) if isinstance(act, Vote) else BOTH_SIDES
+
+    def shredded_at(self, lei: str, day: datetime.date) -> int:
+        """Return the ledger position at which an institution ordered a day destroyed."""
+        return self._shredded_at[lei, day]
+
+    def announce(self, sp: str, delegation: bytes, day: datetime.date, public: bytes) -> None:
+        """Record an SP's public key for one delegation and day. Raises ActRejectedError."""
+        self._announced.announce(sp, delegation, day, public)
+
+    def announced_days(self, lei: str, sp: str) -> frozenset[datetime.date]:
+        """Return the days for which an SP has announced keys for an institution."""
+        return self._announced.days(lei, own) if (own := self._now(lei, sp)) is not None else frozenset()
+
+    def apply(self, sp: str, act: GovernanceAct, position: int, day: datetime.date) -> bool:
+        """Apply a governance act from a block of `sp`; return False if it still needs others' approval.
+
+        day: the block's date in the network's time zone. Raises ActRejectedError if the act is rejected.
+        """
+        if not self.is_member(sp):
+            raise ActRejectedError(f"{sp} is not a member")  # removed earlier in the same block
+        self._digest = None
+        before = self.now
+        match act:
+            case WithdrawVote(proposal=name):
+                self.proposals.withdraw(name, sp, position)
+                in_effect = True
+            case InstalledContracts():
+                self.installed[sp] = act.contracts
+                in_effect = True
+            case Vote():
+                in_effect = self._vote(sp, act, position, day)
+            case _:
+                in_effect = self._apply_statement(act, position, day)
+        if self.now is not before:
+            self._history.append((position, self.now))
+        return in_effect
+
+    def digest(self) -> bytes:
+        """Return a 32-byte digest of the state, equal on all nodes that have applied the same acts."""
+        self._digest = self._digest or _register_digest(self)
+        return self._digest
+
+    def _now(self, lei: str, sp: str) -> Delegation | None:
+        return next((one for one in self.now.by_lei[lei].delegations if one.sp == sp), None)
+
+    def _vote(self, sp: str, act: MembersAct, position: int, day: datetime.date) -> bool:
+        self._check_vote(act)
+        check_not_retroactive(act, day)
+        decided = self.proposals.say(act_digest(act), act, sp, self.needed(act.kind), position)
+        if decided is None:
+            return False
+        decided.since = self._enact(act, position)
+        self._review(position)
+        return True
+
+    def _review(self, position: int) -> None:
+        self.proposals.prune(self._is_possible, self.is_member, position)
+
+    def _is_possible(self, act: Vote | JointStatement) -> bool:
+        """Whether what is pending may still be decided."""
+        if isinstance(act, JointStatement):
+            return not isinstance(act, AgreeRules) or self.agreed.is_next(act)
+        try:
+            self._check_vote(act)
+        except ActRejectedError:
+            return False
+        return True
+
+    def _check_vote(self, act: Vote) -> None:
+        """Raise ActRejectedError where a vote can never take effect as things are."""
+        match act:
+            case ActivateContract():
+                check_activation(act, self.contracts, self.installed, self.now, self.needed_for(act))
+            case StopContract():
+                check_stop(self.contracts)
+            case SetQuorum():
+                check_quorum(act, self.quorums)
+            case AdmitMember() | RemoveMember() | ReplaceMemberKey():
+                check_members(act, self.now, self._past_keys)
+            case AdmitInstitution() | ListSecurities() | SetCalendar() | SetDeadlines():
+                apply_master_data(self.now, act)
+            case SetMarket():
+                check_markets(self.contracts, self.installed, self.now)
+                apply_master_data(self.now, act)
+            case _:
+                raise AssertionError(f"members do not vote on {type(act).__name__}")
+
+    def _enact(self, act: MembersAct, position: int) -> int:
+        """Have a decision take effect; from which position on."""
+        match act:
+            case ActivateContract():
+                since = act.since if act.since is not None else position + 1 + (act.notice or 0)
+                return self.contracts.activate(act.contract, since, position)
+            case StopContract():
+                return self.contracts.stop(position)
+            case SetQuorum():
+                self.quorums = {**self.quorums, act.about: Quorum(act.over, act.part, act.of)}
+            case _:
+                self._set_network(apply_vote(self.now, act))
+                self._past_keys.record(self.now.members)
+        return position + 1
+
+    def _apply_statement(self, act: InstitutionAct, position: int, day: datetime.date) -> bool:
+        """Apply an institution's statement, and return whether it is in effect."""
+        institution = self.now.by_lei.get(act.institution)
+        if institution is None:
+            raise ActRejectedError("the institution is not in this network")
+        if act.number != (expected := self.next_number(act.institution)):
+            raise ActRejectedError(f"the statement has number {act.number}; the next one is {expected}")
+        if not verify_statement(institution.identity_key, act.bytes_to_sign(self.id.hex()), act.signature):
+            raise ActRejectedError("not signed by the institution's identity key, or altered since")
+        in_effect = self._dispatch_statement(institution, act, position, day)
+        self.numbers[act.institution] = act.number
+        return in_effect
+
+    def _dispatch_statement(
+        self, institution: Institution, act: InstitutionAct, position: int, day: datetime.date
+    ) -> bool:
+        match act:
+            case WithdrawStatement(proposal=name):
+                self.proposals.withdraw(name, institution.lei, position)
+            case AgreeRules():
+                self.agreed.check(self.now, act, day)
+                return self._apply_joint(act, position)
+            case DestroyDay():
+                self._shred(act, position, day)
+            case DeclareCodes() | DeclareFunds():
+                self._set_network(apply_master_data(self.now, act))
+            case StartRelationship():
+                apply_master_data(self.now, act)
+                return self._apply_joint(act, position)
+            case CorrectEntry():
+                self._check_correction(act, position)
+                return self._apply_joint(act, position)
+            case _:
+                self._set_network(apply_statement(self.now, institution, act, self.is_member))
+                if isinstance(act, Delegate):
+                    self.beginnings.record_delegation(institution.lei, act.delegation)
+        return True
+
+    def _check_correction(self, act: CorrectEntry, position: int) -> None:
+        """Raise ActRejectedError where a correction is of nothing, or by somebody whom it does not bind."""
+        sides = (act.broker, act.investor)
+        if act.institution not in sides or not self.is_relationship(*sides):
+            raise ActRejectedError("only the two sides of a relationship correct what they have said")
+        if act.position >= position:
+            raise ActRejectedError("only what stands on the ledger already can be corrected")
+
+    def _apply_joint(self, act: AgreeRules | CorrectEntry | StartRelationship, position: int) -> bool:
+        """Count one side's statement, and return whether both sides have now made it."""
+        decided = self.proposals.say(act.id, act, act.institution, BOTH_SIDES, position)
+        if decided is None:
+            return False
+        decided.since = position + 1
+        if isinstance(act, CorrectEntry):
+            self.corrections.setdefault(act.position, []).append((position, act))
+        elif isinstance(act, StartRelationship):
+            self.beginnings.record_relationship(act.broker, act.investor, position)
+            self._set_network(apply_master_data(self.now, act))
+        else:
+            self.agreed.agree(act, position)
+            self._review(position)
+        return True
+
+    def _shred(self, act: DestroyDay, position: int, day: datetime.date) -> None:
+        if act.day >= day:
+            raise ActRejectedError("only a day that is over can be destroyed")
+        self.shredded[act.institution] = (*self.shredded.get(act.institution, ()), act.day)
+        self._shredded_at.setdefault((act.institution, act.day), position)
+
+    def _set_network(self, network: Network) -> None:
+        self.now = network
+        self._announced.update_delegations(network)
+
+
+def _register_digest(register: NetworkState) -> bytes:
+    """32 bytes. Members sign it in checkpoints, so it never holds what a node alone knows."""
+    now = register.now
+    state: list[Any] = [
+        [json.loads(canonical_bytes(m)) for m in now.members],
+        [json.loads(canonical_bytes(i)) for i in now.institutions],
+        sorted((digest, voters) for digest, (_, voters) in register.pending.items()),
+        sorted(register.numbers.items()),
+        sorted((lei, [day.isoformat() for day in days]) for lei, days in register.shredded.items()),
+        [list(one) for one in register.contracts.all],
+        sorted((sp, list(ids)) for sp, ids in register.installed.items()),
+        sorted((kind, list(quorum)) for kind, quorum in register.quorums.items()),
+        register.agreed.state(),
+        [_digest_of(part) for part in _master_data(now)],
+        sorted((at, [act.id for _, act in acts]) for at, acts in register.corrections.items()),
+    ]
+    text = json.dumps(state, sort_keys=True, separators=(",", ":"))
+    return hashlib.sha256(b"yakujo register 2\n" + text.encode()).digest()
+
+
+def _master_data(now: Network) -> tuple[tuple[Model, ...], ...]:
+    found = (now.relationships, now.securities, now.funds, now.calendars, now.deadlines)
+    return (*found, now.markets) if now.markets else found  # as releases without markets have it
+
+
+def _digest_of(values: tuple[Model, ...]) -> str:
+    return hashlib.sha256(b"\n".join(canonical_bytes(one) for one in values)).hexdigest()

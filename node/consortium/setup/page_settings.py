@@ -1,0 +1,115 @@
+"""The settings of the web page for users: the section [page] of node.toml."""
+
+from collections.abc import Container, Iterator
+from decimal import Decimal
+from enum import StrEnum
+from ipaddress import IPv4Network, IPv6Network
+from pathlib import Path
+from typing import Annotated
+
+from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, model_validator
+
+from adapters.settings_text import HOST, pattern_validator
+from canonical.identifiers import Lei
+
+CLOSED = ConfigDict(frozen=True, extra="forbid")  # so that a misspelt name is an error
+Port = Annotated[int, Field(ge=1, le=65535)]
+PageAddress = Annotated[
+    str,
+    pattern_validator(
+        r"https?://[^/?#@\s]+", "write scheme, name and port alone, such as https://page.sp1.example"
+    ),
+]
+HeaderName = Annotated[
+    str, pattern_validator(r"[A-Za-z0-9-]{1,64}", "write the name of a header, such as X-Forwarded-Email")
+]
+SignOutUrl = Annotated[
+    str,
+    pattern_validator(
+        r"(https?://[A-Za-z0-9.:\[\]-]+)?/[A-Za-z0-9._~%?][A-Za-z0-9._~%/?&=:+@-]*",
+        "write a path or an address with a path, percent-encoded, such as /oauth2/sign_out",
+    ),
+]
+EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - as hosts: all addresses of this machine
+
+
+class Act(StrEnum):
+    """The kinds of action that a user can take on a trade on the web page."""
+
+    ACCEPT = "accept"  # the counterparty's figures instead of one's own
+    AFFIRM = "affirm"  # the broker's figures, where there are none of one's own
+    CONFIRM = "confirm"  # the investor's figures, by a broker that has none of its own
+    CONSENT = "consent"  # to a change of an agreed trade
+    CANCEL = "cancel"  # consent to the counterparty's cancellation
+    REFUSE = "refuse"
+    CORRECT = "correct"  # one's own figures, typed over
+
+
+class ApprovalSettings(BaseModel):
+    """A four-eyes rule: which of an institution's actions a second user must approve before sending.
+
+    acts: the kinds of action, however they are sent (node.web.trade_actions.effect); all if empty. above: the
+    threshold for the trade's amount, before or after the action, in the trade's currency.
+    """
+
+    model_config = CLOSED
+
+    institution: Lei
+    acts: tuple[Act, ...] = ()
+    above: Annotated[Decimal, Field(ge=0)] = Decimal(0)
+
+
+class ProxySettings(BaseModel):
+    """An OpenID Connect proxy in front of the web page. The user that it names is signed in.
+
+    addresses: from which it connects. name_header: carries the user's name. secret_header: authenticates the
+    proxy with the contents of secret_file. sign_out_url: ends a browser's session at the proxy.
+    """
+
+    model_config = CLOSED
+
+    addresses: Annotated[tuple[IPvAnyNetwork, ...], Field(min_length=1)] = (
+        IPv4Network("127.0.0.1"),
+        IPv6Network("::1"),
+    )
+    name_header: HeaderName
+    secret_header: HeaderName = "X-Yakujo-Proxy"  # noqa: S105 - its name alone
+    secret_file: Path
+    sign_out_url: SignOutUrl | None = None
+
+
+class PageSettings(BaseModel):
+    """The settings of the web page's server. Any address other than loopback needs the certificate.
+
+    addresses: the URLs that browsers use, if not host and port; users are given the first. idle_hours,
+    hours_max: a session's idle and absolute limits. operators_see: LEIs of the institutions that let this
+    SP's operators see their trade figures. approvals: four-eyes rules; none by default.
+    """
+
+    model_config = CLOSED
+
+    host: Annotated[str, HOST] = "127.0.0.1"
+    port: Port
+    certificate_file: Path | None = None
+    key_file: Path | None = None
+    addresses: tuple[PageAddress, ...] = ()
+    idle_hours: Annotated[float, Field(gt=0, le=24)] = 4.0
+    hours_max: Annotated[float, Field(gt=0, le=168)] = 12.0
+    operators_see: tuple[Lei, ...] = ()
+    proxy: ProxySettings | None = None
+    approvals: tuple[ApprovalSettings, ...] = ()
+
+    @model_validator(mode="after")
+    def _has_a_name(self) -> "PageSettings":
+        if self.host in EVERYWHERE and not self.addresses:
+            raise ValueError('addresses: say how browsers reach the page, as ["https://page.sp1.example"]')
+        return self
+
+    def check_approvals(self, institutions: Container[str]) -> Iterator[str]:
+        """Yield a fault for each rule that protects nobody. institutions: the LEIs of the network."""
+        for lei in dict.fromkeys(rule.institution for rule in self.approvals):
+            if lei not in institutions:
+                yield (
+                    f"[[page.approvals]]: institution: {lei} is not in this network, as far as this node "
+                    "knows, so the rule protects nobody: correct the LEI"
+                )

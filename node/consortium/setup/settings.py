@@ -1,0 +1,496 @@
+"""The settings of one node: `node.toml` and, beside it, one file per client in `clients/`.
+
+Every path in these files counts from the file's own folder, so that a configuration can be moved as a whole.
+"""
+
+import datetime
+import os
+import re
+from pathlib import Path
+from typing import Annotated, Any, Literal, TypeVar
+from urllib.parse import urlsplit
+
+from pydantic import (
+    BaseModel,
+    BeforeValidator,
+    Field,
+    PrivateAttr,
+    ValidationError,
+    model_validator,
+)
+
+from adapters.catalog import FORMATS, LINKS
+from adapters.errors import YakujoError
+from adapters.file_errors import describe_read_error
+from adapters.format import FormatSettings
+from adapters.link import LinkSettings
+from adapters.links.http.limits import HttpLimits
+from adapters.one_of import OneOf
+from adapters.secret_files import is_credential
+from adapters.settings_text import HOST, pattern_validator
+from adapters.toml_text import parse_toml
+from canonical.identifiers import Bic, Lei
+from canonical.message import Kind
+from node.consortium.setup.addresses import MailAddress, WebAddress
+from node.consortium.setup.page_settings import CLOSED, PageSettings, Port
+from node.consortium.setup.security_list import SecurityList
+from node.consortium.setup.toml_folder import find_listing_error, toml_files
+from node.consortium.setup.user_files import UserFiles, read_user_files
+from node.core.base.cpu_quota import cpu_quota
+from node.core.base.toml_files import WHOLE, explain_errors
+
+
+def _written_time(given: object) -> object:
+    """A time as a person writes it. A number counts seconds after midnight: `yakujo check` asks about it."""
+    if isinstance(given, str) and not re.fullmatch(r"([01]\d|2[0-3]):[0-5]\d.*", given):
+        raise ValueError('write a time of day with two digits each, such as "02:30"')
+    return given
+
+
+TimeOfDay = Annotated[datetime.time, BeforeValidator(_written_time)]
+LOOPBACK = frozenset({"127.0.0.1", "localhost", "::1"})
+
+
+PROCESSES_USUAL_MAX = 8  # more would only wait for the writer
+
+
+def count_processors() -> int:
+    """Count the processors that this process may use, by its affinity and its CPU quota."""
+    count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return min(count, cpu_quota() or count)
+
+
+def default_process_count(count: int) -> int:
+    """Return the default process count: one more than the processors, capped, as they wait on each other."""
+    return min(count + 1, PROCESSES_USUAL_MAX) if count > 1 else 1
+
+
+class SettingsError(YakujoError):
+    """A settings file is wrong; the message names the file, the field and what to change."""
+
+
+class SettingsModel(BaseModel):
+    """Base of all settings models. Unknown keys are errors, so that misspellings are caught."""
+
+    model_config = CLOSED
+
+
+class EmbeddedLedger(SettingsModel):
+    """Settings for a nats-server that the daemon runs itself. routes: "host:port" of peers' cluster ports.
+
+    host: where the other members reach the cluster port. route_tls: whether the members' nats-servers encrypt
+    their connections; by default as in the network file.
+    """
+
+    kind: Literal["embedded"]
+    host: Annotated[str, HOST] = "127.0.0.1"
+    client_port: Port
+    cluster_port: Port
+    monitor_port: Port
+    routes: tuple[str, ...] = ()
+    route_tls: bool | None = None
+    cluster_secret_file: Path
+
+
+class ExternalLedger(SettingsModel):
+    """Settings for an externally managed nats-server, such as one under systemd. password_file: mode 0600.
+
+    fence_command: the argument list that stops that server if its copy of the ledger is damaged.
+    """
+
+    kind: Literal["external"]
+    servers: Annotated[tuple[str, ...], Field(min_length=1)]
+    user: str
+    password_file: Path
+    monitoring: str | None = None
+    fence_command: tuple[str, ...] = ()
+
+
+class ClientSettings(SettingsModel):
+    """The settings of one client system of this SP.
+
+    institution: the LEI that it acts for. mappings: the folder of its mappings, shipped or its own. reads:
+    the mapping for each native message type that it may send. copies: the mapping for each kind of
+    counterparty message that it gets a copy of. The canonical format needs neither. staff: like copies, for
+    what its institution's users send on the page. format, link: from adapters/catalog.py, with their
+    settings. xsd_folder: as in `format`, for formats that have it.
+
+    drop_copy: it is a third party, such as a custodian, that gets these copies: at once if true, or once both
+    sides agree if "agreed". It sends nothing, except a trust bank's affirmations under [reads]. funds: the
+    accounts that a third party is informed of; all if empty. result: the mapping that reports to a third
+    party that a trade is agreed, or no longer is. instructions: the mappings that write a settlement
+    instruction per fund of an agreed trade; only with drop_copy = "agreed". securities: which of them such a
+    custodian settles by face amount, and which in units.
+
+    missing_after_seconds: how long a trade's messages wait for each other before the missing ones are
+    reported. backup: the institution's fallback when its other SP is down. From its first message here, it
+    also gets answers and copies for what it sent through other SPs on that business day.
+    """
+
+    name: Annotated[
+        str,
+        pattern_validator(
+            r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}",
+            "write up to 64 letters, digits, dots, _ and -, such as manager-csv",
+        ),
+    ]
+    institution: Lei
+    format: Annotated[FormatSettings, OneOf(FORMATS)]
+    mappings: str
+    reads: dict[str, str] = {}
+    copies: dict[Kind, str] = {}
+    staff: dict[Kind, str] = {}
+    xsd_folder: Path | None = None
+    missing_after_seconds: Annotated[float, Field(gt=0, le=86_400)] = 300.0
+    backup: bool = False
+    drop_copy: bool | Literal["agreed"] = False
+    funds: tuple[Annotated[str, Field(min_length=1, max_length=64)], ...] = ()
+    result: str = ""
+    instructions: tuple[str, ...] = ()
+    securities: SecurityList = SecurityList()
+    link: Annotated[LinkSettings, OneOf({kind: row.settings for kind, row in LINKS.items()})]
+
+    @model_validator(mode="before")
+    @classmethod
+    def _without_mappings(cls, given: Any) -> Any:
+        form = given.get("format") if isinstance(given, dict) else None
+        kind = form.get("kind") if isinstance(form, dict) else form
+        if not isinstance(kind, str) or kind not in FORMATS or not FORMATS[kind].unmapped:
+            return given
+        reads = {} if given.get("drop_copy") else {FORMATS[kind].unmapped: kind}
+        return {"mappings": kind, "reads": reads, **given}
+
+    @model_validator(mode="after")
+    def _fits_its_link(self) -> "ClientSettings":
+        kind, link = self.format.kind, self.link
+        if link.joins_answers and self.format.sends_alone:
+            raise ValueError(f"answers_together: in the format {kind} each answer is a file of its own")
+        if link.carries and kind not in link.carries:
+            raise ValueError(
+                f'link kind "{link.kind}" carries only format "{link.carries[0]}": set that format'
+            )
+        if twice := self.format.model_fields_set & link.format_overrides.keys():
+            raise ValueError(f"{' and '.join(sorted(twice))}: give that under [link], not with the format")
+        named = {self.mappings, *self.reads.values(), *self.copies.values(), *self.staff.values()}
+        named.add(self.result or self.mappings)
+        if self.format.unmapped and named != {kind}:
+            raise ValueError(f'format "{kind}" needs no mappings: leave mappings and reads out')
+        return self
+
+    @model_validator(mode="after")
+    def _speaks_or_listens(self) -> "ClientSettings":
+        if self.drop_copy and not (self.copies or self.result or self.instructions):
+            raise ValueError("a drop copy has [copies], a result or instructions: name what it gets")
+        if self.staff and self.drop_copy:
+            raise ValueError("staff: a third party hears nothing of it: leave it out, or drop_copy")
+        if self.result and not self.drop_copy:
+            raise ValueError("result: only who has drop_copy is told results with it; others get answers")
+        if self.funds and self.drop_copy != "agreed":
+            raise ValueError('funds: only who has drop_copy = "agreed" hears of some funds alone')
+        if self.instructions and self.drop_copy != "agreed":
+            raise ValueError('instructions: they follow from agreed trades, so set drop_copy = "agreed"')
+        if (self.securities.face_amount or self.securities.units) and not self.instructions:
+            raise ValueError(
+                "securities: the list belongs in the file of a custodian, which has instructions"
+            )
+        if self.instructions and self.format.unmapped:
+            text = 'give the custodian a format with mappings, such as "iso20022", "swift_mt" or "json"'
+            raise ValueError(f'instructions: format "{self.format.kind}" has none: {text}')
+        if not self.drop_copy and not self.reads:
+            raise ValueError("reads: name the messages that the client may send, in a table [reads]")
+        return self
+
+    @property
+    def whole_format(self) -> FormatSettings:
+        """The format's settings, merged with `xsd_folder` and the format options that the link sets."""
+        elsewhere = {"xsd_folder": self.xsd_folder, **self.link.format_overrides}
+        own = type(self.format).model_fields
+        found = {name: value for name, value in elsewhere.items() if name in own and value is not None}
+        return self.format.model_copy(update=found)
+
+
+class TokenSettings(SettingsModel):
+    """A PKCS#11 token whose key `key` wraps the private keys. module: its library. token: its label."""
+
+    module: Path
+    token: str
+    key: str
+    pin_file: Path
+
+
+class ApiSettings(SettingsModel):
+    """The settings of the HTTP API. Any address other than loopback needs a PEM certificate and its key.
+
+    answer_seconds: the time limit of one store query. questions: the most concurrent queries per client, and
+    the most long-running ones in total.
+    """
+
+    host: Annotated[str, HOST] = "127.0.0.1"
+    port: Port
+    certificate_file: Path | None = None
+    key_file: Path | None = None
+    answer_seconds: Annotated[float, Field(gt=0, le=300)] = 20.0
+    questions: Annotated[int, Field(ge=1, le=8)] = 2
+    limits: HttpLimits = HttpLimits()
+
+
+class MetricsSettings(SettingsModel):
+    """Where Prometheus fetches the node's metrics. Any other address than loopback needs the certificate."""
+
+    host: Annotated[str, HOST] = "127.0.0.1"
+    port: Port
+    certificate_file: Path | None = None
+    key_file: Path | None = None
+
+
+class WebhookSettings(SettingsModel):
+    """A webhook that receives alarms as JSON by POST. token_file: holds a bearer token to send."""
+
+    url: WebAddress
+    token_file: Path | None = None
+
+    @model_validator(mode="after")
+    def _keeps_its_token(self) -> "WebhookSettings":
+        is_open = self.url.startswith("http:") and urlsplit(self.url).hostname not in LOOPBACK
+        if self.token_file is not None and is_open:
+            raise ValueError("token_file: others could read the token on its way: use an address with https")
+        return self
+
+
+class TelemetrySettings(WebhookSettings):
+    """The OpenTelemetry collector that receives the node's metrics, and the interval in seconds."""
+
+    seconds: Annotated[float, Field(ge=5, le=3_600)] = 60.0
+
+
+class MailSettings(SettingsModel):
+    """The mail server and recipients for alarm notices.
+
+    security: "starttls" is usual at port 587, "tls" at 465. password_file: of `user`.
+    """
+
+    host: Annotated[str, Field(min_length=1, max_length=253), HOST]
+    port: Port = 587
+    security: Literal["starttls", "tls", "none"] = "starttls"
+    user: str = ""
+    password_file: Path | None = None
+    sender: MailAddress
+    recipients: Annotated[tuple[MailAddress, ...], Field(min_length=1, max_length=50)]
+
+    @model_validator(mode="after")
+    def _keeps_its_password(self) -> "MailSettings":
+        if bool(self.user) != (self.password_file is not None):
+            raise ValueError("give both user and password_file, or neither")
+        if self.user and self.security == "none" and self.host not in LOOPBACK:
+            raise ValueError('security: others could read the password on its way: use "starttls" or "tls"')
+        return self
+
+
+class AlarmSettings(SettingsModel):
+    """The destinations of alarm notices, and the thresholds of some alarms.
+
+    before_deadline_seconds: how long before a deadline open trades raise an alarm. member_silent_seconds: how
+    long a member's node may be silent. client_late_seconds: how much later than on any recent day a client's
+    first message may come.
+    """
+
+    webhook: WebhookSettings | None = None
+    mail: MailSettings | None = None
+    before_deadline_seconds: Annotated[float, Field(ge=60, le=86_400)] = 900.0
+    member_silent_seconds: Annotated[float, Field(ge=10, le=86_400)] = 300.0
+    client_late_seconds: Annotated[float, Field(ge=60, le=86_400)] = 1_800.0
+
+
+def _usual(alarms: AlarmSettings) -> bool:
+    """Whether a new node.toml needs no section about them."""
+    return alarms == AlarmSettings()
+
+
+class DiskSettings(SettingsModel):
+    """The limits at which client input is paused: full_percent used, or less than low_bytes free."""
+
+    full_percent: Annotated[int, Field(ge=50, le=99)] = 85
+    low_bytes: Annotated[int, Field(ge=16 * 1024 * 1024)] = 512 * 1024 * 1024
+
+
+class ArchivedDaysSettings(SettingsModel):
+    """The nightly move of messages and blocks older than `after_days` to `folder`. at: network time."""
+
+    folder: Path
+    after_days: Annotated[int, Field(ge=1, le=36_500)] = 90
+    at: TimeOfDay = datetime.time(3, 30)
+
+
+class NodeSettings(SettingsModel):
+    """The settings of one node, from node.toml. provider_bic: the SP's BIC for message headers.
+
+    scrub_at: when the whole archive is verified each night, in network time. processes: how many work for the
+    node, besides nats-server, the FIX engine and the page; by default as many as the host can use. In place
+    of a secret's file, `credential:NAME` names a systemd credential.
+    """
+
+    sp: Annotated[
+        str,
+        pattern_validator(
+            r"[a-z0-9][a-z0-9-]{0,31}", "write up to 32 small letters, digits and -, such as sp1"
+        ),
+    ]
+    network_file: Path = Path("network.toml")
+    keys_folder: Path = Path("keys")
+    data_folder: Path = Path("data")
+    passphrase_file: Path | None = None
+    token: TokenSettings | None = None
+    provider_bic: Bic | None = None
+    scrub_at: TimeOfDay = datetime.time(2, 30)
+    processes: Annotated[int, Field(ge=1, le=64)] | None = None
+    disk: DiskSettings = DiskSettings()
+    api: ApiSettings | None = None
+    page: PageSettings | None = None
+    metrics: MetricsSettings | None = None
+    old_days: ArchivedDaysSettings | None = None
+    telemetry: TelemetrySettings | None = None
+    alarms: Annotated[AlarmSettings, Field(exclude_if=_usual)] = AlarmSettings()
+    ledger: Annotated[EmbeddedLedger | ExternalLedger, Field(discriminator="kind")]
+    clients: tuple[ClientSettings, ...] = ()
+
+    _file: Path | None = PrivateAttr(None)
+    _people: UserFiles = PrivateAttr(default_factory=dict)
+
+    @property
+    def process_count(self) -> int:
+        """The number of node processes: as configured, or the default for this host."""
+        return self.processes or default_process_count(count_processors())
+
+    @property
+    def file(self) -> Path | None:
+        """The path of node.toml; None if the settings were not read from files."""
+        return self._file
+
+    @property
+    def client_files(self) -> tuple[Path, ...]:
+        """The clients' files as they are now; empty for settings that were not read from files."""
+        return _client_files(self._file) if self._file else ()
+
+    @property
+    def user_files(self) -> UserFiles:
+        """The users' files, with their contents at the time when the settings were read."""
+        return self._people
+
+    def with_users(self, files: UserFiles) -> "NodeSettings":
+        """Return a copy of the settings with these users' files."""
+        found = self.model_copy()
+        found._people = files
+        return found
+
+
+Model = TypeVar("Model", bound=BaseModel)
+
+
+def load_settings(path: Path) -> NodeSettings:
+    """Load node.toml from `path`, and `clients/*.toml` beside it. Raises SettingsError."""
+    wrong, settings = list[str](), None
+    try:
+        settings = load_without_clients(path)
+    except SettingsError as error:
+        wrong.append(str(error))
+    clients = _clients(path.absolute(), wrong)
+    if settings is None or wrong:
+        raise SettingsError("\n".join(wrong))
+    return settings.model_copy(update={"clients": clients})
+
+
+def load_valid_settings(path: Path) -> tuple[NodeSettings, tuple[str, ...]]:
+    """Load the settings, skipping invalid client files; return them and those files' errors.
+
+    Raises SettingsError if `path` itself is invalid.
+    """
+    settings, wrong = load_without_clients(path), list[str]()
+    clients = _clients(path.absolute(), wrong)
+    faults = tuple(fault for text in wrong for fault in text.splitlines())
+    return settings.model_copy(update={"clients": clients}), faults
+
+
+def load_without_clients(path: Path) -> NodeSettings:
+    """Load only node.toml from `path`, ignoring the clients' files. Raises SettingsError."""
+    path = path.absolute()
+    if os.path.isdir(path.parent) and not os.path.lexists(path):  # noqa: PTH112 - it never raises
+        remedy = "Write the node's folder behind the command"
+        raise SettingsError(f"{path} cannot be read: there is no node in this folder. {remedy}")
+    if os.path.isfile(path.parent):  # noqa: PTH113 - as above
+        raise SettingsError(f"{path.parent} is a file. Write the node's folder behind the command")
+    settings = _load(path, NodeSettings, _tree(path))
+    if settings.clients:
+        raise SettingsError(f"{path}: clients: each client has its own file in {path.parent / 'clients'}")
+    settings._file = path
+    return settings.with_users(read_user_files(path))
+
+
+def reload_clients(settings: NodeSettings) -> NodeSettings:
+    """Return the settings with the clients' files read again, or unchanged if any of them is invalid."""
+    if settings._file is None:
+        return settings
+    wrong = list[str]()
+    clients = _clients(settings._file, wrong)
+    return settings if wrong else settings.model_copy(update={"clients": clients})
+
+
+def _client_files(path: Path) -> tuple[Path, ...]:
+    return toml_files(path.parent / "clients")
+
+
+def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
+    """The clients of all files beside node.toml; the mistakes of all of them go into `wrong`."""
+    clients, files = dict[str, ClientSettings](), dict[str, str]()
+    if fault := find_listing_error(path.parent / "clients"):  # unreadable clients must not count as removed
+        wrong.append(fault)
+    for file in _client_files(path):
+        try:
+            client = load_client_settings(file)
+        except SettingsError as error:
+            wrong.append(str(error))
+            continue
+        if client.name in clients:
+            both = f"two clients have the same name, {client.name}, the other in {files[client.name]}"
+            wrong.append(f"{file}: {both}: rename one of them, or move the file away if it is a copy")
+        clients.setdefault(client.name, client)
+        files.setdefault(client.name, file.name)
+    return tuple(clients.values())
+
+
+def load_client_settings(path: Path) -> ClientSettings:
+    """Load one client's settings file. Raises SettingsError."""
+    return load_settings_file(path, ClientSettings)
+
+
+def load_settings_file(path: Path, model: type[Model], said: bytes = b"") -> Model:
+    """Validate a TOML file, or its earlier bytes `said`, as `model`. Raises SettingsError."""
+    return _load(path, model, _tree(path, said))
+
+
+def _tree(path: Path, said: bytes = b"") -> dict[str, Any]:
+    try:
+        return parse_toml(said or path.read_bytes())
+    except OSError as error:
+        raise SettingsError(describe_read_error(path, error)) from error
+    except ValueError as error:
+        raise SettingsError(f"{path} is not TOML: {error}") from error
+
+
+def _load(path: Path, model: type[Model], tree: dict[str, Any]) -> Model:
+    try:
+        return _anchored(model.model_validate(tree), path.parent)
+    except ValidationError as error:
+        faults = [f"{path}: {place}: {text}" for place, text in explain_errors(error, model)]
+        raise SettingsError("\n".join(faults).replace(f"{path}: {WHOLE}: ", f"{path}: ")) from error
+
+
+def _anchored(model: Model, folder: Path) -> Model:
+    """`model` with every relative path made absolute, from `folder`."""
+    changes: dict[str, Any] = {}
+    for name in type(model).model_fields:
+        value = getattr(model, name)
+        if isinstance(value, Path) and not is_credential(value):
+            changes[name] = folder / value
+        elif isinstance(value, BaseModel):
+            changes[name] = _anchored(value, folder)
+    return model.model_copy(update=changes)

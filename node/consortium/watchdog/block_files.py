@@ -1,0 +1,86 @@
+"""A slow scan of a running nats-server's finished block files for silent changes.
+
+A server verifies a block only when it reads it, and old blocks go unread for months. The stream is
+append-only, so no file but the last may change. The first scan stores each file's SHA-256 and later scans
+compare. If a file differs, the server's own checksums decide (node.consortium.watchdog.examination).
+"""
+
+import asyncio
+import hashlib
+import json
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from node.core.base.private_file import write_private
+
+CHUNK_BYTES = 1024 * 1024
+
+
+class BlockFileScan:
+    """A scan that hashes the block files in `blocks`, one per step. file: where the digests are stored."""
+
+    def __init__(self, blocks: Path, file: Path) -> None:
+        self._blocks = blocks
+        self._file = file
+        self._left: list[Path] = []
+        self._digests = _load_digests(file)
+
+    @property
+    def done(self) -> bool:
+        """Whether the current scan has read all its files."""
+        return not self._left
+
+    def begin(self) -> None:
+        """Start a scan of all block files except the last, which is still being written."""
+        files = sorted(self._blocks.glob("*.blk"), key=lambda path: int(path.stem))
+        self._left = files[:-1]
+        names = {path.name for path in self._left}
+        self._digests = {name: digest for name, digest in self._digests.items() if name in names}
+
+    def reset(self) -> None:
+        """Discard the stored digests, because the block files have been replaced."""
+        self._left, self._digests = [], {}
+        with suppress(OSError):
+            self._file.unlink(missing_ok=True)
+
+    async def step(self) -> str | None:
+        """Hash the next file; return its name if it changed or is unreadable, else None."""
+        if not self._left:
+            return None
+        path = self._left.pop(0)
+        try:
+            digest = await asyncio.to_thread(_digest, path)
+        except FileNotFoundError:  # the server has reset its store
+            return None
+        except OSError:  # a read error counts as damage
+            return path.name
+        if not self._left:
+            with suppress(OSError):  # no room: they are made anew next time
+                write_private(self._file, json.dumps(self._digests | {path.name: digest}).encode())
+        return path.name if self._digests.setdefault(path.name, digest) != digest else None
+
+
+def _digest(path: Path) -> str:
+    """The SHA-256 of what is on the disk, hexadecimal, leaving the cache to those who need it."""
+    found = hashlib.sha256()
+    with path.open("rb", buffering=0) as file:
+        _drop_cached(file.fileno())
+        while chunk := file.read(CHUNK_BYTES):
+            found.update(chunk)
+        _drop_cached(file.fileno())
+    return found.hexdigest()
+
+
+def _drop_cached(descriptor: int) -> None:
+    if hasattr(os, "posix_fadvise"):  # Linux has it, macOS has not
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def _load_digests(file: Path) -> dict[str, str]:
+    """Load the digests from `file`; none if it is unusable, as the next scan recomputes them."""
+    with suppress(OSError, ValueError):
+        kept = json.loads(file.read_bytes())
+        if isinstance(kept, dict) and all(isinstance(digest, str) for digest in kept.values()):
+            return kept
+    return {}

@@ -1,0 +1,49 @@
+"""A running node's private keys, together with their folder so that day keys can be destroyed."""
+
+import datetime
+from pathlib import Path
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from node.core.keys.files import destroy_day, load_keys, load_next_key
+from node.core.keys.node_keys import NodeKeys
+from node.core.keys.wrapping import Protection, make_wrapping
+
+
+class KeyRing:
+    """A running node's current private keys. folder, protection: their storage; None if only in memory.
+
+    signing: the SP's signing key, followed by its successor during a key rotation.
+    """
+
+    def __init__(
+        self,
+        keys: NodeKeys,
+        folder: Path | None = None,
+        protection: Protection = None,
+        following: Ed25519PrivateKey | None = None,
+    ) -> None:
+        self.keys = keys
+        self.signing = (keys.signing, *([following] if following is not None else []))
+        self._folder = folder
+        self._protection = protection
+
+    @classmethod
+    def load(cls, folder: Path, protection: Protection) -> "KeyRing":
+        """Load the key ring from a keys folder. Raises KeyFileError."""
+        wrapping = make_wrapping(protection)  # kept: its slow step is done once
+        return cls(load_keys(folder, wrapping), folder, wrapping, load_next_key(folder, wrapping))
+
+    def has_day(self, lei: str, day: datetime.date) -> bool:
+        """Return whether the ring still holds an institution's key for a day."""
+        own = self.keys.institutions.get(lei)
+        return own is not None and day in own.days
+
+    def destroy_day(self, lei: str, day: datetime.date) -> None:
+        """Destroy an institution's key for a day, on disk and then in memory. Idempotent."""
+        own = self.keys.institutions[lei]
+        if self._folder is not None:
+            left = destroy_day(self._folder, lei, day, self._protection)
+        else:
+            left = own.days.without_day(day)
+        self.keys = self.keys.with_days(lei, left)

@@ -1,0 +1,330 @@
+"""Plain-English descriptions of a rules document, and of the changes between two documents."""
+
+from collections.abc import Iterator, Sequence
+from decimal import Decimal
+from typing import Any
+
+from canonical.amounts import plain
+from canonical.base import Model
+from canonical.rules import Resolution, Rules, Tolerance, Way
+from canonical.rules.charges import (
+    Band,
+    Bands,
+    Commission,
+    ConsumptionTax,
+    Discounted,
+    FeeRule,
+    Level,
+    Tariff,
+)
+from canonical.rules.clause import Clause
+from canonical.rules.compared import SettlementCompared
+from canonical.rules.rounding import Mode
+from canonical.rules.spread import By, Remainder, Spread
+from canonical.rules.timetable import Settlement
+from canonical.rules.tolerance import Code, Holder
+from node.core.base.output_model import OutputModel
+from node.core.base.toml_files import format_location
+from node.core.rules.document import RulesDocument
+
+RuleLine = tuple[str, str]
+"""A rule's location in the document, and its description."""
+
+WAYS = {
+    Way.CENTRAL_MATCHING: "central matching: both sides calculate, the nodes compare",
+    Way.AFFIRMATION: "affirmation: the broker confirms, the asset manager affirms",
+    Way.LOCAL_MATCHING: "local matching: the asset manager compares in its own system and affirms",
+}
+RESOLUTIONS = {
+    Resolution.TELL: "if a known convention explains a difference, both sides receive the explanation",
+    Resolution.PROPOSE: (
+        "if a known convention explains a difference, both sides receive the explanation and the figures "
+        "by these rules"
+    ),
+}
+MODES = {
+    Mode.DOWN: "truncated",
+    Mode.UP: "rounded up, away from zero",
+    Mode.HALF_UP: "rounded half up",
+    Mode.HALF_EVEN: "rounded half to even",
+    Mode.FLOOR: "rounded to the lower value",
+    Mode.CEILING: "rounded to the higher value",
+}
+REMAINDERS = {
+    Remainder.LARGEST_FUND: "the remainder goes to the fund with the largest order",
+    Remainder.LARGER_FRACTION: "the remainder goes unit by unit to the funds with the largest fractions",
+    Remainder.LARGER_ORDER: "the remainder goes unit by unit to the funds with the largest orders",
+    Remainder.RECEIPT: "the remainder goes unit by unit to the funds in the order in which they are named",
+}
+HOLDERS = {
+    Holder.INVESTOR: "the asset manager's figure counts",
+    Holder.BROKER: "the broker's figure counts",
+    Holder.CALCULATION: "the figure of the shared calculation counts",
+}
+LEVELS = {
+    Level.FUND: "on each fund's own amount",
+    Level.BLOCK: "on the whole block trade, then spread over the funds",
+}
+HEAD = ("broker", "investor", "version", "from_trade_date")
+
+
+def describe_rules(rules: Rules) -> Iterator[RuleLine]:
+    """Yield the location and English description of every rule, in document order."""
+    agreeing, compare = rules.agreeing, rules.compare
+    yield "agreeing.way", WAYS[agreeing.way]
+    affirmed = "a confirmation is affirmed automatically if the shared calculation gives the same figures"
+    yield "agreeing.auto_affirm", affirmed if agreeing.auto_affirm else "the asset manager affirms"
+    confirmed = "the shared calculation confirms once block trade and allocation match"
+    told = confirmed if agreeing.confirm_by_calculation else "the broker confirms"
+    yield "agreeing.confirm_by_calculation", told
+    yield "agreeing.resolve", RESOLUTIONS[agreeing.resolve]
+    affirming = (
+        "the asset manager's trust bank affirms every fund, too, unless the matching model has two sides"
+    )
+    told = affirming if agreeing.trust_bank_affirms else "no trust bank has to affirm"
+    yield "agreeing.trust_bank_affirms", told
+    if agreeing.own_figures_first:
+        told = (
+            "each side receives commission, taxes, fees and net amounts of the other once it has sent its own"
+        )
+        yield "agreeing.own_figures_first", told
+    for level, compared in (
+        ("block", compare.block),
+        ("fund", compare.fund),
+        ("total", compare.total),
+        ("settlement", compare.settlement or SettlementCompared()),
+    ):
+        for field, tolerance in compared.tolerances.items():
+            yield f"compare.{level}.{field}", describe_tolerance(tolerance)
+    average = rules.average_price
+    yield "average_price", f"{MODES[average.mode]} to {average.decimals} decimals"
+    yield "gross", f"quantity x price, {MODES[rules.gross]} to the currency's minor units"
+    lot = rules.allocation.lot
+    yield (
+        "allocation.lot",
+        f"in lots of {format_number(lot)}" if lot else "in single units, as no lot is agreed",
+    )
+    yield "allocation.remainder", REMAINDERS[rules.allocation.remainder]
+    yield from _commission(rules.commission)
+    yield from _tax(rules.consumption_tax)
+    yield from _fees(rules.fees)
+    days = rules.settlement.days
+    settled = f"{days} business days after the trade, by calendar {rules.settlement.calendar}"
+    usual = rules.settlement == Settlement()
+    yield "settlement", f"{settled}, or as the security's market has it" if usual else settled
+    times = ", ".join(f"{time:%H:%M}" for time in rules.deadlines.remind_at)
+    reminded = (
+        f"at {times}" if times else "at the deadlines of the security's market or of the network, if any"
+    )
+    yield "deadlines.remind_at", f"both sides are reminded of open trades {reminded}"
+    wait = rules.provisional_after_seconds
+    told = f"a result is sent as provisional if the other side's node is away for {wait} seconds"
+    yield "provisional_after_seconds", told if wait else "results wait until the other side's node is back"
+
+
+def describe_tolerance(tolerance: Tolerance) -> str:
+    """Describe in English how one field is compared between the two sides."""
+    holds = HOLDERS[tolerance.holds]
+    match tolerance.code:
+        case Code.EXCT:
+            return "equal"
+        case Code.NUFM:
+            return "not compared"
+        case Code.CPOP:
+            return "both sides must give it; the values may differ"
+        case Code.TELL:
+            return "both sides hear what differs, and the trade matches all the same"
+        case Code.PTOL:
+            return f"within {format_number(tolerance.percent)} % of the larger figure; {holds}"
+        case Code.PTMX:
+            most = f"and within {format_number(tolerance.maximum)}"
+            return f"within {format_number(tolerance.percent)} % of the larger figure {most}; {holds}"
+        case Code.MNMX:
+            below, above = format_number(tolerance.below), format_number(tolerance.above)
+            return f"the broker's figure at most {below} below and {above} above the asset manager's; {holds}"
+
+
+def format_number(value: Decimal | None) -> str:
+    """Format a decimal with thousands separators, such as 50,000,000."""
+    return f"{Decimal(plain(value or Decimal(0))):,f}"
+
+
+def format_rate(rate: Decimal) -> str:
+    """Format a rate in percent and basis points, such as 0.1 % (10 bp)."""
+    return f"{plain(rate * 100)} % ({plain(rate * 10_000)} bp)"
+
+
+def describe_spread(spread: Spread) -> str:
+    """Describe in English how a block-level charge is divided among the funds."""
+    by = "quantity" if spread.by is By.QUANTITY else "gross amount"
+    rest = (
+        REMAINDERS[spread.remainder]
+        if spread.remainder
+        else "the matching version decides who gets the remainder"
+    )
+    return f"in proportion to {by}; {rest}"
+
+
+def describe_tariff(tariff: Tariff) -> str:
+    """Describe in English which orders a commission tariff covers and what it charges."""
+    order = f"{tariff.order_format} orders" if tariff.order_format else "orders of any format"
+    where = f"on {tariff.venue}" if tariff.venue else "anywhere"
+    bands = "; ".join(_band(tariff, place) for place in range(len(tariff.bands)))
+    limits = "".join(_limits(tariff))
+    less = f"; less {format_number(tariff.discount_percent)} %" if tariff.discount_percent else ""
+    charged = f"{bands}{less}{limits}" if tariff.discounted is Discounted.FIRST else f"{bands}{limits}{less}"
+    return f"{order} {where}: {charged}"
+
+
+def _band(tariff: Tariff, place: int) -> str:
+    band = tariff.bands[place]
+    above = f"above {format_number(band.above)}: " if place else ""
+    part = " of the part above" if place and tariff.applied is Bands.MARGINAL else ""
+    return f"{above}{_charged(band)}{part}"
+
+
+def _charged(charged: Band | FeeRule) -> str:
+    parts = []
+    if charged.rate:
+        parts.append(format_rate(charged.rate))
+    if charged.per_share:
+        parts.append(f"{format_number(charged.per_share)} a share")
+    if charged.flat:
+        parts.append(format_number(charged.flat))
+    return " + ".join(parts) or "nothing"
+
+
+def _limits(limits: Tariff | FeeRule) -> Iterator[str]:
+    if limits.minimum is not None:
+        yield f"; at least {format_number(limits.minimum)}"
+    if limits.maximum is not None:
+        yield f"; at most {format_number(limits.maximum)}"
+
+
+def _commission(commission: Commission | None) -> Iterator[RuleLine]:
+    if commission is None:
+        yield "commission", "none is agreed, so the shared calculation cannot be used"
+        return
+    yield "commission.level", LEVELS[commission.level]
+    yield "commission.rounding", MODES[commission.rounding]
+    if commission.level is Level.BLOCK:
+        yield "commission.spread", describe_spread(commission.spread)
+    for place, tariff in enumerate(commission.tariffs, start=1):
+        yield f"commission.tariffs[{place}]", describe_tariff(tariff)
+
+
+def _tax(tax: ConsumptionTax) -> Iterator[RuleLine]:
+    yield "consumption_tax.level", LEVELS[tax.level]
+    yield "consumption_tax.rounding", MODES[tax.rounding]
+    if tax.level is Level.BLOCK:
+        yield "consumption_tax.spread", describe_spread(tax.spread)
+    yield "consumption_tax.on_fees", "on commission and fees" if tax.on_fees else "on commission alone"
+    rates = ", ".join(f"{plain(rate.rate * 100)} % from {rate.since}" for rate in tax.rates)
+    yield "consumption_tax.rates", rates
+
+
+def _fees(fees: tuple[FeeRule, ...]) -> Iterator[RuleLine]:
+    if not fees:
+        yield "fees", "none"
+    for place, fee in enumerate(fees, start=1):
+        on = f"on a {fee.side}" if fee.side else "on buys and sales"
+        charged = f"{_charged(fee)}{''.join(_limits(fee))}"
+        spread = f", {describe_spread(fee.spread)}" if fee.level is Level.BLOCK else ""
+        text = f"{fee.kind} {on}: {charged}; {LEVELS[fee.level]}, {MODES[fee.rounding]}{spread}"
+        yield f"fees[{place}]", text
+
+
+class RuleDescription(OutputModel):
+    """One rule in English. stated: the document sets it explicitly rather than using the default."""
+
+    place: str
+    text: str
+    stated: bool
+
+
+class RulesDescription(OutputModel):
+    """A rules document as JSON data, with an English description of each rule."""
+
+    document: dict[str, Any]
+    rules: tuple[RuleDescription, ...]
+
+
+class RuleDifference(OutputModel):
+    """A rule that differs between two documents. before, after: None if that document lacks it."""
+
+    place: str
+    before: str | None
+    after: str | None
+
+
+def describe_document(document: RulesDocument) -> RulesDescription:
+    """Describe every rule of a document, including those left at their defaults."""
+    rules = tuple(
+        RuleDescription(place=place, text=text, stated=_is_stated(document.rules, place))
+        for place, text in describe_rules(document.rules)
+    )
+    return RulesDescription(document=document.model_dump(mode="json", exclude_none=True), rules=rules)
+
+
+def _is_stated(rules: Rules, place: str) -> bool:
+    """Whether the document has the place, or one above or below it."""
+    here: Any = rules
+    for step in place.split("."):
+        name, _, number = step.partition("[")
+        if name not in here.model_fields_set:
+            return False
+        here = getattr(here, name)
+        if not isinstance(here, Clause) or number:
+            return True
+    return True
+
+
+def group_compare_rules(rules: Sequence[RuleDescription]) -> Iterator[RuleDescription]:
+    """Merge the fields of a level that are compared alike into one line: compare.fund: side, instrument."""
+    fields: dict[tuple[str, str, bool], list[str]] = {}
+    for rule in rules:
+        if rule.place.startswith("compare."):
+            level, _, field = rule.place.rpartition(".")
+            fields.setdefault((level, rule.text, rule.stated), []).append(field)
+    told = False
+    for rule in rules:
+        if not rule.place.startswith("compare."):
+            yield rule
+        elif not told:
+            told = True
+            for (level, text, stated), names in fields.items():
+                yield RuleDescription(place=f"{level}: {', '.join(names)}", text=text, stated=stated)
+
+
+def diff_rules(old: RulesDocument, new: RulesDocument) -> tuple[RuleDifference, ...]:
+    """Return the rules and header fields that differ between two documents, defaults included.
+
+    Changes without effect, such as the spread of a charge that is made per fund, are listed too.
+    """
+    found = list(_different(_words(old), _words(new)))
+    told = tuple(difference.place for difference in found)
+    quiet = _different(dict(_leaves(old)), dict(_leaves(new)))
+    return (*found, *(leaf for leaf in quiet if not leaf.place.startswith(told)))
+
+
+def _different(before: dict[str, str], after: dict[str, str]) -> Iterator[RuleDifference]:
+    for place in dict.fromkeys((*before, *after)):
+        if before.get(place) != after.get(place):
+            yield RuleDifference(place=place, before=before.get(place), after=after.get(place))
+
+
+def _words(document: RulesDocument) -> dict[str, str]:
+    head = {name: str(getattr(document, name)) for name in HEAD}
+    return {**head, **{f"rules.{place}": text for place, text in describe_rules(document.rules)}}
+
+
+def _leaves(value: Any, steps: tuple[int | str, ...] = ()) -> Iterator[tuple[str, str]]:
+    """Every value of a document by its place."""
+    if isinstance(value, Model):
+        for name in type(value).model_fields:
+            yield from _leaves(getattr(value, name), (*steps, name))
+    elif isinstance(value, tuple):
+        for number, each in enumerate(value):
+            yield from _leaves(each, (*steps, number))
+    else:
+        yield format_location(steps), "nothing" if value is None else str(value)

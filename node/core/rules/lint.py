@@ -1,0 +1,171 @@
+"""Warnings about rules that are valid but should be reviewed before both sides sign them."""
+
+from collections.abc import Iterator
+from decimal import Decimal
+
+from canonical.amounts import plain
+from canonical.calculation.arithmetic import charge_of
+from canonical.rules import Resolution, Rules, Tolerance
+from canonical.rules.charges import Bands, Commission, ConsumptionTax, FeeRule, Level, Tariff
+from canonical.rules.tolerance import Holder
+from node.core.rules.description import format_number, format_rate
+from node.core.rules.document import RulesDocument
+
+RuleWarning = tuple[str, str]
+"""A location in the rules document, and a warning about it."""
+
+COMMISSION_RATE_MAX = Decimal("0.03")  # above any published commission table
+TAX_RATE_MAX = Decimal("0.25")  # above any country's consumption tax
+PERCENT_MAX = 1
+
+
+def lint_rules(document: RulesDocument) -> Iterator[RuleWarning]:
+    """Yield warnings about valid but questionable rules, each with its location in the document."""
+    rules = document.rules
+    found = (_compared, _own_figures_first, _calculating, _commission, _charges)
+    for place, text in (each for advise in found for each in advise(rules)):
+        yield f"rules.{place}", text
+    first = rules.consumption_tax.rates[0]
+    if first.since > document.from_trade_date:
+        text = (
+            f"there is no tax rate from {document.from_trade_date} to {first.since}: add one for these days"
+        )
+        yield "rules.consumption_tax.rates", text
+
+
+def _compared(rules: Rules) -> Iterator[RuleWarning]:
+    compare = rules.compare
+    levels = (("block", compare.block), ("fund", compare.fund), ("total", compare.total))
+    for level, compared in levels:
+        for field, tolerance in compared.tolerances.items():
+            if tolerance.allows_deviation:
+                yield from ((f"compare.{level}.{field}", text) for text in _deviation(field, tolerance))
+    for field, total in compare.total.tolerances.items():
+        fund = compare.fund.tolerances[field]
+        if fund.allows_deviation and not total.compares:
+            text = f"each fund may differ, but nothing limits their sum: set compare.total.{field}"
+            yield f"compare.fund.{field}", text
+        if fund.allows_deviation and total.allows_deviation and fund.holds is not total.holds:
+            text = (
+                f"the {fund.holds}'s figure counts for each fund, but the {total.holds}'s for their total: "
+                "set the same `holds` for both"
+            )
+            yield f"compare.total.{field}", text
+
+
+def _deviation(field: str, tolerance: Tolerance) -> Iterator[str]:
+    if field == "quantity":
+        yield "trades can then match although the quantities differ: the missing shares are never delivered"
+    if field in ("quantity", "price") and tolerance.holds is Holder.CALCULATION:
+        text = f"the shared calculation gives no {field}, so the asset manager's counts"
+        yield f"{text}: set `holds` to broker or investor"
+    if not any((tolerance.percent, tolerance.below, tolerance.above)):
+        yield 'the tolerance is zero: write "EXCT" instead'
+    if tolerance.percent is not None and tolerance.percent > PERCENT_MAX:
+        yield f"{format_number(tolerance.percent)} % is unusually high: check it, as 1 means 1 %"
+    for limit in (tolerance.below, tolerance.above, tolerance.maximum):
+        if field not in ("quantity", "price"):
+            yield from _minor(limit)
+
+
+def _own_figures_first(rules: Rules) -> Iterator[RuleWarning]:
+    """Warn where `own_figures_first` has no effect."""
+    if rules.agreeing.own_figures_first and not rules.agreeing.speaks_first:
+        yield "agreeing.own_figures_first", "this has no effect: only one side calculates by these rules"
+
+
+def _calculating(rules: Rules) -> Iterator[RuleWarning]:
+    """Warn where the rules need the shared calculation but have no commission table."""
+    if rules.commission is not None:
+        return
+    text = "this needs the shared calculation, which needs a commission table: add [rules.commission]"
+    agreeing = rules.agreeing
+    if agreeing.auto_affirm:
+        yield "agreeing.auto_affirm", text
+    if agreeing.confirm_by_calculation:
+        yield "agreeing.confirm_by_calculation", text
+    if agreeing.resolve is Resolution.PROPOSE:
+        yield "agreeing.resolve", text
+    for level in ("block", "fund", "total"):
+        for field, tolerance in getattr(rules.compare, level).tolerances.items():
+            if tolerance.allows_deviation and tolerance.holds is Holder.CALCULATION:
+                yield f"compare.{level}.{field}", text
+
+
+def _commission(rules: Rules) -> Iterator[RuleWarning]:
+    if rules.commission is None:
+        return
+    tariffs = rules.commission.tariffs
+    for place, tariff in enumerate(tariffs):
+        here = f"commission.tariffs[{place + 1}]"
+        yield from ((f"{here}{inner}", text) for inner, text in _tariff(tariff))
+        if any(_covers(earlier, tariff) for earlier in tariffs[:place]):
+            yield here, "this tariff is never used: an earlier one covers the same orders"
+    if not any(tariff.order_format is None and tariff.venue is None for tariff in tariffs):
+        text = (
+            "an order that fits no tariff cannot be calculated: "
+            "add a tariff without order_format and venue for all others"
+        )
+        yield "commission.tariffs", text
+
+
+def _covers(earlier: Tariff, later: Tariff) -> bool:
+    formats = earlier.order_format in (None, later.order_format)
+    return formats and earlier.venue in (None, later.venue)
+
+
+def _tariff(tariff: Tariff) -> Iterator[RuleWarning]:
+    for place, band in enumerate(tariff.bands):
+        here = f".bands[{place + 1}]"
+        if band.rate > COMMISSION_RATE_MAX:
+            yield f"{here}.rate", f"the rate is {format_rate(band.rate)}, which is unusually high: check it"
+        yield from ((f"{here}.flat", text) for text in _minor(band.flat))
+        if place:
+            yield from ((here, text) for text in _falling(tariff, band.above))
+    last = tariff.bands[-1]
+    if len(tariff.bands) > 1 and last.rate and tariff.maximum is None:
+        text = (
+            "this band has no upper limit and the tariff no maximum: check the charge for very large trades"
+        )
+        yield f".bands[{len(tariff.bands)}]", text
+    for name, limit in (("minimum", tariff.minimum), ("maximum", tariff.maximum)):
+        yield from ((f".{name}", text) for text in _minor(limit))
+
+
+def _falling(tariff: Tariff, border: Decimal) -> Iterator[str]:
+    """Warn where a larger trade pays less commission than a smaller one."""
+    below, above = (charge_of(tariff, border + more, Decimal(0)) for more in (0, 1))
+    if tariff.applied is Bands.WHOLE and above < below:
+        text = f"just above {format_number(border)} the commission falls from {format_number(below)} to {format_number(above)}"
+        yield f'{text}: check whether applied should be "marginal"'
+
+
+def _charges(rules: Rules) -> Iterator[RuleWarning]:
+    tax, commission = rules.consumption_tax, rules.commission
+    for place, rate in enumerate(tax.rates, start=1):
+        if rate.rate > TAX_RATE_MAX:
+            text = f"the rate is {plain(rate.rate * 100)} %, which is unusually high: check it"
+            yield f"consumption_tax.rates[{place}].rate", text
+    charged: list[tuple[str, Commission | ConsumptionTax | FeeRule]] = [("consumption_tax", tax)]
+    if commission is not None:
+        charged.append(("commission", commission))
+    for place, fee in enumerate(rules.fees, start=1):
+        charged.append((f"fees[{place}]", fee))
+        yield from _fee(f"fees[{place}]", fee)
+    for here, charge in charged:
+        if charge.level is Level.FUND and "spread" in charge.model_fields_set:
+            text = 'this has no effect: only a charge with level = "block" is spread over the funds'
+            yield f"{here}.spread", text
+
+
+def _fee(place: str, fee: FeeRule) -> Iterator[RuleWarning]:
+    for name in ("flat", "minimum", "maximum"):
+        yield from ((f"{place}.{name}", text) for text in _minor(getattr(fee, name)))
+    if not (fee.rate or fee.per_share or fee.flat or fee.minimum):
+        yield place, "this fee charges nothing: add rate, per_share or flat, or leave the fee out"
+
+
+def _minor(amount: Decimal | None) -> Iterator[str]:
+    """Warn of an amount with decimals, which yen do not have."""
+    if amount is not None and amount % 1:
+        yield f"{format_number(amount)} has decimals, but yen have none: use it for other currencies only"

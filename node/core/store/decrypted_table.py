@@ -1,0 +1,344 @@
+"""Writes and queries the tables `said`, `reference` and `spoke`: decrypted submissions, and who sent them."""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Iterator
+from typing import Any, NamedTuple
+
+from canonical.contracts.facade import Half
+from canonical.submission import SUBMISSION, Submission
+from node.core.store.store import fetch_all
+
+_WITH_REFERENCE = "position IN (SELECT position FROM reference WHERE reference = ?1 AND sender = ?2)"
+
+
+class DecryptedRow(NamedTuple):
+    """A decrypted submission in the table `said`.
+
+    If `fault` is set it is invalid, without sender or source.
+    """
+
+    position: int
+    sender: str
+    source: str
+    fault: str | None
+    submission: str
+    sp: str
+    key_id: bytes
+
+
+def insert(connection: sqlite3.Connection, row: DecryptedRow) -> None:
+    """Store a decrypted submission."""
+    connection.execute("INSERT INTO said VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+
+
+def insert_references(connection: sqlite3.Connection, rows: Iterable[tuple[object, ...]]) -> None:
+    """Index a submission by its references. rows: reference, position, sender, kind, counterparty, short."""
+    connection.executemany("INSERT INTO reference VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING", rows)
+
+
+def set_last_provider(connection: sqlite3.Connection, lei: str, sp: str, position: int) -> None:
+    """Record that an institution submits through `sp` from a position on."""
+    connection.execute("INSERT OR REPLACE INTO spoke VALUES (?, ?, ?)", (lei, sp, position))
+
+
+def delete_at(connection: sqlite3.Connection, position: int) -> None:
+    """Delete the submission at a position."""
+    connection.execute("DELETE FROM said WHERE position = ?", (position,))
+
+
+def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
+    """Add the submissions under a day secret to the temporary table `gone`.
+
+    See node.pipeline.replica.shredding.
+    """
+    connection.execute("INSERT INTO gone SELECT position, source FROM said WHERE key_id = ?", (key_id,))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the submissions listed in `gone`, and their references."""
+    connection.execute("DELETE FROM reference WHERE position IN (SELECT position FROM gone)")
+    connection.execute("DELETE FROM said WHERE position IN (SELECT position FROM gone)")
+
+
+def rows_at(connection: sqlite3.Connection, position: int) -> list[DecryptedRow]:
+    """Return the row at a position, if there is one."""
+    return [
+        DecryptedRow(*row) for row in fetch_all(connection, "SELECT * FROM said WHERE position = ?", position)
+    ]
+
+
+def rows_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[DecryptedRow]:
+    """Return the rows under a day secret, in ledger order."""
+    query = "SELECT * FROM said WHERE key_id = ? ORDER BY position"
+    return [DecryptedRow(*row) for row in fetch_all(connection, query, key_id)]
+
+
+def key_at(connection: sqlite3.Connection, position: int | None) -> bytes | None:
+    """Return the key id of the day secret that sealed the submission at a position."""
+    row = connection.execute("SELECT key_id FROM said WHERE position = ?", (position,)).fetchone()
+    return row[0] if row is not None else None
+
+
+def last_position(connection: sqlite3.Connection, key_id: bytes | None = None) -> int:
+    """Return the position of the last submission, of all or under one day secret; -1 if there is none."""
+    query = "SELECT COALESCE(MAX(position), -1) FROM said"
+    rows = (
+        fetch_all(connection, f"{query} WHERE key_id = ?", key_id) if key_id else fetch_all(connection, query)
+    )
+    return int(rows[0][0])
+
+
+def last_provider(connection: sqlite3.Connection, lei: str) -> str | None:
+    """Return the SP through which an institution submitted last; None if it never has."""
+    row = connection.execute("SELECT sp FROM spoke WHERE institution = ?", (lei,)).fetchone()
+    return row[0] if row is not None else None
+
+
+def has_submitted_after(connection: sqlite3.Connection, lei: str, position: int) -> bool:
+    """Return whether an institution has a submission after a position."""
+    query = """SELECT 1 FROM spoke WHERE institution = ?1 AND since > ?2
+        UNION ALL SELECT 1 FROM said WHERE position > ?2 AND sender = ?1 LIMIT 1"""
+    return bool(fetch_all(connection, query, lei, position))
+
+
+def submissions_at(connection: sqlite3.Connection, position: int) -> Iterator[Submission]:
+    """Return the submission at a position, if there is one."""
+    return _submissions(connection, "SELECT submission FROM said WHERE position = ?", position)
+
+
+def submissions_of(
+    connection: sqlite3.Connection, source: str, *, distinct: bool = False
+) -> Iterator[Submission]:
+    """Return the valid submissions of a client's message. distinct: once, though several SPs carried it."""
+    rows = fetch_all(connection, "SELECT submission FROM said WHERE source = ? AND fault IS NULL", source)
+    return (SUBMISSION.validate_json(text) for (text,) in (dict.fromkeys(rows) if distinct else rows))
+
+
+def submission_carried(
+    connection: sqlite3.Connection, source: str, sp: str, *, by_sp: bool
+) -> Submission | None:
+    """Return the submission of a client's message that `sp` carried, or without `by_sp` another SP."""
+    query = "SELECT submission FROM said WHERE source = ? AND (sp = ?) = ? AND fault IS NULL LIMIT 1"
+    return next(_submissions(connection, query, source, sp, by_sp), None)
+
+
+def accepted_submissions(connection: sqlite3.Connection, key_id: bytes) -> Iterator[Submission]:
+    """Return the submissions under a day secret that the matching accepted, in ledger order."""
+    query = """SELECT submission FROM said JOIN outcome USING (position)
+        WHERE key_id = ? AND outcome.kind = 'receipt' ORDER BY position"""
+    return _submissions(connection, query, key_id)
+
+
+def submissions_with(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Submission]:
+    """Return a sender's valid submissions that contain a reference, the latest first."""
+    query = "SELECT submission, position FROM said WHERE {} AND fault IS NULL ORDER BY position DESC"
+    return _submissions(connection, query.format(_WITH_REFERENCE), reference, sender)
+
+
+def submissions_not_in(
+    connection: sqlite3.Connection, reference: str, sender: str, outcome: str
+) -> Iterator[Submission]:
+    """Return a sender's valid submissions with a reference, except those that an outcome answers."""
+    query = """SELECT submission FROM said WHERE {} AND fault IS NULL
+        AND NOT EXISTS (SELECT 1 FROM outcome WHERE id = ?3 AND instr(outcome, said.source))"""
+    return _submissions(connection, query.format(_WITH_REFERENCE), reference, sender, outcome)
+
+
+def broker_submissions_with(
+    connection: sqlite3.Connection, reference: str, outcome: str
+) -> Iterator[Submission]:
+    """Return the valid submissions with a reference from the broker of an outcome, the latest first."""
+    query = """SELECT submission FROM said WHERE position IN (SELECT position FROM reference
+        WHERE reference = ? AND sender = (SELECT json_extract(outcome, '$.broker') FROM outcome WHERE id = ?))
+        AND fault IS NULL ORDER BY position DESC"""
+    return _submissions(connection, query, reference, outcome)
+
+
+def confirmations_with(
+    connection: sqlite3.Connection, reference: str, broker: str | None
+) -> Iterator[Submission]:
+    """Return a broker's valid submissions in which a confirmation has a reference."""
+    query = """SELECT submission FROM said JOIN reference USING (position)
+        WHERE reference.reference = ? AND reference.sender = ? AND kind = 'confirmation' AND fault IS NULL"""
+    return _submissions(connection, query, reference, broker)
+
+
+def earlier_submissions(
+    connection: sqlite3.Connection, sender: str, trades: list[str], reference: str, before: int
+) -> Iterator[Submission]:
+    """Return a sender's earlier submissions on some trades, or on one with the counterparty's `reference`."""
+    query = """SELECT submission FROM said WHERE sender = ?2 AND fault IS NULL AND position < ?4
+        AND position IN (SELECT position FROM outcome WHERE trade IN (
+            SELECT value FROM json_each(?3) UNION SELECT trade FROM outcome JOIN reference USING (position)
+            WHERE reference = ?1 AND sender <> ?2 AND trade IS NOT NULL))"""
+    return _submissions(connection, query, reference, sender, json.dumps(trades), before)
+
+
+def changes_against(connection: sqlite3.Connection, sender: str, theirs: Half) -> Iterator[Submission]:
+    """Return a sender's submissions that changed the counterparty's trade, or cancelled one like it since."""
+    query = """SELECT submission FROM said WHERE sender = ?1 AND fault IS NULL AND position IN (
+            SELECT position FROM outcome WHERE trade = ?2
+            UNION SELECT position FROM outcome INDEXED BY outcome_cancelled
+            WHERE status IN ('CANC', 'CANA') AND position > ?3 AND status = 'CANC'
+            AND json_extract(outcome, '$.broker') = ?4 AND json_extract(outcome, '$.investor') = ?5
+            AND json_extract(outcome, '$.terms.trade_date') = ?6
+            AND json_extract(outcome, '$.terms.side') = ?7
+            AND (json_extract(outcome, '$.terms.instrument.isin') = ?8
+                OR json_extract(outcome, '$.terms.instrument.japan_code') = ?9))"""
+    terms, security = theirs.terms, theirs.terms.instrument
+    alike = (terms.trade_date.isoformat(), terms.side.value, security.isin, security.japan_code)
+    trade = (theirs.id, theirs.opened, theirs.broker, theirs.investor)
+    return _submissions(connection, query, sender, *trade, *alike)
+
+
+def list_accounts(connection: sqlite3.Connection, source: str) -> frozenset[str]:
+    """Return the fund accounts that a client's message names, each as JSON."""
+    query = """SELECT DISTINCT json_extract(fund.value, '$.account')
+        FROM said, json_each(said.submission, '$.messages') AS message,
+            json_each(COALESCE(message.value -> '$.allocations', message.value -> '$.funds')) AS fund
+        WHERE said.source = ? AND said.fault IS NULL"""
+    return frozenset(account for (account,) in fetch_all(connection, query, source))
+
+
+def last_echo(
+    connection: sqlite3.Connection, reference: str, sender: str, client: str, counterparty: str | None
+) -> dict[str, str] | None:
+    """Return the fields that answers repeat of a client's latest message with a reference."""
+    query = """SELECT (SELECT echo FROM submission WHERE source = said.source AND client = ?3) AS echo,
+        position FROM said WHERE position IN (
+            SELECT position FROM reference WHERE reference = ?1 AND sender = ?2 AND counterparty = ?4)
+        AND echo IS NOT NULL ORDER BY position DESC LIMIT 1"""
+    rows = fetch_all(connection, query, reference, sender, client, counterparty)
+    return json.loads(rows[0][0]) if rows else None
+
+
+def has_reference(
+    connection: sqlite3.Connection, reference: str, sender: str, *, accepted: bool = False
+) -> bool:
+    """Return whether a sender has used a reference. accepted: in a submission that was not rejected."""
+    query = "SELECT 1 FROM reference WHERE reference = ? AND sender = ?"
+    rejected = "SELECT 1 FROM outcome WHERE outcome.position = reference.position AND kind = 'rejection'"
+    return bool(
+        fetch_all(
+            connection, f"{query} AND NOT EXISTS ({rejected})" if accepted else query, reference, sender
+        )
+    )
+
+
+def has_reference_after(connection: sqlite3.Connection, reference: str, sender: str, raw: int) -> bool:
+    """Return whether a message that arrived after arrival `raw` has put a reference on the ledger."""
+    query = """SELECT 1 FROM reference JOIN said USING (position) JOIN submission USING (source)
+        WHERE reference.reference = ? AND reference.sender = ? AND submission.raw > ? LIMIT 1"""
+    return bool(fetch_all(connection, query, reference, sender, raw))
+
+
+def dependent_entries(
+    connection: sqlite3.Connection, names: Iterable[str | bytes]
+) -> list[tuple[int, bytes, str]]:
+    """Return position, key id and digest of decided entries that involve some trades, sources or key ids."""
+    query = """SELECT said.position, key_id, digest FROM said JOIN decided USING (position, key_id)
+        WHERE fault IS NULL AND finality NOT IN ('disputed', 'unknown') AND said.position IN (
+            SELECT position FROM outcome WHERE trade IN (SELECT name FROM leaning)
+            UNION SELECT position FROM said WHERE source IN (SELECT name FROM leaning)
+            UNION SELECT again.position FROM reference AS first
+            JOIN reference AS again USING (reference, sender, kind, counterparty)
+            WHERE first.position IN (SELECT position FROM said WHERE key_id IN (SELECT name FROM leaning)))
+        ORDER BY said.position"""
+    connection.execute("CREATE TEMP TABLE leaning (name PRIMARY KEY)")
+    connection.executemany("INSERT INTO leaning VALUES (?)", [(name,) for name in dict.fromkeys(names)])
+    rows = fetch_all(connection, query)
+    connection.execute("DROP TABLE leaning")
+    return rows
+
+
+def rows_for_message(connection: sqlite3.Connection, source: str) -> list[DecryptedRow]:
+    """Return the rows of a client's message in ledger order: several SPs may have carried it."""
+    query = "SELECT * FROM said WHERE source = ? ORDER BY position"
+    return [DecryptedRow(*row) for row in fetch_all(connection, query, source)]
+
+
+def submissions_by(
+    connection: sqlite3.Connection, source: str, sender: str, *, accepted: bool = False
+) -> list[tuple[int, Submission]]:
+    """Return a sender's valid submissions of a message, with positions. accepted: except rejected ones."""
+    query = """SELECT position, submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL
+        AND NOT (? AND EXISTS (
+            SELECT 1 FROM outcome WHERE position = said.position AND kind = 'rejection'))"""
+    rows = fetch_all(connection, query, source, sender, accepted)
+    return [(position, SUBMISSION.validate_json(text)) for position, text in rows]
+
+
+def texts_from(connection: sqlite3.Connection, position: int, sender: str) -> list[tuple[int, str]]:
+    """Return position and JSON of a sender's valid submissions from a position on."""
+    query = "SELECT position, submission FROM said WHERE position >= ? AND sender = ? AND fault IS NULL"
+    return fetch_all(connection, query, position, sender)
+
+
+def messages_before(connection: sqlite3.Connection, before: int, limit: int) -> list[Any]:
+    """Return position, broker, investor, kind, reference and sender of messages, the latest first.
+
+    limit: of submissions, each of which may hold several messages.
+    """
+    query = """SELECT position, value ->> '$.broker.lei', value ->> '$.investor.lei', value ->> 'kind',
+            value ->> 'reference', sender
+        FROM (SELECT position, sender, submission FROM said
+            WHERE position < ? AND fault IS NULL ORDER BY position DESC LIMIT ?) AS said,
+            json_each(said.submission, '$.messages') AS message
+        ORDER BY position DESC, message.key"""
+    return fetch_all(connection, query, before, limit)
+
+
+def last_of_day(
+    connection: sqlite3.Connection, position: int, sender: str, limit: int
+) -> tuple[int, str | None] | None:
+    """Return position and ISIN of a sender's last submission under the day secret of a position.
+
+    Reminders do not count. limit: how many of the day's last submissions are searched.
+    """
+    query = """SELECT latest.position, json_extract(said.submission, '$.messages[0].terms.instrument.isin')
+        FROM (SELECT position, sender FROM said WHERE key_id = (SELECT key_id FROM said WHERE position = ?)
+            ORDER BY position DESC LIMIT ?) AS latest
+        JOIN said USING (position)
+        WHERE latest.sender = ? AND instr(said.submission, '"kind":"reminder"') = 0
+        ORDER BY latest.position DESC LIMIT 1"""
+    return next(iter(fetch_all(connection, query, position, limit, sender)), None)
+
+
+def find_sources(connection: sqlite3.Connection, name: str) -> list[str]:
+    """Return the sources of the messages with a reference or its short form."""
+    query = "SELECT source FROM reference JOIN said USING (position) WHERE reference = ?1 OR short = ?1"
+    return [source for (source,) in fetch_all(connection, query, name)]
+
+
+def arrivals_with(connection: sqlite3.Connection, reference: str, sender: str) -> list[Any]:
+    """Return client, mapping, source, JSON, origin and raw bytes of a sender's messages, the latest first."""
+    query = """SELECT submission.client, submission.mapping, source, said.submission, raw.origin, raw.bytes
+        FROM reference JOIN said USING (position)
+        JOIN submission USING (source) JOIN raw ON raw.id = submission.raw
+        WHERE reference.reference = ? AND reference.sender = ? ORDER BY position DESC"""
+    return fetch_all(connection, query, reference, sender)
+
+
+def search_undecided(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
+    """Return ordered sources that contain a text and have no row here yet. Needs the SQL function `names`."""
+    query = """SELECT source FROM raw JOIN submission ON raw.id = raw
+        WHERE state = 'ordered' AND names(bytes, ?) AND source NOT IN (SELECT source FROM said)
+        ORDER BY raw.id DESC LIMIT ?"""
+    return [source for (source,) in fetch_all(connection, query, text, limit)]
+
+
+def count_open_without_sender(connection: sqlite3.Connection, sp: str) -> int:
+    """Return how many messages of open trades came through `sp` from an unknown client."""
+    query = """SELECT COUNT(DISTINCT said.source)
+        FROM state, json_each(state.value, '$.statements') AS statement
+        JOIN said ON said.source = json_extract(statement.value, '$.source.raw')
+        WHERE state.key >= 'half/' AND state.key < 'half0' AND state.class = 'Half'
+        AND NOT COALESCE(json_extract(state.value, '$.agreed'), 0) AND said.sp = ? AND said.fault IS NULL
+        AND NOT EXISTS (SELECT 1 FROM submission WHERE submission.source = said.source)"""
+    return int(fetch_all(connection, query, sp)[0][0])
+
+
+def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:
+    """Run a query now; parse each row's first column only when it is needed."""
+    return (SUBMISSION.validate_json(row[0]) for row in fetch_all(connection, query, *values))

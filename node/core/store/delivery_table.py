@@ -1,0 +1,343 @@
+"""Writes and queries the tables `delivery` and `unwritten`: the durable queue of messages to clients.
+
+Times are microseconds since 1970, UTC.
+
+A backup client gets nothing while its institution submits through another SP. Its deliveries are held back:
+they count as delivered just before they were queued, so nothing waits. Once the institution turns to this SP,
+those of the business day are released, as the other SP may not have had time to deliver them.
+"""
+
+import json
+import sqlite3
+import time
+from collections.abc import Iterable, Sequence
+from contextlib import closing
+from typing import Any, NamedTuple
+
+from node.core.store.archived_days import ArchivedDayReader
+from node.core.store.destroyed_rows import destroy_rows
+from node.core.store.store import fetch_all
+
+HELD_BACK = "delivered IS queued - 1"
+"""SQL condition: the delivery is held back, so the client has not had it."""
+REPEATED_UPTO = "told again"
+"""The setting that names the last delivery that a client may have had from a lost node."""
+
+_AGAIN = "~"  # in no other id
+_WAITING = """delivered IS NULL AND (kind <> 'result'
+    OR NOT EXISTS (SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL))"""
+"""SQL condition: the delivery can go out. Results wait while another node has signed another ledger."""
+_ANSWERS = (
+    f"FROM delivery JOIN submission USING (source, client) WHERE client = ? AND kind <> 'copy' AND {_WAITING}"
+)
+_ABOUT = """source IN (
+    SELECT source FROM said JOIN reference USING (position) WHERE reference.reference = ?3
+    UNION SELECT source FROM refused WHERE reference = ?3)"""
+
+
+class DeliveryKeys(NamedTuple):
+    """A delivery's place in the queue, and the outcome and the client's message that it is about."""
+
+    number: int
+    client: str
+    outcome: str
+    source: str
+
+
+def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
+    """Queue a delivery unless its id is known. row: the table's columns from `id` to `delivered`."""
+    query = """INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)
+        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"""
+    connection.execute(query, row)
+
+
+def mark_delivered(connection: sqlite3.Connection, rows: Iterable[tuple[int, int]]) -> None:
+    """Mark deliveries as done. rows: the time and the number of each."""
+    connection.executemany("UPDATE delivery SET delivered = ? WHERE number = ?", rows)
+
+
+def acknowledge(connection: sqlite3.Connection, client: str, number: int) -> None:
+    """Mark a client's deliveries up to a number as done."""
+    query = "UPDATE delivery SET delivered = ? WHERE client = ? AND delivered IS NULL AND number <= ?"
+    connection.execute(query, (time.time_ns() // 1000, client, number))
+
+
+def mark_all_delivered(connection: sqlite3.Connection) -> None:
+    """Mark all waiting deliveries as done, without sending them."""
+    connection.execute("UPDATE delivery SET delivered = ? WHERE delivered IS NULL", (time.time_ns() // 1000,))
+
+
+def held_back_at(queued: int) -> int:
+    """Return the delivery time that marks a delivery as held back."""
+    return queued - 1
+
+
+def hold_back(connection: sqlite3.Connection, clients: Sequence[str]) -> None:
+    """Hold back the waiting deliveries of backup clients, except answers to their own messages."""
+    query = """UPDATE delivery SET delivered = queued - 1
+        WHERE client IN (SELECT value FROM json_each(?)) AND delivered IS NULL AND source NOT IN (
+            SELECT source FROM submission WHERE submission.client = delivery.client)"""
+    connection.execute(query, (json.dumps(clients),))
+
+
+def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], key_id: bytes) -> None:
+    """Queue the held-back deliveries about submissions under a day secret."""
+    held = """SELECT number FROM delivery WHERE client IN (SELECT value FROM json_each(?))
+        AND delivered = queued - 1 AND sealed_key IS NULL
+        AND source IN (SELECT source FROM said WHERE key_id = ?) ORDER BY number"""
+    # Each gets a new number: a client that reads on from its last answer must find it behind that.
+    release = """UPDATE delivery SET delivered = NULL, number = (SELECT MAX(number) + 1 FROM delivery)
+        WHERE number = ?"""
+    connection.executemany(release, fetch_all(connection, held, json.dumps(clients), key_id))
+
+
+def release_restored(connection: sqlite3.Connection, after: int) -> None:
+    """Queue the deliveries after a number that a restore made from the ledger and marked as done."""
+    # The node's own rejections went out at once.
+    query = """UPDATE delivery SET delivered = NULL
+        WHERE number > ? AND delivered = queued AND (kind = 'copy' OR outcome <> '')"""
+    connection.execute(query, (after,))
+
+
+def queue_again(
+    connection: sqlite3.Connection, client: str, since: int, reference: str, *, as_new: bool
+) -> int:
+    """Requeue a client's past deliveries in their original order, and return how many.
+
+    since: microseconds since 1970. reference: only answers to this message; empty for all. as_new: queue
+    copies with new ids, because the client already has the original ids.
+    """
+    _bring_back(connection, client, since, reference)
+    which = f"client = ?1 AND delivered >= ?2 AND NOT {HELD_BACK} AND (?3 = '' OR {_ABOUT})"
+    if as_new:
+        query = (
+            "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued)"  # noqa: S608 - constants
+            f" SELECT id || '{_AGAIN}' || ?4, client, kind, outcome, status, source, bytes, ?4 FROM delivery"
+            f" WHERE {which} AND instr(id, '{_AGAIN}') = 0 ORDER BY number"
+        )
+        return connection.execute(query, (client, since, reference, time.time_ns() // 1000)).rowcount
+    query = f"UPDATE delivery SET delivered = NULL WHERE {which}"  # noqa: S608 - constants
+    return connection.execute(query, (client, since, reference)).rowcount
+
+
+def _bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
+    """Copy the deliveries' bytes back from archived days' files. Raises ArchivedDayError."""
+    query = (
+        "SELECT number, sealed_key FROM delivery WHERE client = ?1 AND delivered >= ?2"  # noqa: S608 - a constant
+        f" AND sealed_key IS NOT NULL AND (?3 = '' OR {_ABOUT}) ORDER BY number"
+    )
+    with closing(ArchivedDayReader(connection)) as days:
+        for number, key in fetch_all(connection, query, client, since, reference):
+            row = (days.content("delivery", number, key), number)
+            connection.execute("UPDATE delivery SET bytes = ?, sealed_key = NULL WHERE number = ?", row)
+
+
+def empty_sealed(connection: sqlite3.Connection, rows: Iterable[tuple[bytes | None, int]]) -> int:
+    """Drop bytes that a sealed day's file holds, except those to be sent again. rows: key and number."""
+    query = "UPDATE delivery SET bytes = x'', sealed_key = ? WHERE number = ? AND delivered IS NOT NULL"
+    return connection.executemany(query, rows).rowcount
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's deliveries to another client name."""
+    connection.execute("UPDATE delivery SET client = ? WHERE client = ?", (new, old))
+    connection.execute("UPDATE unwritten SET client = ? WHERE client = ?", (new, old))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the deliveries about the messages listed in the temporary table `gone`."""
+    destroy_rows(connection, "delivery", "DELETE FROM delivery WHERE source IN (SELECT source FROM gone)")
+    destroy_rows(connection, "unwritten", "DELETE FROM unwritten WHERE source IN (SELECT source FROM gone)")
+
+
+def exists(connection: sqlite3.Connection, delivery_id: str) -> bool:
+    """Return whether a delivery with an id was ever queued."""
+    return bool(fetch_all(connection, "SELECT 1 FROM delivery WHERE id = ?", delivery_id))
+
+
+def has_result_for(connection: sqlite3.Connection, source: str) -> bool:
+    """Return whether a result was queued as an answer to a client's message."""
+    query = """SELECT 1 FROM delivery JOIN outcome ON outcome.id = delivery.outcome
+        WHERE source = ? AND delivery.kind = 'result' AND outcome.kind = 'result' LIMIT 1"""
+    return bool(fetch_all(connection, query, source))
+
+
+def last_number(connection: sqlite3.Connection) -> int:
+    """Return the number of the last delivery; 0 if there is none."""
+    return int(connection.execute("SELECT COALESCE(MAX(number), 0) FROM delivery").fetchone()[0])
+
+
+def count_waiting(connection: sqlite3.Connection) -> dict[str, int]:
+    """Return how many deliveries wait for each client."""
+    query = "SELECT client, COUNT(*) FROM delivery WHERE delivered IS NULL GROUP BY client"
+    return dict(fetch_all(connection, query))
+
+
+def next_waiting(connection: sqlite3.Connection, client: str, limit: int) -> list[Any]:
+    """Return number, id, client, kind, bytes, the answered origin, and whether the client may have had it."""
+    query = f"""SELECT number, id, client, kind, bytes,
+        IFNULL((SELECT origin FROM submission JOIN raw ON raw.id = submission.raw
+            WHERE submission.source = delivery.source AND submission.client = delivery.client), ''),
+        number <= IFNULL((SELECT CAST(value AS INTEGER) FROM setting WHERE name = '{REPEATED_UPTO}'), 0)
+        FROM delivery WHERE client = ? AND {_WAITING} ORDER BY number LIMIT ?"""  # noqa: S608 - constants
+    return fetch_all(connection, query, client, limit)
+
+
+def waiting_without_file(connection: sqlite3.Connection, client: str) -> list[Any]:
+    """Return number, id, client, kind and bytes of the next copies, and of answers to no file."""
+    query = f"""SELECT number, id, client, kind, bytes FROM delivery WHERE client = ? AND {_WAITING}
+        AND (kind = 'copy' OR NOT EXISTS (
+            SELECT 1 FROM submission WHERE source = delivery.source AND client = delivery.client))
+        ORDER BY number LIMIT 64"""  # noqa: S608 - a constant
+    return fetch_all(connection, query, client)
+
+
+def files_with_answers(connection: sqlite3.Connection, client: str) -> list[tuple[int, int, int]]:
+    """Return each arrival with waiting answers, and when the first and the last of them were queued."""
+    query = f"SELECT submission.raw, MIN(queued), MAX(queued) {_ANSWERS}"
+    return fetch_all(connection, f"{query} GROUP BY submission.raw ORDER BY MIN(number)", client)
+
+
+def answers_to_file(connection: sqlite3.Connection, client: str, raw: int) -> list[Any]:
+    """Return kind, mapping, number, id and bytes of the waiting answers to an arrival."""
+    query = f"SELECT kind, mapping, number, id, bytes {_ANSWERS} AND submission.raw = ? ORDER BY number"
+    return fetch_all(connection, query, client, raw)
+
+
+def lacks_answers(connection: sqlite3.Connection, raw: int) -> bool:
+    """Return whether a message of an arrival has no answer yet beyond a receipt."""
+    query = """SELECT 1 FROM submission WHERE raw = ? AND NOT EXISTS (
+        SELECT 1 FROM delivery WHERE source = submission.source AND client = submission.client
+        AND kind <> 'copy' AND status NOT LIKE '%received') LIMIT 1"""
+    return bool(fetch_all(connection, query, raw))
+
+
+def newest_first(connection: sqlite3.Connection, client: str) -> sqlite3.Cursor:
+    """Iterate over a client's deliveries: time sent or else queued, time queued, waiting, id, bytes."""
+    query = f"""SELECT coalesce(delivered, queued), queued, delivered IS NULL, id, bytes FROM delivery
+        WHERE client = ? AND NOT {HELD_BACK} ORDER BY number DESC"""  # noqa: S608 - a constant
+    return connection.execute(query, (client,))
+
+
+def queued_between(connection: sqlite3.Connection, client: str, since: int, until: int) -> sqlite3.Cursor:
+    """Iterate over the time and bytes of a client's deliveries queued in a period, in order."""
+    query = (
+        "SELECT queued, bytes FROM delivery WHERE client = ? AND queued >= ? AND queued < ? ORDER BY number"
+    )
+    return connection.execute(query, (client, since, until))
+
+
+def find(connection: sqlite3.Connection, delivery_id: str) -> DeliveryKeys | None:
+    """Return the keys of the delivery with an id."""
+    rows = fetch_all(
+        connection, "SELECT number, client, outcome, source FROM delivery WHERE id = ?", delivery_id
+    )
+    return DeliveryKeys(*rows[0]) if rows else None
+
+
+def read_content(connection: sqlite3.Connection, number: int) -> tuple[str, str, bytes]:
+    """Return id, kind and bytes of the delivery with a number."""
+    ((name, kind, raw),) = fetch_all(
+        connection, "SELECT id, kind, bytes FROM delivery WHERE number = ?", number
+    )
+    return name, kind, raw
+
+
+def first_waiting(connection: sqlite3.Connection, client: str) -> int | None:
+    """Return the number of a client's first delivery that is not done."""
+    query = "SELECT number FROM delivery WHERE client = ? AND delivered IS NULL ORDER BY number LIMIT 1"
+    return next((number for (number,) in fetch_all(connection, query, client)), None)
+
+
+def waiting_after(connection: sqlite3.Connection, client: str, number: int, limit: int) -> list[Any]:
+    """Return id, client, kind and bytes of a client's deliveries after a number that are not done."""
+    query = """SELECT id, client, kind, bytes FROM delivery
+        WHERE client = ? AND delivered IS NULL AND number > ? ORDER BY number LIMIT ?"""
+    return fetch_all(connection, query, client, number, limit)
+
+
+def last_numbers_after(connection: sqlite3.Connection, number: int) -> dict[str, int]:
+    """Return the last number of each client that has a delivery after a number."""
+    query = "SELECT client, MAX(number) FROM delivery WHERE number > ? GROUP BY client"
+    return dict(fetch_all(connection, query, number))
+
+
+def list_with_trades(
+    connection: sqlite3.Connection, clients: Iterable[str], after: int, until: int, limit: int
+) -> list[Any]:
+    """Return number, id, client, kind and trade of some clients' deliveries between two numbers."""
+    query = """SELECT number, id, client, kind, (SELECT trade FROM outcome WHERE id = delivery.outcome)
+        FROM delivery WHERE number > ? AND number <= ? AND client IN (SELECT value FROM json_each(?))
+        ORDER BY number LIMIT ?"""
+    return fetch_all(connection, query, after, until, json.dumps(sorted(clients)), limit)
+
+
+def answers_to(connection: sqlite3.Connection, source: str, client: str) -> list[Any]:
+    """Return id, kind, status and whether it is done, of the first 1,000 answers to a client's message."""
+    query = """SELECT id, kind, status, delivered IS NOT NULL FROM delivery
+        WHERE source = ? AND client = ? AND kind <> 'copy' ORDER BY number LIMIT 1000"""
+    return fetch_all(connection, query, source, client)
+
+
+def list_for_message(connection: sqlite3.Connection, source: str) -> list[Any]:
+    """Return id, client, kind, status, both times, bytes and HELD_BACK of the deliveries about a message."""
+    query = f"""SELECT id, client, kind, status, queued, delivered, bytes, {HELD_BACK} FROM delivery
+        WHERE source = ? ORDER BY number"""  # noqa: S608 - a constant
+    return fetch_all(connection, query, source)
+
+
+def has_rejection(connection: sqlite3.Connection, source: str, client: str) -> bool:
+    """Return whether a rejection of a client's message was queued."""
+    query = "SELECT 1 FROM delivery WHERE source = ? AND client = ? AND kind = 'refusal' LIMIT 1"
+    return bool(fetch_all(connection, query, source, client))
+
+
+def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, raw: int) -> bool:
+    """Return whether the node itself rejected or only recorded a message of arrival `raw`."""
+    # The id of such an answer names the arrival.
+    query = """SELECT 1 FROM delivery WHERE source = ? AND client = ?
+        AND (kind = 'refusal' OR id GLOB '*-noted-*') AND id GLOB '*-' || ? || '-[0-9]*' LIMIT 1"""
+    return bool(fetch_all(connection, query, source, client, raw))
+
+
+def search_rejections(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
+    """Return the sources of the last rejections that contain a text. Needs the SQL function `names`."""
+    query = (
+        "SELECT source FROM delivery WHERE kind = 'refusal' AND names(bytes, ?) ORDER BY number DESC LIMIT ?"
+    )
+    return [source for (source,) in fetch_all(connection, query, text, limit)]
+
+
+def search_answers(connection: sqlite3.Connection, text: bytes, raw: int) -> list[str]:
+    """Return the sources in an arrival whose answers contain a text. Needs the SQL function `names`."""
+    query = """SELECT DISTINCT source FROM delivery WHERE names(bytes, ?)
+        AND source IN (SELECT source FROM submission WHERE raw = ?)"""
+    return [source for (source,) in fetch_all(connection, query, text, raw)]
+
+
+def count_rejected_among_ordered(connection: sqlite3.Connection) -> int:
+    """Return how many messages were rejected in files whose other messages reached the ledger."""
+    query = """SELECT COUNT(DISTINCT delivery.id) FROM delivery JOIN submission USING (source, client)
+        JOIN raw ON raw.id = submission.raw WHERE kind = 'refusal' AND state = 'ordered'"""
+    return int(fetch_all(connection, query)[0][0])
+
+
+def count_from(connection: sqlite3.Connection, number: int) -> list[tuple[str, int]]:
+    """Return how many deliveries each client has from a number on, except those held back."""
+    # With a +, the rows from that number on are read in order, and not those of a client.
+    query = f"SELECT client, COUNT(*) FROM delivery WHERE number >= ? AND NOT {HELD_BACK} GROUP BY +client"  # noqa: S608 - a constant
+    return fetch_all(connection, query, number)
+
+
+def count_queues(connection: sqlite3.Connection) -> list[Any]:
+    """Return each client's counts of waiting, done and held-back deliveries, and the oldest waiting time."""
+    query = f"""SELECT client, SUM(delivered IS NULL), COUNT(delivered) - SUM({HELD_BACK}), SUM({HELD_BACK}),
+        MIN(CASE WHEN delivered IS NULL THEN queued END) FROM delivery GROUP BY client ORDER BY client
+    """  # noqa: S608 - a constant
+    return fetch_all(connection, query)
+
+
+def count_waiting_queues(connection: sqlite3.Connection) -> list[tuple[str, int, int]]:
+    """Return each client with waiting deliveries, their count, and when the oldest was queued."""
+    query = "SELECT client, COUNT(*), MIN(queued) FROM delivery WHERE delivered IS NULL GROUP BY client"
+    return fetch_all(connection, query)

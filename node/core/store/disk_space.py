@@ -1,0 +1,50 @@
+"""Handling of a full disk: the node stops its work and restarts it once there is space.
+
+Work in progress is rolled back completely. Clients' sessions end, and their files stay in place until the
+node is back.
+"""
+
+import asyncio
+import errno
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import structlog
+
+from node.core.store.store import StoreFullError
+
+ROOM_BYTES_MIN = 16 * 1024 * 1024
+LOOK_SECONDS = 1.0
+
+log = structlog.get_logger(__name__)
+
+
+class FreeSpace:
+    """The free space on a folder's file system."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+
+    async def wait(self) -> None:
+        """Wait until at least ROOM_BYTES_MIN are free."""
+        while (free := shutil.disk_usage(self._folder).free) < ROOM_BYTES_MIN:  # noqa: ASYNC110 - a disk tells nobody when it has room
+            await asyncio.sleep(LOOK_SECONDS)
+        log.info("there is room again, the node goes on", free_bytes=free)
+
+
+@contextmanager
+def suppress_disk_full(folder: Path) -> Iterator[FreeSpace]:
+    """Suppress an exception group caused only by a full disk. Yields an object that waits for space."""
+    try:
+        yield FreeSpace(folder)
+    except BaseExceptionGroup as group:
+        _, others = group.split(_is_disk_full)
+        if others is not None:
+            raise
+        log.error("no room on the disk: nothing is taken until there is some", folder=str(folder))  # noqa: TRY400 - the cause is known
+
+
+def _is_disk_full(error: BaseException) -> bool:
+    return isinstance(error, StoreFullError) or (isinstance(error, OSError) and error.errno == errno.ENOSPC)

@@ -1,0 +1,269 @@
+"""Writes and queries the table `outcome`: the receipts, rejections and results of the matching."""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Iterator
+
+from canonical.result import OUTCOME, AnyOutcome, FundState, Result
+from node.core.store.store import fetch_all
+
+_REPLACES = "instr(submission, '\"replaces\":') > 0"  # in canonical JSON, quotes within text are escaped
+
+
+def insert(connection: sqlite3.Connection, outcome: AnyOutcome, text: bytes) -> None:
+    """Store an outcome. text: its canonical bytes."""
+    of_trade = (outcome.trade, outcome.status.value) if isinstance(outcome, Result) else (None, None)
+    # A member's statement about a destroyed day may already have used this id.
+    query = "INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
+    connection.execute(query, (outcome.id, outcome.position, outcome.kind, *of_trade, text.decode()))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the outcomes of the submissions listed in the temporary table `gone`."""
+    connection.execute("DELETE FROM outcome WHERE position IN (SELECT position FROM gone)")
+
+
+def find(connection: sqlite3.Connection, outcome_id: str) -> AnyOutcome | None:
+    """Return the outcome with an id."""
+    return next(_outcomes(connection, "SELECT outcome FROM outcome WHERE id = ?", outcome_id), None)
+
+
+def find_with_finality(
+    connection: sqlite3.Connection, outcome_id: str
+) -> list[tuple[AnyOutcome, bytes, str]]:
+    """Return the outcome with an id, if there is one, with the key id and finality of its entry."""
+    query = "SELECT outcome, key_id, finality FROM outcome JOIN decided USING (position) WHERE id = ?"
+    return [(OUTCOME.validate_json(text), *rest) for text, *rest in fetch_all(connection, query, outcome_id)]
+
+
+def outcomes_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome]:
+    """Return the outcomes of an entry, in order."""
+    query = "SELECT outcome FROM outcome WHERE position = ? ORDER BY rowid"
+    return list(_outcomes(connection, query, position))
+
+
+def results_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome]:
+    """Return the results of an entry, in order."""
+    query = "SELECT outcome FROM outcome WHERE position = ? AND kind = 'result' ORDER BY rowid"
+    return list(_outcomes(connection, query, position))
+
+
+def trade_at(connection: sqlite3.Connection, position: int) -> str:
+    """Return the id of a trade that an entry has a result for; empty if it has none."""
+    query = "SELECT trade FROM outcome WHERE position = ? AND trade IS NOT NULL LIMIT 1"
+    return next((trade for (trade,) in fetch_all(connection, query, position)), "")
+
+
+def released_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[tuple[AnyOutcome, bool]]:
+    """Return the released outcomes under a day secret in order, each with whether it is provisional."""
+    query = """SELECT outcome, kind = 'result' AND finality = 'provisional'
+        FROM outcome JOIN decided USING (position)
+        WHERE key_id = ? AND (kind <> 'result' OR finality IN ('final', 'provisional'))
+        ORDER BY position, outcome.rowid"""
+    return [(OUTCOME.validate_json(text), bool(flag)) for text, flag in fetch_all(connection, query, key_id)]
+
+
+def released_results(
+    connection: sqlite3.Connection,
+    trade: str,
+    other: str | None = None,
+    after: int = -1,
+    *,
+    provisional: bool = True,
+) -> list[Result]:
+    """Return a trade's released results after a position, in order. other: a second id of the trade."""
+    query = """SELECT outcome FROM outcome JOIN decided USING (position)
+        WHERE trade IN (?, ?) AND kind = 'result' AND position > ? AND finality IN ('final', ?)
+        ORDER BY position, outcome.rowid"""
+    return list(_results(connection, query, trade, other, after, "provisional" if provisional else "final"))
+
+
+def released_naming(
+    connection: sqlite3.Connection, trade: str, source: str
+) -> Iterator[tuple[AnyOutcome, str]]:
+    """Return the released results that name a client's message, with their finality, the latest first."""
+    query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) AS finality,
+        position, rowid FROM outcome WHERE id IN (
+            SELECT id FROM outcome WHERE trade = ?1
+            UNION ALL SELECT id FROM outcome WHERE status IN ('CANC', 'CANA')
+            UNION ALL SELECT id FROM outcome WHERE position IN (SELECT position FROM said WHERE source = ?2))
+        AND kind = 'result' AND instr(outcome, ?2) AND finality IN ('final', 'provisional')
+        ORDER BY position DESC, rowid DESC"""
+    return ((OUTCOME.validate_json(row[0]), row[1]) for row in fetch_all(connection, query, trade, source))
+
+
+def previous_result(connection: sqlite3.Connection, result: Result) -> Result | None:
+    """Return the last result of the same trade at an earlier position."""
+    query = """SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
+        ORDER BY position DESC LIMIT 1"""
+    return next(_results(connection, query, result.trade, result.position), None)
+
+
+def last_result_naming(
+    connection: sqlite3.Connection, result: Result, accounts: Iterable[str]
+) -> Result | None:
+    """Return the trade's last result, up to this one, that names a fund with one of these account codes."""
+    query = """SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND position <= ? AND EXISTS (
+            SELECT 1 FROM json_each(outcome, '$.funds')
+            WHERE json_extract(value, '$.account.code') IN (SELECT value FROM json_each(?)))
+        ORDER BY position DESC LIMIT 1"""
+    codes = json.dumps(sorted(accounts))
+    return next(_results(connection, query, result.trade, result.position, codes), None)
+
+
+def change_request_before(connection: sqlite3.Connection, trade: str, source: str) -> Result | None:
+    """Return the trade's last result before a client's message, if that result requests a change."""
+    query = """SELECT outcome FROM (
+            SELECT outcome, status FROM outcome WHERE trade = ?1 AND kind = 'result'
+            AND (status <> 'CREQ' OR json_extract(outcome, '$.change') IS NOT NULL)
+            AND position < (SELECT MIN(position) FROM said WHERE source = ?2 AND fault IS NULL)
+            ORDER BY position DESC, rowid DESC LIMIT 1)
+        WHERE status = 'CREQ'
+    """
+    return next(_results(connection, query, trade, source), None)
+
+
+def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[FundState]:
+    """Return the last state of each fund in the trade's earlier results, by account."""
+    # Beside a single MAX, SQLite gives the value of that row.
+    query = """SELECT fund.value, MAX(position) FROM outcome, json_each(outcome.outcome, '$.funds') AS fund
+        WHERE trade = ? AND outcome.kind = 'result' AND position < ?
+        GROUP BY json_extract(fund.value, '$.account') ORDER BY json_extract(fund.value, '$.account')"""
+    rows = fetch_all(connection, query, result.trade, result.position)
+    return (FundState.model_validate_json(text) for text, _ in rows)
+
+
+def was_agreed_before(connection: sqlite3.Connection, result: Result) -> bool:
+    """Return whether both sides agreed on the trade before a result, with or without its third party."""
+    query = """SELECT 1 FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
+        AND (status = 'MAGR' OR json_extract(outcome, '$.waiting') IS NOT NULL) LIMIT 1"""
+    return bool(fetch_all(connection, query, result.trade, result.position))
+
+
+def agreeing_positions(
+    connection: sqlite3.Connection, trade: str, other: str | None, source: str
+) -> list[int]:
+    """Return where a trade was agreed under either id, or a client's message stands, the latest first."""
+    query = """SELECT position FROM outcome WHERE trade IN (?, ?) AND status = 'MAGR'
+        UNION SELECT position FROM said WHERE source = ? ORDER BY position DESC"""
+    return [position for (position,) in fetch_all(connection, query, trade, other, source)]
+
+
+def last_block_reference(connection: sqlite3.Connection, trade: str, author: str) -> list[str]:
+    """Return the last reference that a side gave the block of a trade, if it gave any."""
+    query = """SELECT source.value ->> '$.reference'
+        FROM outcome JOIN json_each(outcome.outcome, '$.block.sources') AS source
+        WHERE trade = ? AND outcome.kind = 'result' AND source.value ->> '$.author' = ?
+        AND source.value ->> '$.reference' <> source.value ->> '$.raw' ORDER BY position DESC LIMIT 1"""
+    return [name for (name,) in fetch_all(connection, query, trade, author)]
+
+
+def open_assigned_trades(connection: sqlite3.Connection, institution: str, limit: int) -> list[str]:
+    """Return the open ones among an institution's last trades with an assignment or a reminder."""
+    query = """SELECT trade FROM (
+            SELECT trade, MAX(position) AS last FROM word
+            WHERE saying IN ('taken', 'reminder') AND ?1 IN (broker, investor)
+            GROUP BY trade ORDER BY last DESC LIMIT ?2) AS spoken
+        WHERE coalesce((
+            SELECT status FROM outcome WHERE outcome.trade = spoken.trade AND kind = 'result'
+            ORDER BY position DESC LIMIT 1), '') NOT IN ('MAGR', 'CANC', 'CANA')
+        ORDER BY last DESC"""
+    return [trade for (trade,) in fetch_all(connection, query, institution, limit)]
+
+
+def released_mismatches(connection: sqlite3.Connection, trades: list[str]) -> Iterator[Result]:
+    """Return the released results of some trades that report a mismatch, in order."""
+    query = """SELECT outcome FROM outcome JOIN decided USING (position)
+        WHERE trade IN (SELECT value FROM json_each(?)) AND kind = 'result' AND status = 'MISM'
+        AND finality IN ('final', 'provisional') ORDER BY position"""
+    return _results(connection, query, json.dumps(trades))
+
+
+def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
+    """Return the trades that are gone from the matching state and were last cancelled at a position."""
+    query = """SELECT DISTINCT trade FROM outcome AS told WHERE position = ? AND status IN ('CANC', 'CANA')
+        AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || told.trade)
+        AND NOT EXISTS (SELECT 1 FROM outcome AS later WHERE later.trade = told.trade
+            AND later.position > told.position AND later.status IN ('CANC', 'CANA'))"""
+    return [trade for (trade,) in fetch_all(connection, query, position)]
+
+
+def list_unreleased(connection: sqlite3.Connection, *, disputed: bool) -> list[tuple[str, int]]:
+    """Return the trades whose last result awaits the other node, or is disputed, with its ledger time."""
+    # The conditions repeat those of the partial indexes on `decided`.
+    which = (
+        "finality = 'disputed'" if disputed else "finality IN ('open', 'provisional') AND finality = 'open'"
+    )
+    query = f"""SELECT trade,
+            (SELECT time FROM main.archive WHERE first <= position ORDER BY first DESC LIMIT 1)
+        FROM decided CROSS JOIN outcome USING (position) WHERE {which} AND +trade IS NOT NULL
+        AND NOT EXISTS (SELECT 1 FROM outcome AS later
+            WHERE later.trade = outcome.trade AND later.position > outcome.position)
+    """  # noqa: S608 - constants
+    return fetch_all(connection, query)
+
+
+def iter_answers(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
+    """Iterate over receipts and rejections up to a position: position, JSON, whether the entry replaces."""
+    query = f"""SELECT position, outcome, {_REPLACES} FROM said JOIN outcome USING (position)
+        WHERE outcome.kind <> 'result' AND position <= ? ORDER BY position"""  # noqa: S608 - a constant
+    return connection.execute(query, (upto,))
+
+
+def iter_results_by_trade(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
+    """Iterate over results up to a position: position, JSON, the entry's sender, whether it replaces."""
+    query = f"""SELECT position, outcome, sender, {_REPLACES} FROM outcome JOIN said USING (position)
+        WHERE trade IS NOT NULL AND position <= ? ORDER BY trade, position, outcome.rowid"""  # noqa: S608 - a constant
+    return connection.execute(query, (upto,))
+
+
+def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
+    """Return the position of a trade's last outcome."""
+    [(position,)] = fetch_all(connection, "SELECT MAX(position) FROM outcome WHERE trade = ?", trade)
+    return None if position is None else int(position)
+
+
+def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tuple[str, str]]:
+    """Return JSON and finality of a trade's results, the latest first."""
+    query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
+        WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC"""
+    return fetch_all(connection, query, trade)
+
+
+def result_texts_before(
+    connection: sqlite3.Connection, trade: str, other: str | None, position: int
+) -> list[str]:
+    """Return the JSON of a trade's results before a position, in order. other: a second id of the trade."""
+    query = """SELECT outcome, position, rowid FROM outcome
+        WHERE trade IN (?, ?) AND kind = 'result' AND position < ? ORDER BY position, rowid"""
+    return [row[0] for row in fetch_all(connection, query, trade, other, position)]
+
+
+def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: int) -> list[str]:
+    """Return the JSON of a trade's results before a position that have the status match agreed."""
+    query = (
+        "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = 'MAGR' AND position < ?"
+    )
+    return [text for (text,) in fetch_all(connection, query, trade, position)]
+
+
+def trades_final_since(connection: sqlite3.Connection, position: int) -> list[str]:
+    """Return the trades that have a final result from a position on."""
+    query = """SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
+        WHERE kind = 'result' AND finality = 'final' AND position >= ? ORDER BY trade"""
+    return [trade for (trade,) in fetch_all(connection, query, position)]
+
+
+def last_status(connection: sqlite3.Connection, trade: str) -> str | None:
+    """Return the status of a trade's last result, released or not."""
+    query = "SELECT status FROM outcome WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"
+    return next((status for (status,) in fetch_all(connection, query, trade)), None)
+
+
+def _results(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Result]:
+    return (one for one in _outcomes(connection, query, *values) if isinstance(one, Result))
+
+
+def _outcomes(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[AnyOutcome]:
+    """Run a query now; parse each row's first column only when it is needed."""
+    return (OUTCOME.validate_json(row[0]) for row in fetch_all(connection, query, *values))

@@ -1,0 +1,212 @@
+"""Writes and queries the table `raw`: the bytes that clients sent, each an arrival with a number."""
+
+import hashlib
+import json
+import sqlite3
+from collections.abc import Iterable
+from contextlib import closing
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from node.core.store.archived_days import ArchivedDayReader
+from node.core.store.destroyed_rows import destroy_rows
+from node.core.store.store import OneStatement, fetch_all
+
+BATCH_MAX = 64
+BATCH_BYTES_MAX = 250_000
+LOOKED_THROUGH_MAX = 1_000  # of the last arrivals, for the name under which a file was sent again
+# An arrival whose bytes are lost is stored empty, so that its messages stay grouped.
+NOTHING = hashlib.sha256(b"").hexdigest()
+_ANY_ARRIVAL = 2**63 - 1
+
+
+@dataclass(frozen=True, slots=True)
+class StoredArrival:
+    """A file or message as a client sent it, with its number in the store and its digest."""
+
+    id: int
+    client: str
+    digest: str
+    raw: bytes
+
+
+def receive_job(client: str, origin: str, received: int, digest: str, content: bytes) -> OneStatement:
+    """Return the job that stores an arrival to be read. The same origin is not stored twice."""
+    # Where the bytes were lost they are filled in: what of them is on the ledger is not submitted again.
+    query = """INSERT INTO raw (client, origin, received, digest, bytes, state)
+        VALUES (?, ?, ?, ?, ?, 'stored') ON CONFLICT (client, origin) DO UPDATE
+        SET digest = excluded.digest, bytes = excluded.bytes, state = 'stored'
+        WHERE raw.state = 'ordered' AND raw.digest = ? AND excluded.digest <> ?"""
+    return OneStatement(query, (client, origin, received, digest, content, NOTHING, NOTHING))
+
+
+def insert(
+    connection: sqlite3.Connection,
+    client: str,
+    origin: str,
+    received: int,
+    digest: str,
+    content: bytes,
+    *,
+    state: str,
+) -> int | None:
+    """Store an arrival and return its number; None if its origin is stored already."""
+    query = """INSERT INTO raw (client, origin, received, digest, bytes, state) VALUES (?, ?, ?, ?, ?, ?)
+        ON CONFLICT (client, origin) DO NOTHING"""
+    cursor = connection.execute(query, (client, origin, received, digest, content, state))
+    return cursor.lastrowid if cursor.rowcount else None
+
+
+def set_state(connection: sqlite3.Connection, raw: int, state: str) -> None:
+    """Set the state of an arrival."""
+    connection.execute("UPDATE raw SET state = ? WHERE id = ?", (state, raw))
+
+
+def release_held(connection: sqlite3.Connection, state: str, raw: int | None = None) -> None:
+    """Set the state of held arrivals, or of one, if none of their parts is held any more."""
+    query = "UPDATE raw SET state = ? WHERE state = 'held' AND id NOT IN (SELECT raw FROM part)"
+    if raw is None:
+        connection.execute(query, (state,))
+    else:
+        connection.execute(f"{query} AND id = ?", (state, raw))
+
+
+def read_again(connection: sqlite3.Connection, raw: int) -> None:
+    """Queue an arrival to be read again, with its bytes from a sealed day's file if need be."""
+    for (key,) in fetch_all(
+        connection, "SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", raw
+    ):
+        with closing(ArchivedDayReader(connection)) as days:
+            row = (days.content("raw", raw, key), raw)
+        connection.execute("UPDATE raw SET bytes = ?, sealed_key = NULL WHERE id = ?", row)
+    set_state(connection, raw, "stored")
+
+
+def read_lost_again(connection: sqlite3.Connection) -> None:
+    """Queue the arrivals of the messages listed in the temporary table `lost` to be read again."""
+    query = """UPDATE raw SET state = 'stored' WHERE state = 'ordered' AND sealed_key IS NULL AND id IN (
+        SELECT raw FROM submission WHERE (source, client) IN (SELECT source, client FROM lost))"""
+    connection.execute(query)
+
+
+def empty_sealed(connection: sqlite3.Connection, rows: Iterable[tuple[bytes | None, int]]) -> int:
+    """Drop bytes that a sealed day's file holds. rows: the key and number of each arrival."""
+    return connection.executemany("UPDATE raw SET bytes = x'', sealed_key = ? WHERE id = ?", rows).rowcount
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's arrivals to another client name."""
+    connection.execute("UPDATE raw SET client = ? WHERE client = ?", (new, old))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the arrivals listed in the temporary table `gone_raw`, unless other messages still use them."""
+    unused = "id NOT IN (SELECT raw FROM submission) AND id NOT IN (SELECT raw FROM part)"
+    destroy_rows(connection, "raw", f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}")  # noqa: S608 - a constant
+
+
+def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
+    """Return the next batch of unread arrivals from these clients, limited in count and size."""
+    query = (
+        "SELECT id, client, digest, bytes FROM raw WHERE state = 'stored'"
+        " AND +client IN (SELECT value FROM json_each(?)) ORDER BY id LIMIT ?"
+    )
+    found, size = list[StoredArrival](), 0
+    with closing(connection.execute(query, (json.dumps(clients), BATCH_MAX))) as rows:
+        for row in rows:
+            size += len(row[3])
+            if found and size > BATCH_BYTES_MAX:
+                break
+            found.append(StoredArrival(*row))
+    return found
+
+
+def last_raw(connection: sqlite3.Connection) -> int:
+    """Return the number of the latest arrival; 0 if there is none."""
+    return int(connection.execute("SELECT COALESCE(MAX(id), 0) FROM raw").fetchone()[0])
+
+
+def is_unread(
+    connection: sqlite3.Connection, client: str, last: int = _ANY_ARRIVAL, *, more_than: int = 0
+) -> bool:
+    """Return whether some of a client's arrivals, up to number `last`, are not read yet."""
+    query = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? AND id <= ? LIMIT 1 OFFSET ?"
+    return bool(fetch_all(connection, query, client, last, more_than))
+
+
+def count_unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[str, int]]:
+    """Return the number of unread arrivals of each client that is not in `clients`."""
+    return fetch_all(
+        connection,
+        "SELECT client, COUNT(*) FROM raw WHERE state = 'stored'"
+        " AND +client NOT IN (SELECT value FROM json_each(?)) GROUP BY +client",
+        json.dumps(clients),
+    )
+
+
+def find(connection: sqlite3.Connection, client: str, origin: str) -> int | None:
+    """Return the number of a client's arrival with an origin."""
+    query = "SELECT id FROM raw WHERE client = ? AND origin = ?"
+    return next((raw for (raw,) in fetch_all(connection, query, client, origin)), None)
+
+
+def read_column(
+    connection: sqlite3.Connection, raw: int, column: Literal["bytes", "length(bytes)", "digest"]
+) -> Any:
+    """Return the bytes of an arrival, their length or their digest."""
+    return connection.execute(f"SELECT {column} FROM raw WHERE id = ?", (raw,)).fetchone()[0]  # noqa: S608 - a literal
+
+
+def read_contents(connection: sqlite3.Connection, source: str, client: str) -> list[tuple[str, bytes]]:
+    """Return digest and bytes of the arrival that held a client's message, if the bytes are still there."""
+    query = """SELECT digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
+        WHERE source = ? AND submission.client = ? AND length(bytes) > 0"""
+    return fetch_all(connection, query, source, client)
+
+
+def contents_with_parts(
+    connection: sqlite3.Connection, source: str, client: str
+) -> list[tuple[str, str, bytes]]:
+    """Return source, digest and bytes of the arrivals that held a client's message or a part of it."""
+    query = """SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
+        WHERE source = ?1 AND submission.client = ?2 AND length(bytes) > 0
+        UNION ALL SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
+        WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ?1 AND +submission.client = ?2
+        AND length(bytes) > 0"""
+    return fetch_all(connection, query, source, client)
+
+
+def rejections_by_origin(
+    connection: sqlite3.Connection, client: str, first: str, end: str
+) -> list[tuple[str, int]]:
+    """Return a client's origins from `first` up to `end`, each with whether its message was rejected."""
+    query = """SELECT origin, state = 'answered' OR EXISTS (
+            SELECT 1 FROM said JOIN outcome USING (position) WHERE source = raw.digest AND kind = 'rejection'
+        ) FROM raw WHERE client = ? AND origin >= ? AND origin < ?"""
+    return fetch_all(connection, query, client, first, end)
+
+
+def find_containing(
+    connection: sqlite3.Connection, client: str, text: bytes, first: int
+) -> list[tuple[int, str, bytes]]:
+    """Return number, digest and bytes of arrival `first` and later read ones, if they contain a text."""
+    query = """SELECT id, digest, bytes FROM raw WHERE id >= ?1 AND +client = ?2
+        AND (id = ?1 OR state <> 'stored') AND instr(bytes, ?3) ORDER BY id"""
+    return fetch_all(connection, query, first, client, text)
+
+
+def newest_first(connection: sqlite3.Connection, client: str) -> sqlite3.Cursor:
+    """Iterate over a client's arrivals, with the columns of `newest_first` for deliveries."""
+    query = "SELECT received, received, 0, 'raw:' || id, bytes FROM raw WHERE client = ? ORDER BY id DESC"
+    return connection.execute(query, (client,))
+
+
+def last_origin(connection: sqlite3.Connection, client: str, raw: int) -> str:
+    """Return the name under which the bytes of an arrival were sent last."""
+    ((origin, digest),) = fetch_all(connection, "SELECT origin, digest FROM raw WHERE id = ?", raw)
+    query = (
+        "SELECT origin FROM raw WHERE id > (SELECT MAX(id) FROM raw) - ? AND +client = ? AND digest = ?"
+        " ORDER BY id DESC LIMIT 1"
+    )
+    last = fetch_all(connection, query, LOOKED_THROUGH_MAX, client, digest)
+    return str(last[0][0] if last else origin)

@@ -1,0 +1,191 @@
+"""Work that an exception has set aside. It is retried at each start of the node, and by `yakujo retry`.
+
+This module alone writes the table `set_aside`. Each kind is retried by the code that has set it aside;
+node.daemon.retries calls them.
+"""
+
+import hashlib
+import sqlite3
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from enum import StrEnum
+from typing import Any, Final, NamedTuple
+
+import structlog
+
+from node.core.store.alarms import active_alarms, clear_alarm
+from node.core.store.internal_errors import ALARM_PREFIX, describe_error, raise_error_alarm, raise_if_fatal
+from node.core.store.store import fetch_all
+
+ALARMS_MAX: Final = 20  # further items share one alarm for each line of code that fails
+REASON_CHARACTERS_MAX: Final = 500
+
+_COLUMNS: Final = "kind, key, subject, institution, trade, client, source, position, detail"
+_INSERT: Final = (
+    f"INSERT INTO set_aside (id, {_COLUMNS}, error, reason, noted, state)"  # noqa: S608 - a constant
+    " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'waiting') ON CONFLICT (id) DO NOTHING"
+)
+_SELECT: Final = f"SELECT {_COLUMNS}, error, reason, noted FROM set_aside"  # noqa: S608 - a constant
+
+log = structlog.get_logger(__name__)
+
+
+class WorkKind(StrEnum):
+    """The units of work that can be set aside."""
+
+    MESSAGE = "message"  # a client's message that could not be processed
+    MATCHING = "matching"  # a submission, and all later ones of its relationship
+    ENTRY = "entry"  # another ledger entry: a note, a person's action, a custodian's answer
+    REPLY = "reply"  # an answer that needs no ledger, such as a rejection
+    ANSWER = "answer"  # what one side is told of one outcome
+    COPY = "copy"  # copies of one submission for one side
+    THIRD_PARTY = "third party"  # what a side's third parties are told of one result
+    INSTRUCTION = "instruction"  # one side's settlement instructions for one trade or fund
+
+
+_UNDELIVERED: Final = "It is undelivered until it is retried; all others go out"
+_CONSEQUENCES: Final = {
+    WorkKind.MESSAGE: "The message is kept, and the client was told; other messages go on",
+    WorkKind.MATCHING: "Their messages wait in ledger order; all other relationships go on",
+    WorkKind.ENTRY: "The entry takes no effect until it is retried; all others go on",
+    WorkKind.INSTRUCTION: "It is undelivered until it is retried: do not send it in another way as well",
+}
+
+
+class WorkItem(NamedTuple):
+    """A unit of work, with what is needed to show it and to do it again.
+
+    key: unique within its kind. subject: for operators, as "matching ledger entry 34". institution: the LEI
+    of the firm that waits for it. source, position: of the message and entry whose destroyed day it goes
+    with. detail: for the code that retries it; it may hold a message's contents.
+    """
+
+    kind: WorkKind
+    key: str
+    subject: str
+    institution: str = ""
+    trade: str = ""
+    client: str = ""
+    source: str = ""
+    position: int | None = None
+    detail: str = ""
+
+    @property
+    def id(self) -> str:
+        """The name that operators type; it stays the same across retries."""
+        return hashlib.sha256(f"{self.kind}/{self.key}".encode()).hexdigest()[:12]
+
+
+class FailedWork(NamedTuple):
+    """An item that is set aside. reason: the exception's text, which may quote a message."""
+
+    item: WorkItem
+    error: str
+    reason: str
+    noted: int
+
+
+def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) -> None:
+    """Record an item that has failed, and raise its alarm. Re-raises an error of the store."""
+    raise_if_fatal(error)
+    reason = str(error)[:REASON_CHARACTERS_MAX].encode(errors="backslashreplace").decode()
+    row = (item.id, *item, describe_error(error), reason, time.time_ns() // 1000)
+    if not connection.execute(_INSERT, row).rowcount:
+        return
+    query = "SELECT 1 FROM set_aside WHERE state = 'waiting' LIMIT 1 OFFSET ?"
+    consequence = _CONSEQUENCES.get(item.kind, _UNDELIVERED)
+    if fetch_all(connection, query, ALARMS_MAX):
+        log.error("work is set aside", id=item.id, subject=item.subject, error=describe_error(error))
+        raise_error_alarm(connection, f"{item.subject}, and others", consequence, error)
+    else:
+        raise_error_alarm(connection, item.subject, consequence, error, key=item.id)
+
+
+@contextmanager
+def savepoint(connection: sqlite3.Connection) -> Iterator[None]:
+    """Roll back what the block has written if it raises. For the writer alone."""
+    connection.execute("SAVEPOINT work")
+    try:
+        yield
+    except Exception:
+        if connection.in_transaction:  # else SQLite has given up all of it
+            connection.execute("ROLLBACK TO work")
+            connection.execute("RELEASE work")
+        raise
+    connection.execute("RELEASE work")
+
+
+def list_failed(connection: sqlite3.Connection) -> list[FailedWork]:
+    """List all that waits to be retried, the oldest first."""
+    return [_parse(row) for row in fetch_all(connection, f"{_SELECT} WHERE state = 'waiting' ORDER BY rowid")]
+
+
+def list_failed_for(connection: sqlite3.Connection, institution: str) -> list[FailedWork]:
+    """List what an institution waits for, the oldest first."""
+    query = f"{_SELECT} WHERE state = 'waiting' AND instr(institution, ?) ORDER BY rowid"
+    return [_parse(row) for row in fetch_all(connection, query, institution)]
+
+
+def list_dismissed(connection: sqlite3.Connection, kind: WorkKind) -> list[WorkItem]:
+    """List the items of a kind that an operator has dismissed, the oldest first."""
+    query = f"{_SELECT} WHERE state = 'dismissed' AND kind = ? ORDER BY rowid"
+    return [_parse(row).item for row in fetch_all(connection, query, kind)]
+
+
+def list_queued(connection: sqlite3.Connection) -> list[WorkItem]:
+    """List the messages that are being read again."""
+    return [_parse(row).item for row in fetch_all(connection, f"{_SELECT} WHERE state = 'queued'")]
+
+
+def find_state(connection: sqlite3.Connection, item: WorkItem) -> tuple[str, str] | None:
+    """Return an item's state (waiting, queued or dismissed) and its detail; None if it is not set aside."""
+    rows = fetch_all(connection, "SELECT state, detail FROM set_aside WHERE id = ?", item.id)
+    return rows[0] if rows else None
+
+
+def mark_queued(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Note that a message is to be read again."""
+    _set_state(connection, item, "queued")
+
+
+def dismiss(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Never retry an item: an operator has dealt with it in another way."""
+    _set_state(connection, item, "dismissed")
+
+
+def remove(connection: sqlite3.Connection, item: WorkItem) -> bool:
+    """Remove an item and its alarm before it is tried again; False if it is gone or dismissed."""
+    clear_alarm(connection, f"{ALARM_PREFIX}{item.id}")
+    query = "DELETE FROM set_aside WHERE id = ? AND state <> 'dismissed'"
+    return bool(connection.execute(query, (item.id,)).rowcount)
+
+
+def remove_destroyed(connection: sqlite3.Connection, gone: str) -> None:
+    """Remove the items of a destroyed day. gone: a table of its positions and sources."""
+    which = f"source IN (SELECT source FROM {gone}) OR position IN (SELECT position FROM {gone})"  # noqa: S608 - our own words
+    for (name,) in fetch_all(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - as above
+        clear_alarm(connection, f"{ALARM_PREFIX}{name}")
+
+
+def clear_other_alarms(connection: sqlite3.Connection) -> None:
+    """End the alarms of internal errors that belong to no item. A bug that is still there raises its anew."""
+    kept = {f"{ALARM_PREFIX}{item}" for (item,) in fetch_all(connection, "SELECT id FROM set_aside")}
+    for alarm in active_alarms(connection, ALARM_PREFIX):
+        if alarm.key not in kept:
+            clear_alarm(connection, alarm.key)
+
+
+def _set_state(connection: sqlite3.Connection, item: WorkItem, state: str) -> None:
+    connection.execute("UPDATE set_aside SET state = ? WHERE id = ?", (state, item.id))
+    clear_alarm(connection, f"{ALARM_PREFIX}{item.id}")
+
+
+def _parse(row: Any) -> FailedWork:
+    kind, *fields, error, reason, noted = row
+    return FailedWork(WorkItem(WorkKind(kind), *fields), error, reason, noted)
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's items to another client name."""
+    connection.execute("UPDATE set_aside SET client = ? WHERE client = ?", (new, old))

@@ -1,0 +1,8 @@
+"""Tools for connecting a new client: FIX, mappings and parallel runs.
+
+Each part imports only the parts above it.
+
+fix_tools       readable FIX logs, rules of engagement, and a draft of a client's settings
+mapping_tools   drafts a mapping from a sample, tries it and checks it
+shadow          runs the node in parallel with the system that it is to replace
+"""

@@ -1,0 +1,187 @@
+"""Draft a client's settings file from a FIX log, with a comment on the confidence of each line."""
+
+import json
+import re
+import tomllib
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import tomli_w
+from pydantic import TypeAdapter, ValidationError
+
+from adapters.errors import YakujoError
+from adapters.links.fix.settings import CompId, FixLinkSettings
+from adapters.mapping.file import load_mapping
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import ClientSettings
+from node.onboarding.fix_tools.conventions import InferenceConfidence
+from node.onboarding.fix_tools.log_evidence import TYPES, LogParties, RecordedHeader
+
+_UNKNOWN = "FILL IN"
+ADMINISTRATIVE = frozenset(("0", "1", "2", "3", "4", "5", "A"))
+_TABLES = ("", "reads", "copies", "link")
+
+
+class UnsupportedFixVersionError(YakujoError):
+    """The node has no mappings for the client's FIX version; the text lists the supported versions."""
+
+
+@dataclass
+class ClientDraft:
+    """A drafted client's file: settings by table ("" for the top level) and name, with comments."""
+
+    settings: dict[str, dict[str, Any]] = field(default_factory=lambda: {table: {} for table in _TABLES})
+    remarks: dict[tuple[str, str], str] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)  # what has to be done by hand
+
+    def put(self, table: str, name: str, value: Any, sure: InferenceConfidence, why: str = "") -> None:
+        """Set one value, with its confidence and a short reason."""
+        self.settings[table][name] = value
+        self.remarks[table, name] = f"{sure}: {why}" if why else sure.value
+
+    def client(self, institution: str) -> ClientSettings:
+        """Build settings for parsing the client's messages; the CompIDs are placeholders."""
+        top = {**self.settings[""], "institution": institution}
+        tables = {name: table for name, table in self.settings.items() if name and table}
+        link = {**tables["link"], "sender_comp_id": "SP", "target_comp_id": "CLIENT"}
+        return ClientSettings.model_validate({**top, **tables, "link": link})
+
+    def text(self) -> str:
+        """Render the draft as a TOML file."""
+        return "\n".join(self._lines()) + "\n"
+
+    def _lines(self) -> Iterator[str]:
+        yield "# Proposed by `yakujo fix learn`. Behind each line: how sure it is, and where the log says it."
+        for table, values in self.settings.items():
+            if values:
+                yield f"\n[{table}]" if table else ""
+            for name, value in values.items():
+                line = tomli_w.dumps({name: value}).strip().replace("\n", " ")
+                yield f"{line} # {self.remarks[table, name]}"
+        yield from (f"# {note}" for note in self.notes)
+
+
+def draft_client_file(parties: LogParties, heard: Sequence[RecordedHeader]) -> ClientDraft:
+    """Draft a client's settings from a log. heard: all messages between the two parties."""
+    example = _example(heard, parties)
+    draft = ClientDraft()
+    name = re.sub(r"[^a-z0-9._-]+", "-", parties.client.lower()).strip("-._") or "client"
+    draft.put("", "name", name, InferenceConfidence.GUESS, "any name does")
+    draft.put(
+        "",
+        "institution",
+        _UNKNOWN,
+        InferenceConfidence.GUESS,
+        "the LEI that the client speaks for: the log has none",
+    )
+    draft.put("", "format", "fix", InferenceConfidence.CERTAIN)
+    draft.put(
+        "", "mappings", example.mappings, InferenceConfidence.CERTAIN, "the shipped ones for this version"
+    )
+    _put_messages(draft, parties, heard, example)
+    _put_link(draft, parties, heard)
+    return draft
+
+
+def _put_messages(
+    draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedHeader], example: ClientSettings
+) -> None:
+    """Draft the message types that the client sends, and the copies that it received in the log."""
+    sent = {one.type: one.recorded.line for one in reversed(heard) if one.sender == parties.client}
+    came = {one.type: one.recorded.line for one in reversed(heard) if one.sender != parties.client}
+    folder = shared_folder("mappings") / example.mappings
+    others = {kind: kind for kind in sent if kind.isalnum() and _is_read(folder / f"{kind}.toml")}
+    for native, mapping in (others | example.reads).items():
+        line = sent.get(native)
+        sure, why = (
+            (InferenceConfidence.CERTAIN, f"line {line}")
+            if line
+            else (InferenceConfidence.GUESS, "usual, but not in the log")
+        )
+        draft.put("reads", native, mapping, sure, why)
+    for kind, mapping in example.copies.items():
+        line = came.get(mapping.partition(".")[0])
+        sure, why = (
+            (InferenceConfidence.LIKELY, f"it receives such, line {line}")
+            if line
+            else (InferenceConfidence.GUESS, "usual")
+        )
+        draft.put("copies", kind.value, mapping, sure, why)
+
+
+def _is_read(mapping: Path) -> bool:
+    """Whether there is such a mapping, and the node reads by it: some are for its own messages alone."""
+    return mapping.exists() and bool(load_mapping(mapping).says)
+
+
+def _put_link(draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedHeader]) -> None:
+    logons = [one for one in heard if one.type == "A"]
+    first = logons[0] if logons else None
+    connects = first is None or first.sender == parties.client
+    where = f"line {first.recorded.line}" if first else ""
+    sure = InferenceConfidence.CERTAIN if first else InferenceConfidence.GUESS
+    draft.put("link", "kind", "fix", InferenceConfidence.CERTAIN)
+    why = f"who logs on first, {where}" if first else "the log has no logon"
+    draft.put("link", "role", "acceptor" if connects else "initiator", sure, why)
+    draft.put(
+        "link",
+        "begin_string",
+        heard[0].begin_string,
+        InferenceConfidence.CERTAIN,
+        f"line {heard[0].recorded.line}",
+    )
+    why = "what the client calls the other side today, so it need not change" if parties.other else ""
+    draft.put("link", "sender_comp_id", parties.other, InferenceConfidence.CERTAIN, why)
+    draft.put(
+        "link",
+        "target_comp_id",
+        parties.client,
+        InferenceConfidence.CERTAIN if parties.certain else InferenceConfidence.LIKELY,
+    )
+    for comp_id in (parties.other, parties.client):
+        if fault := _fault_of(comp_id):
+            draft.notes.append(f"The node cannot have the CompID {comp_id!r}: {fault}")
+    draft.put("link", "host", "127.0.0.1", InferenceConfidence.GUESS, "not in the log")
+    draft.put("link", "port", 9876, InferenceConfidence.GUESS, "not in the log")
+    beats = first.value("108") if first else ""
+    if re.fullmatch(r"[1-9]\d{0,2}", beats):
+        draft.put("link", "heartbeat_seconds", int(beats), InferenceConfidence.CERTAIN, where)
+    restarts = [one for one in logons if one.sender == parties.client and one.value("34") == "1"]
+    plain = [one for one in restarts if one.value("141") != "Y"]
+    if len(plain) > 1:
+        lines = f"lines {plain[0].recorded.line} and {plain[1].recorded.line}"
+        why = f"its numbers restart, {lines}; start_time and end_time instead, if that is once a day"
+        draft.put("link", "reset_on", ["logon"], InferenceConfidence.LIKELY, why)
+    login = next((one for one in logons if one.value("553")), None)
+    if login is not None:
+        draft.notes.append(
+            f"The client logs on with a name and a password (553, 554, line {login.recorded.line}):"
+            f" username = {json.dumps(login.value('553'))} and password_file"
+        )
+
+
+def _fault_of(comp_id: str) -> str:
+    """Return the reason why a CompID is invalid for a session; empty if it is valid."""
+    try:
+        TypeAdapter(CompId).validate_python(comp_id)
+    except ValidationError as error:
+        return error.errors()[0]["msg"].removeprefix("Value error, ")
+    return ""
+
+
+def _example(heard: Sequence[RecordedHeader], parties: LogParties) -> ClientSettings:
+    """The shipped example for the client's version and role; of the same version if there is none."""
+    begin = heard[0].begin_string
+    files = sorted((shared_folder("conf") / "clients").glob("*.toml"))
+    trees = (tomllib.loads(file.read_text(encoding="utf-8")) for file in files)
+    found = [c for c in map(ClientSettings.model_validate, trees) if isinstance(c.link, FixLinkSettings)]
+    versions = {c.link.begin_string: c for c in found if isinstance(c.link, FixLinkSettings)}
+    if begin not in versions:
+        known = ", ".join(sorted(versions))
+        raise UnsupportedFixVersionError(
+            f"the log has {begin}, and the node speaks {known}: ask the client for one of them"
+        )
+    alike = [c for c in found if isinstance(c.link, FixLinkSettings) and c.link.begin_string == begin]
+    return next((c for c in alike if set(TYPES[parties.role]) & c.reads.keys()), versions[begin])

@@ -1,0 +1,132 @@
+"""`yakujo fix learn`: draft a client's file from a recorded log, and list what would still be rejected."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from adapters.formats.fix.format import FixFormat
+from adapters.links.fix.settings import FixLinkSettings
+from canonical.message import Role
+from node.consortium.network.network_file import Institution, Network
+from node.consortium.network.placeholder import build_placeholder_network
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.output_model import OutputModel
+from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE, ClientDraft, draft_client_file
+from node.onboarding.fix_tools.conventions import FixConvention, InferenceConfidence, infer_conventions
+from node.onboarding.fix_tools.dialect import DialectMapping, draft_dialect
+from node.onboarding.fix_tools.log_evidence import (
+    ClientNotInLogError,
+    ObservedMessage,
+    RecordedHeader,
+    collect_tag_values,
+    identify_parties,
+)
+from node.onboarding.fix_tools.recorded_log import read_fix_log
+from node.onboarding.fix_tools.trial_parser import TrialParser, TrialRejection
+from node.pipeline.clients.client import Client
+from node.reporting.inspection.store_reader import load_current_network
+
+READ_MAX = 5_000  # messages of the client: more of them teach little, and take minutes
+
+# Who stands in where there is no network to look the client up in.
+_SOMEBODY = {Role.BROKER: "YAKUJOTRIALBROKER023", Role.INVESTOR: "YAKUJOTRIALFUNDS0017"}
+
+
+class FixLogAnalysis(OutputModel):
+    """The result of `fix learn`: a drafted client's file and the findings from the log.
+
+    messages, sent, read: counts of all messages, the client's business messages, and those parsed. cut: lines
+    of truncated messages. mended: lines with a wrong length or checksum. master_data: whether parties,
+    securities and funds were looked up. file: the drafted text. dialect: client-specific mappings.
+    """
+
+    messages: int
+    sent: int
+    read: int
+    cut: tuple[int, ...]
+    mended: tuple[int, ...]
+    client: str
+    master_data: bool
+    lessons: tuple[FixConvention, ...]
+    refused: tuple[TrialRejection, ...]
+    file: str
+    dialect: tuple[DialectMapping, ...]
+
+
+def analyze_log(
+    path: Path, node: NodeSettings | None, sender: str = "", institution: str = ""
+) -> FixLogAnalysis:
+    """Analyze a FIX log and draft the client's file. node: supplies the master data.
+
+    sender, institution: the client's CompID and LEI, if known. Raises LogFileError, ClientNotInLogError,
+    UnsupportedFixVersionError.
+    """
+    network = load_current_network(node) if node is not None else None
+    recording = read_fix_log(path)
+    heard = [RecordedHeader.of(message) for message in recording.messages]
+    parties = identify_parties(heard, sender)
+    heard = [one for one in heard if {one.sender, one.target} <= {parties.client, parties.other, ""}]
+    draft = draft_client_file(parties, heard)
+    business = [one for one in heard if one.sender == parties.client and one.type not in ADMINISTRATIVE]
+    read = business[:READ_MAX]
+    settings = draft.client(_SOMEBODY[parties.role])
+    codec = settings.whole_format.codec(next(iter(settings.reads)), {})
+    assert isinstance(codec, FixFormat)
+    observed = [ObservedMessage(one, codec.decode(one.recorded.raw)[0].fields) for one in read]
+    known = _institution(network, observed, parties.role, institution)
+    if known is not None:
+        draft.put("", "institution", known.lei, *_why(known, institution))
+    elif institution:
+        draft.put("", "institution", institution, InferenceConfidence.CERTAIN, "as you say")
+    for client in node.clients if node is not None else ():
+        if isinstance(client.link, FixLinkSettings) and client.link.role == "acceptor":
+            draft.put("link", "host", client.link.host, InferenceConfidence.LIKELY, f"that of {client.name}")
+            draft.put("link", "port", client.link.port, InferenceConfidence.LIKELY, f"that of {client.name}")
+    trial = _trial(draft, network if known else None, known.lei if known else _SOMEBODY[parties.role])
+    refused = trial.refused(read)
+    return FixLogAnalysis(
+        messages=len(recording.messages),
+        sent=len(business),
+        read=len(read),
+        cut=recording.cut,
+        mended=tuple(message.line for message in recording.messages if message.mended),
+        client=parties.client,
+        master_data=known is not None,
+        lessons=tuple(infer_conventions(observed, codec.dictionary)),
+        refused=tuple(refused),
+        file=draft.text(),
+        dialect=tuple(draft_dialect(trial.client, refused)),
+    )
+
+
+def _institution(
+    network: Network | None, observed: Sequence[ObservedMessage], role: Role, lei: str
+) -> Institution | None:
+    """Whom the client speaks for: who is named, or the only one of the network in that role."""
+    if network is None:
+        return None
+    if lei and lei not in network.by_lei:
+        raise ClientNotInLogError(
+            f"{lei} is no institution of the node's network: see them with `yakujo members`"
+        )
+    if lei:
+        return network.by_lei[lei]
+    able = [one for one in network.institutions if one.role is role]
+    codes = collect_tag_values(observed)
+    named = {value for place, seen in codes.items() if place.endswith("448") for value in seen.values}
+    found = [one for one in able if named & {one.lei, one.bic, *(code.code for code in one.codes)}]
+    return next(iter(found or able), None) if len(found or able) == 1 else None
+
+
+def _why(known: Institution, given: str) -> tuple[InferenceConfidence, str]:
+    return (
+        (InferenceConfidence.CERTAIN, "as you say")
+        if given
+        else (InferenceConfidence.LIKELY, f"{known.name}, by the parties in the log")
+    )
+
+
+def _trial(draft: ClientDraft, network: Network | None, institution: str) -> TrialParser:
+    """Reading as the node does; without a network, in one that has two institutions and no master data."""
+    looked_up = network is not None
+    network = network or build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
+    return TrialParser(Client(draft.client(institution), network, None), network, master_data=looked_up)

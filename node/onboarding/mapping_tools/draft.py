@@ -1,0 +1,469 @@
+"""Draft a mapping for a client's own layout from a sample, marking guesses and placeholders."""
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from adapters.layout import LayoutSketch, SampleColumn
+from adapters.mapping.human_input import is_ordered_date
+from canonical.message import Kind, Role
+from canonical.problems import shortened
+from node.core.base.output_model import OutputModel
+from node.onboarding.mapping_tools.action_codes import infer_action_codes, infer_side_codes
+from node.onboarding.mapping_tools.check import FILL_IN, ROWS, SIDE_OF_QUANTITY, SUM
+from node.onboarding.mapping_tools.column_guess import (
+    ACTION,
+    COUNTERPARTY,
+    CURRENCY,
+    EARLIER,
+    FUND,
+    SECURITY,
+    ColumnGuess,
+    format_examples,
+    guess_columns,
+    is_bic,
+    is_isin,
+    is_japan_code,
+    is_lei,
+    mostly_fits,
+)
+from node.onboarding.mapping_tools.draft_text import (
+    DraftGroup,
+    DraftRule,
+    format_toml,
+    render_group,
+    render_layout,
+    render_rule,
+    render_undecided,
+)
+from node.onboarding.mapping_tools.merged_cells import ACCOUNT, fill_down
+from node.onboarding.mapping_tools.prices import choose_price_converter
+from node.onboarding.mapping_tools.review import (
+    DATES,
+    ORDERS,
+    DraftInterpretation,
+    choose_currency,
+    find_sample_hints,
+    list_undecided,
+)
+from node.onboarding.mapping_tools.signs import SIDE, infer_sign_convention
+
+_FIGURES = (FUND + "commission", FUND + "consumption_tax", FUND + "net")
+_QUANTITY, _PRICE = "block/quantity", "block/price"
+_TRADED = (SECURITY, "terms/instrument/isin", SIDE, "terms/trade_date", _PRICE, "broker", "investor")
+_BROKERS_CODE = 5  # digits of the codes that the exchanges give their members
+_USUAL_MIN = 2  # values of one kind, beside which another is odd
+_NOTES_MAX = 20  # lines outside the table that a draft shows
+_TIME = "date_of_time"
+_ISO_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*(?:Z|[+-]\d\d:?\d\d)?")
+_OTHER_DAY = re.compile(r"T(?!00:00(?::00(?:\.0+)?)?(?:Z|[+-])).*(?:Z|[+-]\d\d:?\d\d)$")
+"""A time with its offset, which may be of another day here; midnight stands for the day alone."""
+
+_JOINED = {
+    "continued_by": "the first row of a trade may say what holds for all of it",
+    "told_by_meaning": "rows without a number that are alike in group_by are one trade",
+    "told_by_sign": "sales and purchases are never one trade",
+}
+"""The comment for each layout setting that joins rows into trades."""
+
+
+CHECK = "CHECK"
+"""The prefix of the comment on a guess that may be wrong."""
+
+
+class UncertainGuess(OutputModel):
+    """A doubtful guess in a draft mapping. at: the client's field. to: its guessed canonical path."""
+
+    at: str
+    to: str
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class AnswerMappingNames:
+    """The names of the mappings that write a client's answers and rejections."""
+
+    answer: tuple[str, ...]
+    refusal: tuple[str, ...]
+
+
+class MappingDraft:
+    """A mapping drafted from a sample's columns. role: the client's; None to infer it from the fields."""
+
+    def __init__(
+        self, sketch: LayoutSketch, form: str, message: str, role: Role | None, answers: AnswerMappingNames
+    ) -> None:
+        if sketch.groups:
+            sketch = replace(sketch, columns=fill_down(sketch.columns, _guesses(sketch.columns)))
+        self._sketch, self._form, self._message, self._answers = sketch, form, message, answers
+        self._found = _guesses(sketch.columns)
+        self.role = role or self._likely_role()
+        if COUNTERPARTY in self._found:
+            other = "investor" if self.role is Role.BROKER else "broker"
+            self._found.setdefault(other, self._found.pop(COUNTERPARTY))
+        columns = {to: guess.column for to, guess in self._found.items()}
+        self._signs, self._price = infer_sign_convention(columns), choose_price_converter(columns)
+        self.has_funds = self.role is Role.INVESTOR or self._names_funds
+        if not self.has_funds and FUND + "quantity" in self._found:
+            self._found.setdefault(_QUANTITY, self._found.pop(FUND + "quantity"))
+        self._joins = sketch.groups and self.has_funds
+        self._varying = self._vary_within_trades() if self._joins else set[str]()
+        if FUND + "quantity" not in self._found and _QUANTITY in self._found and self.has_funds:
+            self._found[FUND + "quantity"] = self._found[_QUANTITY]
+        self._actions = infer_action_codes(self._of(ACTION))
+        self._used: set[str] = set()
+        self._required: list[str] = []
+        self.unused: list[SampleColumn] = []
+        self.undecided: list[str] = []
+        self.unsure: dict[str, UncertainGuess] = {}  # by the field; known once the text is written
+
+    def text(self) -> str:
+        """Render the draft as a TOML file."""
+        rules = list(self._rules())
+        self._required = [
+            str(_first(r.settings["at"]))
+            for r in rules
+            if r.settings.get("required") and "when" not in r.settings
+        ]
+        groups = list(self._groups())
+        kinds = list(self._says())
+        reading = self._review()
+        lines = [f"format = {format_toml(self._form)}", f"message = {format_toml(self._message)}"]
+        for name in ("answer", "refusal"):
+            if said := getattr(self._answers, name):
+                lines.append(f"{name} = {format_toml(said)}")
+        lines += [
+            self._currency(reading),
+            *render_undecided(self.undecided),
+            "",
+            *render_layout(self._layout(), {**_JOINED, **self._sketch.remarks}),
+            "",
+            *kinds,
+            "",
+        ]
+        for rule in rules:
+            lines += render_rule(rule)
+        for group in groups:
+            lines += render_group(group)
+        return "\n".join([*lines, *self._unknown()]) + "\n"
+
+    def _likely_role(self) -> Role:
+        """Infer the role: a broker names an asset manager; an asset manager names a broker or funds."""
+        if "broker" in self._found:
+            return Role.INVESTOR
+        is_broker = "investor" in self._found or not self._names_funds
+        return Role.BROKER if is_broker else Role.INVESTOR
+
+    @property
+    def _names_funds(self) -> bool:
+        """Whether the records are about single funds: they name them, or have their net amounts."""
+        return FUND + "account/code" in self._found or all(to in self._found for to in _FIGURES)
+
+    def _of(self, to: str) -> SampleColumn | None:
+        """The column of a meaning, if it can be used where that is needed."""
+        guess = self._found.get(to)
+        if guess is None or (guess.column.place in self._varying and not to.startswith(FUND)):
+            return None
+        return guess.column
+
+    def _vary_within_trades(self) -> set[str]:
+        """The columns that differ between the records of one trade."""
+        key = self._key_columns()
+        if not key:
+            return set()
+        seen: dict[tuple[tuple[str, ...], str], str] = {}
+        varying = set()
+        trades = list(zip(*(column.values for column in key), strict=True))
+        for column in self._sketch.columns:
+            for trade, value in zip(trades, column.values, strict=False):
+                if seen.setdefault((trade, column.place), value) != value:
+                    varying.add(column.place)
+        if "reference" not in self._found and ACCOUNT in self._found and FUND + "quantity" in self._found:
+            varying.add(self._found[FUND + "quantity"].column.place)  # in other files, if not in this one
+        return varying
+
+    def _key_columns(self) -> list[SampleColumn]:
+        """Return the columns that identify a trade: its reference or, without one, its terms."""
+        names = ("reference",) if "reference" in self._found else _TRADED
+        return [self._found[to].column for to in names if to in self._found]
+
+    def _layout(self) -> dict[str, Any]:
+        """Return the sketch's layout, plus the required fields and those that group rows into trades."""
+        layout = dict(self._sketch.layout)
+        if "required" in layout:
+            layout["required"] = [at for at in dict.fromkeys(self._required) if at in layout["columns"]]
+        if not self._joins:
+            return layout
+        above = [
+            g.column.place
+            for to, g in self._found.items()
+            if not to.startswith(FUND) and "/" not in g.column.place
+        ]
+        above = [place for place in dict.fromkeys(above) if place not in self._varying]
+        key = [column.place for column in self._key_columns() if column.place in above] or above
+        shared = [place for place in above if place not in key]
+        joining = self._joining() if "columns" in layout else {}
+        tables = {name: value for name, value in layout.items() if name == "records"}
+        plain = {name: value for name, value in layout.items() if name not in tables}
+        return {**plain, "group_by": key, **({"shared": shared} if shared else {}), **joining, **tables}
+
+    def _joining(self) -> dict[str, Any]:
+        """Return the further layout settings that join rows into trades."""
+        found: dict[str, Any] = {}
+        if ACCOUNT in self._found and self._sketch.layout.get("header", True):
+            found["continued_by"] = self._found[ACCOUNT].column.place
+        if "reference" not in self._found:
+            found["told_by_meaning"] = True
+            if self._signs.says == SIDE and self._signs.quantity is not None:
+                found["told_by_sign"] = self._signs.quantity.place
+        return found
+
+    def _review(self) -> DraftInterpretation:
+        """Describe what the written rules read, and note what is unused or undecided."""
+        if currency := self._of(CURRENCY):
+            self._used.add(currency.place)
+        self.unused = [c for c in self._sketch.columns if c.place not in self._used and any(c.values)]
+        read = {to: guess for to, guess in self._found.items() if guess.column.place in self._used}
+        dates = [self._of(to) for to in DATES]
+        reading = DraftInterpretation(
+            self._sketch, read, self.unused, self._actions.cancel, bool(_date_order(dates))
+        )
+        self.undecided = list_undecided(reading)
+        return reading
+
+    def _currency(self, reading: DraftInterpretation) -> str:
+        column, stated = self._of(CURRENCY), choose_currency(list(find_sample_hints(reading)))
+        setting = {"at": column.place} if column else {}
+        setting["default"] = stated.hints.currency if stated else "JPY"
+        remark = f" # as {stated.where} says" if stated else "" if column else " # no field has it"
+        return f"currency = {format_toml(setting)}{remark}"
+
+    def _says(self) -> Iterator[str]:
+        """The kinds of message, by the field that says what a record does."""
+        yield f"# Whoever sends this is {'a broker' if self.role is Role.BROKER else 'an asset manager'}."
+        column = self._of(ACTION)
+        when = {column.place: [*self._actions.new, *self._actions.amend]} if column else {}
+        for kind in self._kinds():
+            yield from (
+                "[[says]]",
+                f'kind = "{kind.value}"',
+                *([f"when = {format_toml(when)}"] if when else []),
+            )
+        if column and self._actions.cancel:
+            yield from ("[[says]]", f'kind = "{Kind.CANCELLATION.value}"')
+            yield f"when = {format_toml({column.place: self._actions.cancel})}"
+
+    def _kinds(self) -> list[Kind]:
+        if self.role is Role.BROKER:
+            return [Kind.EXECUTION_NOTICE, *([Kind.CONFIRMATION] if self._has_figures else [])]
+        return [Kind.ALLOCATION_INSTRUCTION, *([Kind.INVESTOR_CALCULATION] if self._has_figures else [])]
+
+    @property
+    def _has_figures(self) -> bool:
+        return all(to in self._found for to in _FIGURES)
+
+    def _rule(self, to: str, column: SampleColumn | None, why: str = "", **settings: Any) -> DraftRule:
+        """A rule for a column; where there is none, one that a person has to complete."""
+        if column is None:
+            remark = "the layout needs it, and no field of the sample seems to have it"
+            return DraftRule({"at": FILL_IN, "to": to, **settings}, remark)
+        self._used.add(column.place)
+        return DraftRule(
+            {"at": column.place, "to": to, **settings}, f"{why}: {format_examples(column.values)}"
+        )
+
+    def _guessed(self, meant: str, to: str = "", **settings: Any) -> DraftRule:
+        guess, column = self._found.get(meant), self._of(meant)
+        why = guess.why if guess else ""
+        if guess and column and not guess.is_sure:
+            self.unsure[column.place] = UncertainGuess(at=column.place, to=to or meant, why=why)
+            why = f"{CHECK}, {why}"
+        if meant in self._signs.unsigned:
+            settings["unsigned"] = True
+        return self._rule(to or meant, column, why, **settings)
+
+    def _rules(self) -> Iterator[DraftRule]:
+        own, other = ("broker", "investor") if self.role is Role.BROKER else ("investor", "broker")
+        if self._of("reference"):
+            yield self._guessed("reference", required=True)
+        else:
+            yield DraftRule(
+                {"at": "@raw", "to": "reference"}, "no field has one: a digest of the bytes stands for it"
+            )
+        yield from self._earlier()
+        yield DraftRule({"at": "@sender", "to": f"{own}/lei"}, "whom the client speaks for")
+        yield self._party(other)
+        order = "links[kind=client_order]/value"
+        if self._of(order):
+            yield self._guessed(order)
+        if self._signs.says != SIDE:
+            yield self._guessed(SIDE, codes=infer_side_codes(self._of(SIDE)), required=True)
+        yield from self._side_by_sign()
+        yield from self._security()
+        for to in DATES:
+            convert = _date(self._of(to), [self._of(each) for each in DATES])
+            rule = self._guessed(to, convert=convert, required=True)
+            if convert == _TIME:  # whose day is that of the market
+                rule = replace(rule, settings={**rule.settings, "at": [rule.settings["at"], "@zone"]})
+            yield rule
+        yield self._block(_QUANTITY, "grouped_decimal")
+        yield self._block(_PRICE, self._price)
+        for to in ("terms/venue", "remarks"):
+            if self._of(to):
+                yield self._guessed(to)
+
+    def _side_by_sign(self) -> Iterator[DraftRule]:
+        """Yield the rule that derives the side from the quantity's sign, or checks it against the side."""
+        signed = self._signs.quantity
+        if signed is not None:
+            remark = "sales have a minus" + (": compared with the side" if self._signs.says != SIDE else "")
+            settings = {"at": self._in_all(signed), "to": self._signs.says, "convert": SIDE_OF_QUANTITY}
+            yield DraftRule(settings | ({"required": True} if self._signs.says == SIDE else {}), remark)
+
+    def _in_all(self, column: SampleColumn) -> str:
+        """The place of a column in all records of a trade."""
+        group = column.group or (ROWS if self._joins else "")
+        return f"{group}/{column.place}" if group else column.place
+
+    def _block(self, to: str, convert: str) -> DraftRule:
+        """A figure of the whole trade: its own, or that of the only fund."""
+        fund = self._found.get(FUND + "quantity")
+        if to == _QUANTITY and self._of(to) is None and self.has_funds and fund:
+            if fund.column.group or fund.column.place in self._varying:
+                self._used.add(fund.column.place)
+                settings = {"at": self._in_all(fund.column), "to": to, "convert": SUM, "required": True}
+                unsigned = {"unsigned": True} if fund.to in self._signs.unsigned else {}
+                return DraftRule(settings | unsigned, "that of all funds together")
+            if self._joins:
+                self._found[to] = fund
+        return self._guessed(to, convert=convert, required=True)
+
+    def _earlier(self) -> Iterator[DraftRule]:
+        """Yield the rules for the reference that a correction replaces or a cancellation cancels."""
+        column, action = self._of(EARLIER), self._of(ACTION)
+        if action is None:
+            return
+        for to, values in (("replaces", self._actions.amend), ("cancels", self._actions.cancel)):
+            if values:
+                named = column or self._of("reference")
+                yield self._rule(
+                    to, named, f"for {', '.join(values)}", when={action.place: values}, required=True
+                )
+        self._used.add(action.place)
+
+    def _party(self, role: str) -> DraftRule:
+        column = self._of(role)
+        if _holds(column, is_lei):
+            return self._guessed(role, f"{role}/lei")
+        if _holds(column, is_bic):
+            return self._guessed(role, f"{role}/bic")
+        is_member = _holds(column, lambda value: value.isdecimal() and len(value) == _BROKERS_CODE)
+        issuer = "TSE" if is_member else "CLIENT"  # as the master data has the codes
+        return self._guessed(role, f"{role}/local", convert="local_code", issuer=issuer, required=True)
+
+    def _security(self) -> Iterator[DraftRule]:
+        isin, code = self._of("terms/instrument/isin"), self._of(SECURITY)
+        if isin:
+            yield self._guessed("terms/instrument/isin")
+        if code is None and isin:
+            return
+        if _holds(code, is_isin):
+            yield self._guessed(SECURITY, "terms/instrument/isin", required=True)
+        elif isin or _holds(code, is_japan_code):
+            yield self._guessed(SECURITY, "terms/instrument/japan_code", convert="security_code")
+        else:
+            yield self._guessed(SECURITY, convert="security", required=True)
+
+    def _groups(self) -> Iterator[DraftGroup]:
+        """Yield the groups for the allocations and for each fund's amounts."""
+        if not self.has_funds:
+            return
+        guess = self._found.get(FUND + "account/code") or self._found.get(FUND + "quantity")
+        at = ROWS if self._joins else (guess.column.group if guess else "") or "@"
+        if self.role is Role.INVESTOR:
+            yield DraftGroup(at, "allocations", "the split", list(self._shares()))
+        if self._has_figures:
+            money = [*self._shares(), *self._money(at)]
+            fees = [self._fee(to) for to in self._found if to.startswith(FUND + "fees[")]
+            yield DraftGroup(at, "funds", "the same funds with their money", money, groups=fees)
+
+    def _shares(self) -> Iterator[DraftRule]:
+        yield self._guessed(FUND + "account/code", "account/code", required=True)
+        if self._of(FUND + "reference"):
+            yield self._guessed(FUND + "reference", "reference")
+        yield self._guessed(FUND + "quantity", "quantity", convert="grouped_decimal", required=True)
+
+    def _money(self, at: str) -> Iterator[DraftRule]:
+        price = self._found.get(_PRICE)
+        if price and at != "@" and not self._joins and not price.column.group:
+            yield DraftRule({"at": f"../{price.column.place}", "to": "price", "convert": self._price})
+        else:
+            column = price.column if price else None
+            yield self._rule("price", column, "of the trade", convert=self._price, required=True)
+        for name in ("gross", "commission", "consumption_tax", "accrued", "net"):
+            if FUND + name in self._found:
+                needed = {"required": True} if FUND + name in _FIGURES else {}
+                yield self._guessed(FUND + name, name, convert="grouped_money", **needed)
+
+    def _fee(self, to: str) -> DraftGroup:
+        rule = self._guessed(to, "charge", convert="grouped_money")
+        return DraftGroup("@", to.removeprefix(FUND), rule.remark, [rule], {str(rule.settings["at"]): ["*"]})
+
+    def _unknown(self) -> Iterator[str]:
+        """The columns that no rule names, and the text around the table."""
+        if self.unused:
+            yield from (
+                "",
+                "# No rule uses these fields. Write one for each that says something of the trade:",
+            )
+        yield from (
+            f"# {format_toml(column.place)}: {format_examples(column.values)}" for column in self.unused
+        )
+        if notes := list(dict.fromkeys(self._sketch.notes))[:_NOTES_MAX]:
+            yield from ("", "# No rule can read this text, which stands outside the columns:")
+        yield from (f"# {format_toml(shortened(note))}" for note in notes)
+
+
+def _guesses(columns: Sequence[SampleColumn]) -> dict[str, ColumnGuess]:
+    """Guess the columns' meanings. If there is a repeating group, only its columns describe funds."""
+    groups = Counter(column.group for column in columns if column.group)
+    inside = [column for column in columns if groups and column.group == max(groups, key=groups.__getitem__)]
+    found = {guess.to: guess for guess in guess_columns([column for column in columns if not column.group])}
+    if not inside:
+        return found
+    if FUND + "quantity" in found:
+        found.setdefault("block/quantity", found[FUND + "quantity"])
+    above = {to: guess for to, guess in found.items() if not to.startswith(FUND)}
+    of_funds = {guess.to: guess for guess in guess_columns(inside)}
+    own = {to: guess for to, guess in of_funds.items() if to.startswith(FUND)}
+    return {**above, **own}
+
+
+def _holds(column: SampleColumn | None, fits: Callable[[str], bool]) -> bool:
+    """Return whether a column has values of one kind, but for a few odd ones."""
+    return column is not None and any(map(fits, column.values)) and mostly_fits(column, fits, _USUAL_MIN)
+
+
+def _first(at: Any) -> Any:
+    return at[0] if isinstance(at, list) else at
+
+
+def _date(column: SampleColumn | None, every: Sequence[SampleColumn | None]) -> str:
+    """The converter for the dates of a column. every: columns whose dates have one order."""
+    values = [value for value in column.values if value] if column else []
+    if any(_OTHER_DAY.search(value) for value in values) and all(map(_ISO_TIME.fullmatch, values)):
+        return _TIME
+    if values and all(value.isdecimal() for value in values):
+        return "date_basic"
+    order = _date_order(every)
+    return f"date_{order}_first" if order else "date_slash"
+
+
+def _date_order(columns: Sequence[SampleColumn | None]) -> str:
+    """Return "day" or "month" if only that can stand first in the columns' dates; else an empty text."""
+    values = {value for column in columns if column for value in column.values if value}
+    possible = [{first for first in ORDERS if is_ordered_date(value, first)} for value in values]
+    orders = set(ORDERS).intersection(*filter(None, possible))
+    return orders.pop() if len(orders) == 1 else ""

@@ -1,0 +1,43 @@
+"""Decide whether a sample's prices are amounts of money or, as for bonds, percent of face value."""
+
+import re
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Final
+
+from adapters.layout import SampleColumn
+from node.onboarding.mapping_tools.column_guess import FUND, parse_numbers
+
+_PRICE: Final = "block/price"
+_QUANTITIES: Final = (FUND + "quantity", "block/quantity")
+_AMOUNTS: Final = (FUND + "gross", FUND + "net")
+_PERCENT: Final = (Decimal("0.005"), Decimal("0.02"))
+"""What part of quantity x price a bond's amount is: a hundredth, with interest and commission."""
+_OF_BONDS: Final = re.compile(r"[%％]|percent|face|nominal|\bpar\b|par.?amount|額面", re.IGNORECASE)
+
+
+def choose_upload_price_converter(found: Mapping[str, SampleColumn]) -> str:
+    """Choose how an upload's prices are read: in percent only if its columns also speak of bonds.
+
+    Nobody reviews the mapping of an upload, and prices in pence give the same ratio.
+    """
+    names = (found[to].name for to in (_PRICE, *_QUANTITIES) if to in found)
+    has_interest = FUND + "accrued" in found and any(parse_numbers(found[FUND + "accrued"]))
+    return (
+        choose_price_converter(found)
+        if has_interest or any(map(_OF_BONDS.search, names))
+        else "grouped_price"
+    )
+
+
+def choose_price_converter(found: Mapping[str, SampleColumn]) -> str:
+    """Choose the price converter, percent or plain, from the amounts. found: the columns by meaning."""
+    quantity, amount = (
+        next((found[to] for to in names if to in found), None) for names in (_QUANTITIES, _AMOUNTS)
+    )
+    if quantity is None or amount is None or _PRICE not in found:
+        return "grouped_price"
+    rows = zip(parse_numbers(quantity), parse_numbers(found[_PRICE]), parse_numbers(amount), strict=False)
+    parts = [abs(paid / (units * price)) for units, price, paid in rows if units and price]
+    least, most = _PERCENT
+    return "percent_price" if parts and all(least < part < most for part in parts) else "grouped_price"

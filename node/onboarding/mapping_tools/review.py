@@ -1,0 +1,316 @@
+"""Compare a draft mapping with all that its sample states, and list what a person must decide."""
+
+import re
+import unicodedata
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import date
+from decimal import Decimal
+from typing import Final
+
+from adapters.layout import LayoutSketch, SampleColumn
+from adapters.mapping.human_input import DateOrder, is_ordered_date, parse_ordered_date, parse_typed_date
+from canonical.currencies import MINOR_UNITS
+from node.onboarding.mapping_tools.column_guess import (
+    ACTION,
+    CURRENCY,
+    FUND,
+    ColumnGuess,
+    format_examples,
+    guess_columns,
+    is_blank,
+    is_number,
+    normalize_name,
+    parse_numbers,
+)
+from node.onboarding.mapping_tools.column_names import OTHER_DATES, ROW_NUMBERS
+from node.onboarding.mapping_tools.hints import (
+    DOLLAR,
+    DOLLARS,
+    PENCE,
+    SEVERAL,
+    FigureHints,
+    find_cancel_word,
+    find_format_hints,
+    find_hints,
+    find_status_word,
+    is_ordinary_status,
+    is_status_name,
+    strip_hints,
+)
+from node.onboarding.mapping_tools.prices import choose_price_converter
+from node.onboarding.mapping_tools.signs import SIDE
+
+PRICE: Final = "block/price"
+DATES: Final = ("terms/trade_date", "terms/settlement_date")
+ORDERS: Final[tuple[DateOrder, ...]] = ("day", "month")
+_QUANTITIES: Final = ("block/quantity", FUND + "quantity")
+_GROSS, _NET, _TAX = FUND + "gross", FUND + "net", FUND + "consumption_tax"
+_ACCRUED: Final = FUND + "accrued"
+_LEEWAY: Final = {_GROSS: Decimal(0), _NET: Decimal("0.1")}
+"""How far an amount may be from quantity x price, as a share of it: a net amount has charges and interest."""
+_NO_FIGURES: Final = (FUND + "account/code", FUND + "reference")
+_DATE_IN_TEXT: Final = re.compile(
+    r"(?:(?:令和|R) ?)?\d{1,4} ?[年/.-] ?\d{1,2} ?[月/.-] ?\d{1,4}日?|\b\d{8}\b"
+    r"|\d{1,2}[ -][A-Za-z]{3,9}[ -]\d{2,4}|[A-Za-z]{3,9} \d{1,2},? \d{4}"
+)
+_OTHER_DATES: Final = frozenset(OTHER_DATES.split())
+_ANY_DATE: Final = ("date", "datum")  # may be that of the report
+_LABEL_WORDS_MAX: Final = 3
+
+
+@dataclass(frozen=True, slots=True)
+class DraftInterpretation:
+    """A draft mapping's interpretation of its sample.
+
+    read: the guesses that its rules use, by meaning. unused: the non-empty columns that no rule names.
+    cancels: the codes that it reads as cancellations. has_date_order: it knows the order of day and month.
+    """
+
+    sketch: LayoutSketch
+    read: Mapping[str, ColumnGuess]
+    unused: Collection[SampleColumn]
+    cancels: Collection[str]
+    has_date_order: bool
+
+
+@dataclass(frozen=True, slots=True)
+class SampleHint:
+    """A hint on currency, unit or tax found in a sample. where: its location. to: the column's meaning.
+
+    is_in_name: the hint is in the column's name, which the node checks in every file.
+    """
+
+    where: str
+    hints: FigureHints
+    to: str = ""
+    is_in_name: bool = False
+
+
+def list_undecided(reading: DraftInterpretation) -> list[str]:
+    """List what the sample states and the draft may read wrongly, each with what to do."""
+    statements = list(find_sample_hints(reading))
+    columns = {to: guess.column for to, guess in reading.read.items()}
+    found = (
+        *reading.sketch.doubts,
+        *_check_currency(statements, columns.get(CURRENCY)),
+        *(text for one in statements for text in _check_units(one, choose_price_converter(columns))),
+        *(column.doubt for to, column in columns.items() if column.doubt and _is_figure(to)),
+        *_check_date_order(columns, has_order=reading.has_date_order),
+        *(text for note in reading.sketch.notes for text in _check_dates_in_note(note, columns)),
+        *_check_cancellations(reading),
+        *_check_codes(columns),
+        *(text for column in reading.unused for text in _check_unused(column, columns)),
+    )
+    return list(dict.fromkeys(found))
+
+
+def find_sample_hints(reading: DraftInterpretation) -> Iterator[SampleHint]:
+    """Yield the hints in titles, in the headers and formats of figures, and in text that no rule reads."""
+    for note in reading.sketch.notes:
+        yield SampleHint(f"the text {_quote(note)}", find_hints(note))
+    for to, guess in reading.read.items():
+        column = guess.column
+        if _is_figure(to):
+            yield SampleHint(
+                f"the name of {_quote(column.place)}", find_hints(column.name), to, is_in_name=True
+            )
+            where = f"{_quote(column.second_name)} in the header of {_quote(column.place)}"
+            yield SampleHint(where, find_hints(f"({column.second_name})"), to)  # '000 reads as 000
+            for code in column.number_formats:
+                yield SampleHint(f"the cell format of {_quote(column.place)}", find_format_hints(code), to)
+    remarks = [guess.column for to, guess in reading.read.items() if to == "remarks"]
+    for column in (*remarks, *reading.unused):
+        first_values: dict[FigureHints, str] = {}
+        for value in dict.fromkeys(column.values):
+            if value and not is_number(value) and (column in remarks or not strip_hints(value)):
+                first_values.setdefault(find_hints(value), value)
+        for hints, value in first_values.items():
+            yield SampleHint(f"{_quote(value)} under {_quote(column.place)}", hints)
+
+
+def choose_currency(statements: Collection[SampleHint]) -> SampleHint | None:
+    """Return a statement of the only currency that a sample names; None if it names none, or several."""
+    stated = [one for one in statements if one.hints.currency]
+    codes = {one.hints.currency for one in stated}
+    if any(code in DOLLARS for code in codes):
+        codes.discard(DOLLAR)
+    certain = (one for one in stated if {one.hints.currency} == codes and one.hints.currency in MINOR_UNITS)
+    return max(certain, key=lambda one: (one.is_in_name, one.to == PRICE), default=None)
+
+
+def _is_figure(to: str) -> bool:
+    return to.startswith(("block/", FUND)) and to not in _NO_FIGURES
+
+
+def _quote(text: str) -> str:
+    return f"'{format_examples([text])}'"
+
+
+def _check_currency(statements: Collection[SampleHint], column: SampleColumn | None) -> Iterator[str]:
+    stated = {one.where: one.hints.currency for one in statements if one.hints.currency}
+    chosen = choose_currency(statements)
+    if column is not None:
+        codes = {value for value in column.values if not is_blank(value)}
+        for where, code in stated.items():
+            if not (codes <= DOLLARS if code == DOLLAR else codes <= {code}):
+                said = f"{_quote(column.place)} has {format_examples(sorted(codes))}"
+                yield f"{where} names {_name_currency(code)}, and {said}: find out which is right"
+        if codes - {"JPY"} and "" in column.values and chosen is None:
+            yield f"{_quote(column.place)} is empty in some rows, which are read as JPY: check `currency`"
+        if codes:
+            return
+    if chosen is None and stated:
+        said = "; ".join(f"{where} names {_name_currency(code)}" for where, code in stated.items())
+        yield f"{said}. The draft reads JPY: set `currency`, or ask the client for a currency column"
+    elif chosen and chosen.hints.currency != "JPY" and not (chosen.is_in_name and chosen.to == PRICE):
+        yield (
+            f"{chosen.where} names {chosen.hints.currency}, so the draft reads all prices and amounts of all "
+            "files in it: confirm that, or ask the client for a currency column"
+        )
+
+
+def _name_currency(code: str) -> str:
+    return {DOLLAR: "dollars of no country", PENCE: "pence", SEVERAL: "several currencies"}.get(code, code)
+
+
+def _check_units(one: SampleHint, price_converter: str) -> Iterator[str]:
+    hints = one.hints
+    for scale in {hints.scale, hints.quantity_scale, hints.money_scale} - {1}:
+        unit = f"units of {scale:,}" if scale else "lots or another unit"
+        yield f"{one.where} gives figures in {unit}, and the node does not multiply: ask for whole figures"
+    if hints.includes_tax and one.to not in (_NET, _TAX):
+        yield (
+            f"{one.where} says that tax is included, and the node takes commission without tax: ask for "
+            "commission and tax in separate columns"
+        )
+    is_read_as_percent = one.to == PRICE and one.is_in_name and price_converter == "percent_price"
+    if hints.is_percent and one.to and not is_read_as_percent:
+        yield f"{one.where} says percent or a ratio: check the rule's `convert`, or ask for the figure itself"
+
+
+def _check_date_order(columns: Mapping[str, SampleColumn], *, has_order: bool) -> Iterator[str]:
+    values = (value for to in DATES if to in columns for value in columns[to].values)
+    ambiguous = [value for value in dict.fromkeys(values) if value and _has_two_meanings(value)]
+    if ambiguous and not has_order:
+        yield (
+            f"the dates {format_examples(ambiguous)} may have the day or the month first: set `convert` of the "
+            "dates to date_day_first or date_month_first"
+        )
+
+
+def _has_two_meanings(text: str) -> bool:
+    try:
+        parse_typed_date(text)
+    except ValueError:
+        return is_ordered_date(text, "day") and is_ordered_date(text, "month")
+    return False
+
+
+def _check_dates_in_note(note: str, columns: Mapping[str, SampleColumn]) -> Iterator[str]:
+    """Compare a title such as "Trade date: 2026-12-25" with the column of that date."""
+    note, end = unicodedata.normalize("NFKC", note), 0
+    for found in _DATE_IN_TEXT.finditer(note):
+        words, end = re.findall(r"\w+", note[end : found.start()])[-_LABEL_WORDS_MAX:], found.end()
+        labels = (" ".join(words[start:]) for start in range(len(words)))
+        label = next(
+            (label for label in labels if _guess_by_name(label) or normalize_name(label) in _OTHER_DATES), ""
+        )
+        to = _guess_by_name(label)
+        if to not in DATES or (to in columns and normalize_name(label) in _ANY_DATE):
+            continue
+        stated = f"a line outside the table gives {found[0]} as {to}"
+        if to not in columns:
+            yield f"{stated}, and the node reads only columns: ask the client for a column with this date"
+        elif any(
+            not _list_days(found[0]) & days for days in map(_list_days, set(columns[to].values)) if days
+        ):
+            yield f"{stated}, and {_quote(columns[to].place)} has other dates: find out which are right"
+
+
+def _guess_by_name(name: str) -> str:
+    """Return the meaning that a name has for certain; empty if it has none."""
+    return next((guess.to for guess in guess_columns([SampleColumn(name, name, ())]) if guess.is_sure), "")
+
+
+def _list_days(text: str) -> set[date]:
+    return {parse_ordered_date(text, first) for first in ORDERS if is_ordered_date(text, first)}
+
+
+def _check_cancellations(reading: DraftInterpretation) -> Iterator[str]:
+    action = reading.read.get(ACTION)
+    if action is not None and not action.is_sure:
+        others = (value for value in action.column.values if value not in reading.cancels)
+        yield (
+            f"{_quote(action.column.place)} is taken to say what a row does: {format_examples(reading.cancels)} "
+            f"cancels a trade, and other rows ({format_examples(others)}) are trades. Check each `when`"
+        )
+    for column in reading.sketch.columns:
+        read = reading.cancels if action is not None and action.column.place == column.place else ()
+        if marked := [
+            one for one in dict.fromkeys(column.values) if one not in read and find_cancel_word(one)
+        ]:
+            yield (
+                f"rows with {format_examples(marked)} under {_quote(column.place)} are read as ordinary trades: add "
+                "a [[says]] for cancellations, or ask the client to leave such rows out"
+            )
+    for column in reading.unused:
+        values = [one for one in dict.fromkeys(column.values) if not is_blank(one)]
+        is_status = is_status_name(column.name) and len(values) > 1
+        marked = [one for one in values if find_status_word(one) or (is_status and not find_cancel_word(one))]
+        if not all(map(is_ordinary_status, marked)):
+            yield (
+                f"{_quote(column.place)} ({format_examples(marked)}) may say that a row is no ordinary trade, and "
+                "no rule reads it: add a `when` to [[says]], or confirm that all such rows are trades"
+            )
+    for note in filter(find_cancel_word, reading.sketch.notes):
+        yield f"the text {_quote(note)} says {find_cancel_word(note)}: find out whether the trades stand"
+
+
+def _check_codes(columns: Mapping[str, SampleColumn]) -> Iterator[str]:
+    side, reference = columns.get(SIDE), columns.get("reference")
+    if side and not side.codes and any(side.values) and set(side.values) <= {"", "1", "2"}:
+        yield f"{_quote(side.place)} has numbers: 1 buys in FIX, but sells in Japan. Check `codes`"
+    if reference and normalize_name(reference.name) in ROW_NUMBERS.split() and "1" in reference.values:
+        yield (
+            f"{_quote(reference.place)} is taken for the trade number, and counts from 1: if each file does, "
+            "its trades get the numbers of earlier ones. Name another field for `reference`"
+        )
+
+
+def _check_unused(column: SampleColumn, columns: Mapping[str, SampleColumn]) -> Iterator[str]:
+    """Report an unread column whose name says quantity, money, currency or side.
+
+    Amounts that follow from the trade's terms are only listed as unused, if they agree with the terms.
+    """
+    to = _guess_by_name(column.name)
+    if to == _ACCRUED or not (_is_figure(to) or to in (CURRENCY, SIDE, ACTION)):
+        return
+    is_zero = all(is_blank(value) or is_number(value) for value in column.values) and not any(
+        parse_numbers(column)
+    )
+    alike = _QUANTITIES if to in _QUANTITIES else (to,)
+    repeats = any(columns[other].values == column.values for other in alike if other in columns)
+    if not (is_zero or repeats or _follows_from_price(column, to, columns)):
+        yield (
+            f"{_quote(column.place)} ({format_examples(column.values)}) looks like {to}, and no rule reads it: "
+            "write one, or confirm that the trade is right without it"
+        )
+        hints = find_hints(f"{column.name} {column.second_name}")
+        yield from _check_units(SampleHint(f"the header of {_quote(column.place)}", hints, to), "")
+
+
+def _follows_from_price(column: SampleColumn, to: str, columns: Mapping[str, SampleColumn]) -> bool:
+    """Return whether a column of gross or net amounts agrees with quantity x price in every row."""
+    if to not in _LEEWAY or PRICE not in columns:
+        return False
+    factor = Decimal("0.01") if choose_price_converter({**columns, to: column}) == "percent_price" else 1
+    prices, amounts = parse_numbers(columns[PRICE]), parse_numbers(column)
+    return any(
+        all(
+            abs(abs(quantity * price * factor) - abs(amount)) < 1 + abs(amount) * _LEEWAY[to]
+            for quantity, price, amount in zip(parse_numbers(columns[name]), prices, amounts, strict=False)
+        )
+        for name in _QUANTITIES
+        if name in columns
+    )

@@ -1,0 +1,174 @@
+"""Select and load a mapping with its codec: by name, from a client's file, or to fit a sample."""
+
+import tomllib
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from pydantic import ValidationError
+
+from adapters.catalog import FORMATS
+from adapters.errors import YakujoError
+from adapters.format import Format, FormatSettings, NativeMessage
+from adapters.mapping.file import MappingError, load_mapping
+from adapters.mapping.rules import MappingFile
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import ClientSettings, load_client_settings
+
+
+class NoMappingError(YakujoError):
+    """No usable mapping was found; the text says what to supply."""
+
+
+@dataclass(frozen=True, slots=True)
+class LoadedMapping:
+    """A mapping with the codec for its message. name: "fix44/AS", or a file path.
+
+    settings: the format's settings, which a mapping does not fully determine.
+    """
+
+    name: str
+    mapping: MappingFile
+    settings: FormatSettings
+    codec: Format
+
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
+        """Decode `raw` into native messages."""
+        return self.codec.decode(raw)
+
+
+def select_mapping(given: str, raw: bytes = b"") -> LoadedMapping:
+    """Load a mapping by path or shipped name. raw: a sample, to choose the best format settings.
+
+    Raises MappingError, NoMappingError.
+    """
+    path = find_mapping_file(given)
+    mapping = load_mapping(path, shared_folder("mappings"))
+    found = list(pair_with_codecs(given, mapping))
+    if not found:
+        # says what is wrong
+        build_mapping_codec(mapping, FORMATS[mapping.format](kind=mapping.format), given)
+    return min(found, key=lambda one: count_problems(one.decode(raw))) if raw else found[0]
+
+
+def find_mapping_file(given: str) -> Path:
+    """Resolve a path or a shipped mapping's name to its file. Raises NoMappingError."""
+    shipped = shared_folder("mappings") / f"{given.removesuffix('.toml')}.toml"
+    path = Path(given)
+    if path.is_file() or not shipped.is_file():
+        if not path.exists():
+            text = (
+                "no such file, and no shipped mapping: give its path, or a name such as delimited/allocations"
+            )
+            raise NoMappingError(f"{given}: {text}")
+        return path
+    return shipped
+
+
+def pair_with_codecs(name: str, mapping: MappingFile) -> Iterator[LoadedMapping]:
+    """Yield the mapping with each compatible variant of its format's settings among shipped clients."""
+    if mapping.format not in FORMATS:
+        raise MappingError(f"{name}: format: there is no {mapping.format!r}; there are {', '.join(FORMATS)}")
+    for settings in _known_settings(mapping.format):
+        try:
+            yield LoadedMapping(name, mapping, settings, settings.codec(mapping.message, mapping.layout))
+        except (YakujoError, ValueError):
+            continue
+
+
+def build_mapping_codec(mapping: MappingFile, settings: FormatSettings, name: str) -> Format:
+    """Build the codec for a mapping's message and layout. Raises MappingError."""
+    try:
+        return settings.codec(mapping.message, mapping.layout)
+    except (YakujoError, ValueError) as error:
+        raise MappingError(f"{name}: layout: {error}") from error
+
+
+def count_problems(messages: tuple[NativeMessage, ...]) -> int:
+    """Count the problems and objections that decoding found in the messages."""
+    return sum(len(one.problems) + len(one.objections) for one in messages)
+
+
+def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
+    """Load the mappings that read a client's messages, by native type.
+
+    given: the path of the client's file, or the client's name in the node's `folder`.
+    """
+    path = Path(given)
+    if not path.is_file():
+        path = folder / "clients" / f"{given}.toml"
+        if not path.is_file():
+            raise NoMappingError(
+                f"{given}: no client's file, and no client in {folder / 'clients'}: name one"
+            )
+    client = load_client_settings(path)
+    settings = client.whole_format
+    if settings.unmapped:
+        raise NoMappingError(f"{given}: its format is the canonical layout and needs no mapping")
+    own = Path(client.mappings)
+    dialect = own if own.is_absolute() else shared_folder("mappings") / own
+    found = {}
+    for native, name in client.reads.items():
+        mapping = load_mapping(dialect / f"{name}.toml", shared_folder("mappings"))
+        codec = build_mapping_codec(mapping, settings, name)
+        found[native] = LoadedMapping(f"{client.mappings}/{name}", mapping, settings, codec)
+    if not found:
+        raise NoMappingError(f"{given}: this client sends nothing: it has no [reads]")
+    return found
+
+
+def list_shipped_mappings() -> Iterator[LoadedMapping]:
+    """Yield every shipped inbound mapping."""
+    for path in sorted(shared_folder("mappings").glob("*/*.toml")):
+        mapping = _loaded(path)
+        if mapping.says:
+            yield from pair_with_codecs(f"{path.parent.name}/{path.stem}", mapping)
+
+
+def find_fitting_mappings(raw: bytes) -> dict[str, LoadedMapping]:
+    """Find the shipped mappings that read the messages in `raw`, by native type; empty if none does.
+
+    For each type, the mapping that understands most wins. If no message is valid, a mapping that knows its
+    fields is chosen, so that it can report the problems.
+    """
+    return _fitting(raw, with_problems=False) or _fitting(raw, with_problems=True)
+
+
+def _fitting(raw: bytes, *, with_problems: bool) -> dict[str, LoadedMapping]:
+    found: dict[str, tuple[int, LoadedMapping]] = {}
+    for one in list_shipped_mappings():
+        own = [message for message in one.decode(raw) if message.message == one.mapping.message]
+        sound = [each for each in own if len(each.fields) > 1 and (with_problems or not each.problems)]
+        if not sound:
+            continue
+        score = sum(_understood(one.mapping, message) for message in sound) - count_problems(tuple(own))
+        if score > found.get(one.mapping.message, (0, one))[0]:
+            found[one.mapping.message] = score, one
+    return {native: one for native, (_, one) in found.items()}
+
+
+def _understood(mapping: MappingFile, message: NativeMessage) -> int:
+    """Whether a message says something by a mapping, and how many of its fields are there."""
+    says = any(rule.holds(message.fields) for rule in mapping.says)
+    return says * (1 + sum(rule.look_up(message.fields) is not None for rule in mapping.field if rule.reads))
+
+
+@cache
+def _loaded(path: Path) -> MappingFile:
+    return load_mapping(path, shared_folder("mappings"))
+
+
+@cache
+def _known_settings(kind: str) -> tuple[FormatSettings, ...]:
+    """The settings of a format: the default, then those of shipped clients, such as other versions."""
+    found: list[FormatSettings] = []
+    for path in sorted((shared_folder("conf") / "clients").glob("*.toml")):
+        try:
+            client = ClientSettings.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
+        except ValidationError:  # of a later release's conf
+            continue
+        if client.format.kind == kind and client.whole_format not in found:
+            found.append(client.whole_format)
+    default = FORMATS[kind].model_validate({"kind": kind})
+    return (default, *(one for one in found if one != default))

@@ -1,0 +1,282 @@
+"""`yakujo map try`: show how a mapping reads a file, field by field, with the sender's field names."""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+from decimal import Decimal
+from functools import partial
+from typing import Any
+
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import (
+    BROKER,
+    COUNTERPARTY,
+    INVESTOR,
+    LEFT,
+    RAW,
+    SENDER,
+    ZONE,
+    Completer,
+    MappingResult,
+    locate_problems,
+    read_native,
+)
+from adapters.mapping.multipart import read_parts
+from adapters.mapping.paths import get_first, parse_path
+from adapters.mapping.read import ValueOrigin
+from adapters.mapping.rules import PartsRule
+from adapters.mapping.spelling_variants import clear_null_markers, normalize_spelling
+from adapters.mapping.unused_fields import find_unused_fields
+from canonical.amounts import plain
+from canonical.message import CLASSES, Kind
+from canonical.problems import Problem, Rule
+from node.consortium.network.network_file import Network
+from node.consortium.network.placeholder import build_placeholder_network
+from node.core.base.output_model import OutputModel
+from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.defaults import ConsistencyChecker
+from node.pipeline.clients.parsing import text_at
+from node.pipeline.clients.scale import is_scale_problem
+from node.pipeline.clients.self_check import check_consistency
+from node.pipeline.inbound.multipart import locate_numbered_part
+
+_CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # who stand in for the two institutions
+
+
+class MappingTrialField(OutputModel):
+    """One field in the output of `map try`: the native value beside its canonical result.
+
+    line: None in formats without lines. native, text: the sender's field and text. canonical, value: the
+    result, if any. problem, rule: why it would be rejected. unused: no rule of the mapping reads it.
+    """
+
+    line: int | None
+    native: str
+    text: str
+    canonical: str
+    value: str
+    problem: str
+    rule: Rule | None = None
+    unused: bool = False
+
+
+class MappingTrialMessage(OutputModel):
+    """One native message in the output of `map try`. kinds: its canonical kinds. silent: validly has none."""
+
+    line: int | None
+    message: str
+    mapping: str
+    kinds: tuple[Kind, ...]
+    reference: str
+    rejected: bool
+    silent: bool
+    fields: tuple[MappingTrialField, ...]
+
+
+class MappingTrial(OutputModel):
+    """The result of `map try` for one file. rejected: the number of rejected messages."""
+
+    mappings: tuple[str, ...]
+    messages: tuple[MappingTrialMessage, ...]
+    rejected: int
+
+
+def try_mappings(
+    raw: bytes, mappings: Mapping[str, LoadedMapping], network: Network | None = None
+) -> MappingTrial:
+    """Run a file's bytes through `mappings`, keyed by native type, and report on every field.
+
+    network: supplies the calendars for dates that the file omits; None for weekdays.
+    """
+    complete = ConsistencyChecker(MasterDataIndex(network or build_placeholder_network(_OTHER, _CLIENT)))
+    one, *_ = mappings.values()
+    messages = []
+    for parts in _together(one.decode(raw), mappings):
+        head = parts[0]
+        own = mappings.get(one.settings.resolve_message_type(head.message, mappings))
+        if own is None or (head.problems and not head.fields):
+            messages.append(_unread(head, mappings))
+        else:
+            messages.append(_tried(own, parts, complete))
+    names = tuple(dict.fromkeys(each.name for each in mappings.values()))
+    rejected = sum(message.rejected for message in messages)
+    return MappingTrial(mappings=names, messages=tuple(messages), rejected=rejected)
+
+
+def apply_mapping(
+    chosen: LoadedMapping, parts: Sequence[NativeMessage], complete: Completer = LEFT
+) -> MappingResult:
+    """Map the parts of one native message. Raises NoMappingError if the mapping only writes.
+
+    complete: adds derived values, as a node does.
+    """
+    if not chosen.mapping.says:
+        text = "it has no [[says]], so it only writes: name the mapping that reads this file"
+        if chosen.mapping.custodian:
+            text = "it reads what a custodian says, which only a node can try that has instructed it"
+        raise NoMappingError(f"{chosen.name}: {text}")
+    return read_native(chosen.mapping, parts, build_trial_context(chosen), complete)
+
+
+def build_trial_context(chosen: LoadedMapping) -> dict[str, str]:
+    """Build the context values that a mapping needs, with two placeholder institutions."""
+    mapping = chosen.mapping
+    speaks = any(rule.to[0] == "broker/lei" and SENDER in rule.at for rule in mapping.field)
+    own, other = (BROKER, INVESTOR) if speaks else (INVESTOR, BROKER)
+    given = {SENDER: _CLIENT, own: _CLIENT, other: _OTHER, RAW: "c" * 64, ZONE: "Asia/Tokyo"}
+    return {**given, COUNTERPARTY: _OTHER} if mapping.looks_up or mapping.looks_up_own else given
+
+
+def group_fragments(
+    chosen: LoadedMapping, messages: Sequence[NativeMessage]
+) -> Iterator[list[NativeMessage]]:
+    """Group native messages so that the fragments of one logical message are together."""
+    return _together(messages, {chosen.mapping.message: chosen})
+
+
+def _together(
+    messages: Sequence[NativeMessage], mappings: Mapping[str, LoadedMapping]
+) -> Iterator[list[NativeMessage]]:
+    groups: dict[object, dict[int, NativeMessage]] = {}
+    for count, message in enumerate(messages):
+        own = mappings.get(message.message)
+        key, number = _place(own.mapping.parts if own else None, message) or (count, 0)
+        groups.setdefault(key, {})[number if number is not None else count] = message
+    for group in groups.values():
+        yield [group[number] for number in sorted(group)]
+
+
+def _place(rule: PartsRule | None, message: NativeMessage) -> tuple[object, int | None] | None:
+    """Return a fragment's group key, and its number if fragments are numbered."""
+    if rule is None or not all(condition.holds(message.fields) for condition in rule.conditions):
+        return None
+    if rule.last:
+        is_part = get_first(message.fields, parse_path(rule.last)) is not None
+        return (text_at(message, rule.key), None) if is_part else None
+    place = locate_numbered_part("", message.message, rule, message)
+    return (place.group, place.number) if place is not None else None
+
+
+def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> MappingTrialMessage:
+    """A message for which there is no mapping, or of which no field could be read."""
+    problems = list(message.problems)
+    if not problems:
+        text = f"no mapping reads this message; there are some for {', '.join(mappings)}"
+        problems = [Problem(field="message", value=message.message[:64], rule=Rule.UNSUPPORTED, text=text)]
+    return MappingTrialMessage(
+        line=message.line,
+        message=message.message,
+        mapping="",
+        kinds=(),
+        reference="",
+        rejected=True,
+        silent=False,
+        fields=tuple(_problem_alone(problem) for problem in problems),
+    )
+
+
+def _tried(chosen: LoadedMapping, parts: Sequence[NativeMessage], complete: Completer) -> MappingTrialMessage:
+    locate = partial(locate_problems, chosen.mapping, parts, build_trial_context(chosen))
+    said = check_consistency(chosen.mapping, parts, apply_mapping(chosen, parts, complete), locate)
+    goes_on = _goes_on(chosen.mapping.parts, parts)
+    if goes_on:  # the rest of the sum comes with the other parts
+        said = replace(
+            said, problems=tuple(p for p in said.problems if p.rule is not Rule.SUM or is_scale_problem(p))
+        )
+    return MappingTrialMessage(
+        line=parts[0].line,
+        message=parts[0].message,
+        mapping=chosen.name,
+        kinds=tuple(dict.fromkeys(said.kinds)),
+        reference=said.reference,
+        rejected=bool(said.problems),
+        silent=not said.problems and not said.messages and not goes_on,
+        fields=tuple(_fields(chosen, parts, said)),
+    )
+
+
+def _goes_on(rule: PartsRule | None, parts: Sequence[NativeMessage]) -> bool:
+    """Whether further parts follow that are not in the file."""
+    return rule is not None and bool(rule.last) and all(text_at(part, rule.last) == "N" for part in parts)
+
+
+def _fields(
+    chosen: LoadedMapping, parts: Sequence[NativeMessage], said: MappingResult
+) -> Iterator[MappingTrialField]:
+    """The fields in the order of the rules, then problems that stand at none of them, then what is unused."""
+    says = said.kinds or tuple(rule.kind for rule in chosen.mapping.says)
+    each = {rule.each for rule in chosen.mapping.says}
+    wanted = frozenset(each).union(*(CLASSES[kind].model_fields for kind in says))
+    parts = [normalize_spelling(chosen.mapping, clear_null_markers(chosen.mapping, part)) for part in parts]
+    traced = read_parts(chosen.mapping, parts, build_trial_context(chosen), wanted, traced=True)
+    problems = list(said.problems)
+    for place, origin in (traced.places or {}).items():
+        if place.rpartition("/")[2].startswith("@") or place.partition("/")[0] not in wanted:
+            continue
+        if place == "block/gross" and said.messages and "gross" not in said.document.get("block", {}):
+            continue  # the amount of one fill, which the node does not take for the block's
+        own = _at(problems, origin)
+        for problem in own:
+            problems.remove(problem)
+        yield MappingTrialField(
+            line=origin.line,
+            native=origin.field,
+            text=origin.text,
+            canonical=place,
+            value=_shown(_value_at(traced.document, place)),
+            problem="; ".join(problem.text for problem in own),
+            rule=own[0].rule if own else None,
+        )
+    yield from (_problem_alone(problem) for problem in problems)
+    told = {problem.field for problem in said.problems}
+    seen = set()
+    for part in parts if said.kinds else ():
+        for problem in find_unused_fields(chosen.mapping, part):
+            shared = part.fields.get(problem.field.rpartition("/")[2])  # of a row: it stands above it too
+            place = re.sub(r"\[\d+\]", "", problem.field)
+            if problem.value and place not in seen and problem.field not in told and shared != problem.value:
+                seen.add(place)
+                yield _problem_alone(problem).model_copy(update={"problem": "", "rule": None, "unused": True})
+
+
+def _at(problems: Sequence[Problem], origin: ValueOrigin) -> list[Problem]:
+    """The problems that are told at the field a value came from."""
+    return [problem for problem in problems if (problem.field, problem.line) == (origin.field, origin.line)]
+
+
+def _problem_alone(problem: Problem) -> MappingTrialField:
+    return MappingTrialField(
+        line=problem.line,
+        native=problem.field,
+        text=problem.value,
+        canonical=problem.path.replace(".", "/"),
+        value="",
+        problem=problem.text,
+        rule=problem.rule,
+    )
+
+
+def _value_at(tree: Any, place: str) -> Any:
+    for name in place.split("/"):
+        if isinstance(tree, list):
+            tree = tree[int(name)] if name.isdecimal() and int(name) < len(tree) else None
+        elif isinstance(tree, dict):
+            tree = tree.get(name)
+        else:
+            return None
+    return tree
+
+
+def _shown(value: Any) -> str:
+    """A canonical value in one line: "2845.5 JPY"."""
+    if isinstance(value, Mapping):
+        return " ".join(filter(None, map(_shown, value.values())))
+    if isinstance(value, list | tuple):
+        return ", ".join(map(_shown, value))
+    if isinstance(value, Decimal):
+        return plain(value)
+    if isinstance(value, date):
+        return value.isoformat()
+    return "" if value is None else str(value)

@@ -1,0 +1,113 @@
+"""`yakujo shadow init`: create a node in its own network that receives copies of clients' messages.
+
+The shadow has its own keys: its signatures are valid nowhere else, and no other node reads its ledger.
+"""
+
+from collections.abc import Collection, Mapping
+from datetime import date, datetime
+from pathlib import Path
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from adapters.links.copies.settings import CopiesLinkSettings
+from node.consortium.network.loader import load_network
+from node.consortium.network.network_file import Network, copy_network
+from node.consortium.setup.cards import SetupError
+from node.consortium.setup.settings import ClientSettings, NodeSettings, SettingsError
+from node.consortium.setup.trial import create_single_node, trial_ledger_settings
+from node.core.base.toml_files import read_toml
+from node.core.store import decrypted_table
+from node.core.store.store import STORE_FILE
+from node.onboarding.fix_tools.clients import get_comp_id
+from node.reporting.inspection.store_reader import open_reader
+
+SHADOW = "shadow"
+_OF_MEMBERS = {"members", "signatures"}
+_KEYS = {"identity_key", "delegations"}
+
+
+def create_shadow(
+    folder: Path, node: NodeSettings, names: Collection[str], first_port: int, plan: Path | None = None
+) -> tuple[ClientSettings, ...]:
+    """Create a shadow of a node in `folder`, for the named clients or all; return their new settings.
+
+    plan: a file of parties, securities and funds to use instead of those of the node's network. Raises
+    SettingsError, SetupError, NetworkError.
+    """
+    if unknown := set(names) - {client.name for client in node.clients}:
+        known = ", ".join(client.name for client in node.clients) or "none"
+        raise SettingsError(f"{', '.join(sorted(unknown))} is no client of this node: there are {known}")
+    chosen = [client for client in node.clients if not names or client.name in names]
+    if not chosen:
+        raise SettingsError("the node has no clients: add the file of one to its folder clients/")
+    clients = tuple(_copied(client, folder.absolute()) for client in chosen)
+    settings = NodeSettings(
+        sp=node.sp,
+        provider_bic=node.provider_bic,
+        ledger=trial_ledger_settings(first_port),
+        clients=clients,
+        processes=1,
+    )
+    master_data = (
+        read_toml(plan, SetupError) if plan is not None else _network(node).model_dump(exclude_none=True)
+    )
+    create_single_node(folder, _plan(master_data, {client.institution for client in clients}), settings)
+    for client in clients:
+        assert isinstance(client.link, CopiesLinkSettings)
+        for one in (client.link.sent_folder, client.link.answered_folder):
+            one.mkdir(mode=0o700, parents=True, exist_ok=True)
+    return clients
+
+
+def _copied(client: ClientSettings, folder: Path) -> ClientSettings:
+    """Return the client's settings with its format and mappings, but no way to reach the client."""
+    link = CopiesLinkSettings(
+        sent_folder=folder / "copies" / client.name / "sent",
+        answered_folder=folder / "copies" / client.name / "answered",
+        comp_id=get_comp_id(client),
+    )
+    alone = {"xsd_folder": None, "backup": False}  # the format has the first; there is no other SP
+    return client.model_copy(update={"format": client.whole_format, "link": link, **alone})
+
+
+def _network(node: NodeSettings) -> Network:
+    """The network with the rules that hold today; as it was founded, where the node has not run yet."""
+    if not (node.data_folder / STORE_FILE).exists():
+        return load_network(node.network_file)
+    with open_reader(node) as view:
+        register = view.register
+        now, last = register.now, decrypted_table.last_position(view.connection)
+        today: date = datetime.now(ZoneInfo(now.time_zone)).date()
+        relationships = tuple(
+            one.model_copy(
+                update={"rules": register.rules_for(one.broker, one.investor, today, max(last, 0) + 1)}
+            )
+            for one in now.relationships
+        )
+        chosen = [one.contract for one in register.contracts.all if one.contract]
+        contract = chosen[-1].partition(":")[0] if now.markets else now.contract  # the first may know none
+        return copy_network(now, relationships=relationships, contract=contract)
+
+
+def _plan(known: Mapping[str, Any], leis: Collection[str]) -> dict[str, Any]:
+    """Build the shadow's plan from these institutions' master data. Raises SettingsError if unknown."""
+    institutions = known.get("institutions", ())
+    if strange := sorted(set(leis) - {one.get("lei") for one in institutions}):
+        raise SettingsError(f"{strange[0]} is not among the institutions: add it, or leave its client out")
+    relationships = [
+        one for one in known.get("relationships", ()) if {one.get("broker"), one.get("investor")} & set(leis)
+    ]
+    wanted = {*leis, *(one.get(role) for one in relationships for role in ("broker", "investor"))}
+    return {
+        **{name: value for name, value in known.items() if name not in _OF_MEMBERS},
+        "name": SHADOW,
+        "shadow": True,
+        "replicas": 1,
+        "institutions": [_without_keys(one) for one in institutions if one.get("lei") in wanted],
+        "relationships": relationships,
+        "funds": [one for one in known.get("funds", ()) if one.get("investor") in wanted],
+    }
+
+
+def _without_keys(institution: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in institution.items() if name not in _KEYS}

@@ -1,0 +1,10 @@
+"""Operating a node: monitoring, governance, proofs, recovery and backup.
+
+Each part imports only the parts above it.
+
+monitoring   metrics for Prometheus, and alarm notifications
+governance   proposals that operators and institutions sign and submit
+proofs       proofs for outsiders that an entry is on the ledger
+recovery     restores a lost store, and rebuilds a lost stream
+backup       encrypted backups, restores from them, and archive files of old days
+"""

@@ -1,0 +1,221 @@
+"""Back up a node, which may be running: its settings, keys and a snapshot of its store."""
+
+import fcntl
+import shutil
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from datetime import UTC, datetime
+from os.path import normpath
+from pathlib import Path, PurePosixPath
+
+from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
+
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.output_model import OutputModel
+from node.core.base.private_file import chown_to_folder_owner
+from node.core.store.connections import connect
+from node.core.store.store import STORE_FILE, read_store
+from node.operations.backup.vault import KEYS_KEPT, Vault, VaultError, create_vault, read_vault_header
+from node.pipeline.clients.settings_files import files_named_in, named_files
+from node.pipeline.replica.replica import head
+
+PIECE_BYTES = 1 << 20
+COPY, LOCK = "backup-copy.db", "backup-lock"
+FOLDERS = ("clients", "keys", "mappings", "people")
+OF_MQTT = ("*.json", "broker/*.password")  # what has arrived, and the passwords of clients
+_STORE = PurePosixPath("data", STORE_FILE)
+
+Progress = Callable[[int, int], None]
+"""A callback that receives the bytes done and the total."""
+
+
+class BackupFile(OutputModel):
+    """A file in a backup. path: within the node's folder. pieces: the names of its chunks, in order."""
+
+    path: str
+    mode: int
+    pieces: tuple[str, ...]
+
+
+class BackupManifest(OutputModel):
+    """The list of a backup's files. sequence, size, root: the ledger's head when it was taken."""
+
+    at: datetime
+    sp: str
+    sequence: int
+    size: int
+    root: str
+    files: tuple[BackupFile, ...]
+
+
+class BackupReport(OutputModel):
+    """The result of taking a backup. bytes: the node's size. new_bytes: the vault's growth.
+
+    forgotten: the number of old backups deleted. elsewhere: configured paths outside the node's folder, which
+    are not backed up.
+    """
+
+    backup: str
+    sequence: int
+    files: int
+    bytes: int
+    new_bytes: int
+    forgotten: int
+    seconds: float
+    elsewhere: tuple[str, ...] = ()
+
+
+def take_backup(
+    settings: NodeSettings,
+    folder: Path,
+    target: Path,
+    reader: MLKEM768X25519PublicKey | None,
+    *,
+    keep: int | None = None,
+    progress: Progress = lambda _, __: None,
+) -> BackupReport:
+    """Back up the node in `folder` into the vault `target`, creating it for `reader`'s key if needed.
+
+    keep: how many backups to retain. Raises VaultError, StoreError.
+    """
+    began, folder = time.monotonic(), Path(normpath(folder))  # what lies in it is found by its path
+    if not settings.data_folder.exists():
+        raise VaultError(f"{folder} has no store yet: start the node once with `yakujo run`")
+    with _alone(settings.data_folder / LOCK):
+        return _take(settings, folder, _vault(settings, target, reader), keep, progress, began)
+
+
+def _take(
+    settings: NodeSettings, folder: Path, vault: Vault, keep: int | None, progress: Progress, began: float
+) -> BackupReport:
+    copy = settings.data_folder / COPY
+    try:
+        at = _copied(settings.data_folder / STORE_FILE, copy)
+        sources = {**dict(_files(settings, folder)), _STORE: copy}
+        whole, done, new = sum(path.stat().st_size for path in sources.values()), 0, 0
+        files = []
+        for name, path in sources.items():
+            pieces = []
+            for piece in _pieces(path):
+                piece_name, grown = vault.put(piece)
+                pieces.append(piece_name)
+                done, new = done + len(piece), new + grown
+                progress(done, whole)
+            mode = 0o600 if path == copy else path.stat().st_mode & 0o777
+            files.append(BackupFile(path=str(name), mode=mode, pieces=tuple(pieces)))
+    finally:
+        copy.unlink(missing_ok=True)
+    sequence, size, root = at
+    now = datetime.now(UTC)
+    made = BackupManifest(at=now, sp=settings.sp, sequence=sequence, size=size, root=root, files=tuple(files))
+    name_of_backup = f"{now:%Y%m%dT%H%M%S%fZ}"
+    vault.put_manifest(name_of_backup, made.model_dump_json().encode())
+    return BackupReport(
+        backup=name_of_backup,
+        sequence=sequence,
+        files=len(files),
+        bytes=done,
+        new_bytes=new,
+        forgotten=_forget(vault, keep),
+        seconds=round(time.monotonic() - began, 1),
+        elsewhere=_elsewhere(settings, folder),
+    )
+
+
+def read_manifest(vault: Vault, backup: str) -> BackupManifest:
+    """Read a backup's manifest from a vault. Raises VaultError."""
+    return BackupManifest.model_validate_json(vault.get_manifest(backup))
+
+
+def _vault(settings: NodeSettings, target: Path, reader: MLKEM768X25519PublicKey | None) -> Vault:
+    kept, card = settings.data_folder / KEYS_KEPT, read_vault_header(target)
+    if card is None:
+        if reader is None:
+            raise VaultError(f"{target} is no vault yet: name who can restore from it, with --reader")
+        _, key = create_vault(target, reader)
+        vault = Vault(target, key)
+        vault.save_key(settings.data_folder)
+        return vault
+    try:
+        return Vault(target, (kept / card.id).read_bytes())
+    except FileNotFoundError as error:
+        raise VaultError(f"{target} is the vault of another node: choose an empty directory") from error
+
+
+@contextmanager
+def _alone(lock: Path) -> Iterator[None]:
+    """Lock out other backups, which would delete this one's chunks. Raises VaultError."""
+    with lock.open("wb") as opened:
+        chown_to_folder_owner(lock)
+        try:
+            fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError as error:
+            raise VaultError("another backup of this node is being taken: wait for its end") from error
+        yield
+
+
+def _copied(store: Path, copy: Path) -> tuple[int, int, str]:
+    """Copy a snapshot of the store, and return its ledger's head."""
+    if shutil.disk_usage(store.parent).free < 2 * store.stat().st_size:
+        raise VaultError(f"{store.parent} has no room for a second copy of the store: make room")
+    copy.unlink(missing_ok=True)
+    copy.touch(mode=0o600)
+    with closing(read_store(store)) as source, closing(connect(copy, "rwc")) as target:
+        source.backup(target)
+        target.execute("PRAGMA journal_mode = DELETE")
+        at = head(target)
+        return at.sequence, at.size, at.root
+
+
+def _files(settings: NodeSettings, folder: Path) -> Iterator[tuple[PurePosixPath, Path]]:
+    """The node's other files, by their places in its folder."""
+    for path in sorted(folder.glob("*.toml")):
+        yield PurePosixPath(path.name), path
+    trees = {PurePosixPath(name): folder / name for name in FOLDERS}
+    trees |= {PurePosixPath("keys"): settings.keys_folder}
+    trees |= {PurePosixPath("data", name): settings.data_folder / name for name in ("fix", "layouts")}
+    for named in _named(settings):
+        if named.is_relative_to(folder):
+            trees.setdefault(PurePosixPath(named.relative_to(folder)), named)
+    for place, tree in trees.items():
+        if tree.is_file():
+            yield place, tree
+        for path in sorted(tree.rglob("*")):
+            if path.is_file():
+                yield place / path.relative_to(tree), path
+    mqtt = settings.data_folder / "mqtt"
+    for path in sorted(path for pattern in OF_MQTT for path in mqtt.glob(pattern)):
+        yield PurePosixPath("data", "mqtt") / path.relative_to(mqtt), path
+
+
+def _named(settings: NodeSettings) -> Iterator[Path]:
+    """Yield the configured paths that the node needs, except the secrets that unlock its keys."""
+    parts = (settings.ledger, settings.alarms, settings.telemetry)
+    files = (*named_files(settings), *(file for part in parts for file in files_named_in(part)))
+    own = (Path(client.mappings) for client in settings.clients if Path(client.mappings).is_absolute())
+    for path in (settings.network_file, *files, *own):
+        yield Path(normpath(path))
+
+
+def _elsewhere(settings: NodeSettings, folder: Path) -> tuple[str, ...]:
+    kept = (folder, Path(normpath(settings.keys_folder)))
+    found = {str(path) for path in _named(settings) if not any(map(path.is_relative_to, kept))}
+    return tuple(sorted(found))
+
+
+def _pieces(path: Path) -> Iterator[bytes]:
+    with path.open("rb") as file:
+        while piece := file.read(PIECE_BYTES):
+            yield piece
+
+
+def _forget(vault: Vault, keep: int | None) -> int:
+    backups = vault.list_backups()
+    old = backups[:-keep] if keep else []
+    if old:
+        used = (
+            name for one in backups[len(old) :] for f in read_manifest(vault, one).files for name in f.pieces
+        )
+        vault.prune(old, used)
+    return len(old)

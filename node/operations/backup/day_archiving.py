@@ -1,0 +1,347 @@
+"""Move a past day's raw messages, deliveries and blocks into one encrypted file, freeing the store's space.
+
+The file is written, synced and read back before the store records it. Only then is each item read from the
+file, compared, and emptied in the store, in batches. After a kill each item is in the store, the file or
+both, and the next night continues. Undelivered answers, parts that wait for others, and each member's newest
+block stay in the store.
+"""
+
+import hashlib
+import hmac
+import os
+import secrets
+import sqlite3
+import zlib
+from collections.abc import Callable, Iterator
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from functools import partial
+from itertools import count
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+import structlog
+
+from adapters.durable_files import sync_folder
+from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
+from node.consortium.setup.settings import ArchivedDaysSettings, NodeSettings
+from node.core.base.box_cipher import KEY_BYTES, BoxCipher
+from node.core.ledger.tree import root
+from node.core.store import archive_table, delivery_table, raw_table
+from node.core.store.archived_days import (
+    BLOCKS,
+    CONTENTS,
+    KINDS,
+    NUMBERS,
+    ArchivedDay,
+    ArchivedDayError,
+    ArchivedDayReader,
+    box_name,
+    hash_file,
+)
+from node.core.store.connections import connect
+from node.core.store.store import STORE_FILE, Store, fetch_all, read_store
+from node.operations.backup.background_work import ThrottledRunner
+
+DRAFT = "old-day.db"  # in the data folder: the file while it is being made
+ROWS_AT_ONCE = 500  # that one transaction of the node empties
+BYTES_AT_ONCE = 2**21
+_TIMES = {"raw": "received", "delivery": "queued", BLOCKS: "time"}
+_COPIED_BYTES = 2**20
+
+# The rows that may be archived. The others are still needed: to put the parts of a message together, to
+# publish what a lost ledger lacks, and to deliver.
+_IS_ON_LEDGER = "id IN (SELECT raw FROM submission JOIN said USING (source) WHERE raw = id)"
+_IS_DONE = f"CASE state WHEN 'ordered' THEN {_IS_ON_LEDGER} ELSE state = 'answered' END"
+_MAY_GO = {
+    "raw": f"sealed_key IS NULL AND length(bytes) > 0 AND {_IS_DONE} AND id NOT IN (SELECT raw FROM part)",  # noqa: S608 - constants
+    "delivery": "sealed_key IS NULL AND length(bytes) > 0 AND delivered IS NOT NULL",
+    BLOCKS: "length(block) > 0",
+}
+
+log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class DayToArchive:
+    """A day that is due for archiving. after, upto: its row id range per table. newest: blocks that stay."""
+
+    date: date
+    after: dict[str, int]
+    upto: dict[str, int]
+    newest: frozenset[int]
+
+
+class ArchiveFolderMissingError(ArchivedDayError):
+    """The folder for archived days is unreadable or not mounted."""
+
+
+async def archive_next_day(
+    settings: NodeSettings, wanted: ArchivedDaysSettings, zone: ZoneInfo, store: Store, today: date
+) -> date | None:
+    """Archive the oldest day that is due, or finish a begun one. Return its date; None if none is due.
+
+    Raises ArchiveFolderMissingError, ArchivedDayError, StoreError, OSError, sqlite3.Error.
+    """
+    gently, path = ThrottledRunner(), settings.data_folder / STORE_FILE
+    begun = await gently.run(partial(_find_unfinished, path, wanted.folder))
+    if begun is None:
+        oldest = today - timedelta(days=wanted.after_days)
+        row = await gently.run(partial(_write_next_day, settings, wanted.folder, zone, oldest, gently.pause))
+        if row is None:
+            return None
+        insert = f"INSERT INTO sealed_day VALUES ({', '.join('?' * len(row))})"  # noqa: S608 - places alone
+        await store.write(lambda connection: connection.execute(insert, row).rowcount)
+        begun = await gently.run(partial(_find_unfinished, path, wanted.folder))
+        assert begun is not None, "it has just been recorded"
+    day, messages_key, first_after = begun
+    emptied = 0
+    for kind in KINDS:
+        after = first_after[kind]
+        while rows := await gently.run(
+            partial(_compared, path, day, messages_key, kind, after, gently.pause)
+        ):
+            emptied += await store.write(partial(_empty, kind=kind, rows=rows))
+            after = rows[-1][1]
+    await store.write(partial(_finish, day=day.day))
+    log.info("an old day is sealed", day=day.day, file=day.file, bytes=day.size, moved=emptied)
+    return date.fromisoformat(day.day)
+
+
+def _find_unfinished(path: Path, folder: Path) -> tuple[ArchivedDay, bytes, dict[str, int]] | None:
+    """Return the day that is recorded but not yet emptied in the store. Raises ArchiveFolderMissingError.
+
+    Also return its master key for messages, and the previous day's last row ids.
+    """
+    with closing(read_store(path)) as connection, closing(ArchivedDayReader(connection)) as days:
+        known = days.all()
+        _check_folder(folder, known)
+        rows = fetch_all(
+            connection, "SELECT day, messages_key FROM sealed_day WHERE messages_key IS NOT NULL"
+        )
+        for name, messages_key in rows:
+            at = [day.day for day in known].index(name)
+            return known[at], messages_key, known[at - 1].upto if at else dict.fromkeys(KINDS, 0)
+    return None
+
+
+def _write_next_day(
+    settings: NodeSettings, folder: Path, zone: ZoneInfo, oldest: date, pause: Callable[[], None]
+) -> tuple[object, ...] | None:
+    """Write the file of the next day up to `oldest`, and return its row for the store."""
+    draft = settings.data_folder / DRAFT
+    with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
+        day = _next_day(connection, zone, oldest)
+        if day is None:
+            return None
+        size = _size_after(connection, day.upto[BLOCKS])
+        key, messages_key = secrets.token_bytes(KEY_BYTES), secrets.token_bytes(KEY_BYTES)
+        checkpoint = (size, root(connection, size).hex())
+        try:
+            _write(connection, draft, day, (key, messages_key), pause)
+            path, digest = _published(draft, folder, f"{settings.sp}-{day.date}", pause)
+        finally:
+            draft.unlink(missing_ok=True)
+        upto = (day.upto[kind] for kind in KINDS)
+        size_of_file = path.stat().st_size
+        return (str(day.date), path.name, digest, size_of_file, key, messages_key, *upto, *checkpoint)
+
+
+def _check_folder(folder: Path, known: list[ArchivedDay]) -> None:
+    """Raise ArchiveFolderMissingError if the folder is missing or looks like an unmounted share.
+
+    A single lost file does not stop later days from being archived.
+    """
+    fault = find_folder_problem(folder)
+    if not fault and known and not any((folder / day.file).exists() for day in reversed(known)):
+        fault = f"{folder} lacks {known[-1].file}: mount the folder of [old_days], or bring the file back"
+    if fault:
+        raise ArchiveFolderMissingError(fault)
+
+
+def find_folder_problem(folder: Path) -> str:
+    """Return why the folder for archived days cannot be read, with the remedy; empty if it can."""
+    try:
+        next(folder.iterdir(), None)
+    except OSError as error:
+        return f"{folder} cannot be read ({error.strerror}): make or mount the folder of [old_days]"
+    return ""
+
+
+def _next_day(connection: sqlite3.Connection, zone: ZoneInfo, oldest: date) -> DayToArchive | None:
+    """Return the first unarchived day that has data, unless it is later than `oldest`."""
+    query = "SELECT raws, deliveries, blocks FROM sealed_day ORDER BY day DESC LIMIT 1"
+    after: dict[str, int] = dict(zip(KINDS, next(iter(fetch_all(connection, query)), (0, 0, 0)), strict=True))
+    began = [first for kind in KINDS if (first := _time_after(connection, kind, after[kind])) is not None]
+    if not began:
+        return None
+    day = from_microseconds(min(began)).astimezone(zone).date()
+    if day > oldest:
+        return None
+    ends = to_microseconds(datetime.combine(day + timedelta(days=1), datetime.min.time(), zone))
+    upto = {kind: _last_before(connection, kind, after[kind], ends) for kind in KINDS}
+    newest = fetch_all(
+        connection,
+        "SELECT (SELECT sequence FROM main.archive WHERE sp = member.sp AND fault IS NULL"
+        " ORDER BY seq DESC LIMIT 1)"
+        " FROM (SELECT DISTINCT sp FROM main.archive WHERE sp IS NOT NULL) AS member",
+    )
+    return DayToArchive(day, after, upto, frozenset(row[0] for row in newest))
+
+
+def _time_after(connection: sqlite3.Connection, kind: str, after: int) -> int | None:
+    number, at = NUMBERS[kind], _TIMES[kind]  # ledger time is 0 until most members have published
+    query = f"SELECT {at} FROM main.{kind} WHERE {number} > ? AND {at} > 0"  # noqa: S608 - constants
+    row = connection.execute(f"{query} ORDER BY {number} LIMIT 1", (after,)).fetchone()
+    return row[0] if row is not None else None
+
+
+def _last_before(connection: sqlite3.Connection, kind: str, after: int, ends: int) -> int:
+    """The last number before the first row of another day."""
+    number = NUMBERS[kind]
+    query = f"SELECT {number} FROM main.{kind} WHERE {number} > ? AND {_TIMES[kind]} >= ?"  # noqa: S608 - constants
+    row = connection.execute(f"{query} ORDER BY {number} LIMIT 1", (after, ends)).fetchone()
+    if row is not None:
+        return int(row[0]) - 1
+    (last,) = connection.execute(f"SELECT MAX({number}) FROM main.{kind}").fetchone()  # noqa: S608 - as above
+    return int(last or 0)
+
+
+def _size_after(connection: sqlite3.Connection, sequence: int) -> int:
+    row = connection.execute("SELECT first + entries FROM archive WHERE sequence = ?", (sequence,)).fetchone()
+    return int(row[0]) if row is not None else 0
+
+
+def _numbers(connection: sqlite3.Connection, kind: str, after: int, upto: int) -> list[int]:
+    """The next rows that may go."""
+    number = NUMBERS[kind]
+    query = f"SELECT {number} FROM main.{kind} WHERE {number} > ? AND {number} <= ? AND {_MAY_GO[kind]}"  # noqa: S608 - constants
+    return [
+        row[0]
+        for row in fetch_all(connection, f"{query} ORDER BY {number} LIMIT ?", after, upto, ROWS_AT_ONCE)
+    ]
+
+
+def _content(connection: sqlite3.Connection, kind: str, number: int) -> bytes:
+    query = f"SELECT {CONTENTS[kind]} FROM main.{kind} WHERE {NUMBERS[kind]} = ?"  # noqa: S608 - constants
+    row = connection.execute(query, (number,)).fetchone()
+    return row[0] if row is not None else b""  # destroyed in the meantime
+
+
+def _key(messages_key: bytes, kind: str, number: int) -> bytes:
+    """The key of one message."""
+    return hmac.digest(messages_key, box_name(kind, number).encode(), hashlib.sha256)
+
+
+def _write(
+    connection: sqlite3.Connection,
+    draft: Path,
+    day: DayToArchive,
+    keys: tuple[bytes, bytes],
+    pause: Callable[[], None],
+) -> None:
+    """Make the file of a day, in the data folder."""
+    draft.unlink(missing_ok=True)
+    draft.touch(mode=0o600)
+    key, messages_key = keys
+    with closing(connect(draft)) as file:
+        file.execute("PRAGMA journal_mode = OFF")
+        file.execute("PRAGMA synchronous = OFF")  # it is synced where it will lie
+        file.execute("BEGIN")
+        for kind in KINDS:
+            file.execute(f"CREATE TABLE {kind} (number INTEGER PRIMARY KEY, box BLOB NOT NULL) STRICT")
+            for number in _all_numbers(connection, kind, day, pause):
+                own = key if kind == BLOCKS else _key(messages_key, kind, number)
+                packed = zlib.compress(_content(connection, kind, number))
+                row = (number, BoxCipher(own).closed(packed, box_name(kind, number)))
+                file.execute(f"INSERT INTO {kind} VALUES (?, ?)", row)  # noqa: S608 - a constant
+        file.execute("COMMIT")
+
+
+def _all_numbers(
+    connection: sqlite3.Connection, kind: str, day: DayToArchive, pause: Callable[[], None]
+) -> Iterator[int]:
+    after = day.after[kind]
+    while numbers := _numbers(connection, kind, after, day.upto[kind]):
+        yield from (number for number in numbers if kind != BLOCKS or number not in day.newest)
+        after = numbers[-1]
+        pause()
+
+
+def _published(draft: Path, folder: Path, name: str, pause: Callable[[], None]) -> tuple[Path, bytes]:
+    """Copy the file to its folder under a free name, and read it back; its path and digest.
+
+    It is written once and never renamed, as write-once storage wants it. Raises ArchivedDayError, OSError.
+    """
+    names = (f"{name}{f'-{number}' if number > 1 else ''}.sealed" for number in count(1))
+    path = next(folder / each for each in names if not (folder / each).exists())
+    try:
+        digest = _copied(draft, path, pause)
+        is_whole = hash_file(path, pause) == digest
+    except BaseException:
+        _give_up(path)
+        raise
+    if not is_whole:
+        _give_up(path)
+        raise ArchivedDayError(f"{path} does not give back what was written: check the disk that it lies on")
+    return path, digest
+
+
+def _copied(draft: Path, path: Path, pause: Callable[[], None]) -> bytes:
+    """Copy a file, and have it on disk; its digest."""
+    written = hashlib.sha256()
+    target_file = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    with draft.open("rb") as source, os.fdopen(target_file, "wb") as target:
+        while piece := source.read(_COPIED_BYTES):
+            target.write(piece)
+            written.update(piece)
+            pause()
+        target.flush()
+        os.fsync(target.fileno())
+        os.posix_fadvise(target.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # it is to be read from the disk
+    sync_folder(path.parent)
+    return written.digest()
+
+
+def _give_up(path: Path) -> None:
+    """Remove an unrecorded file, if the storage allows it."""
+    with suppress(OSError):
+        path.unlink(missing_ok=True)
+
+
+ArchivedRow = tuple[bytes | None, int]
+"""The key that an archived row keeps, and its id."""
+
+
+def _compared(
+    path: Path, day: ArchivedDay, messages_key: bytes, kind: str, after: int, pause: Callable[[], None]
+) -> list[ArchivedRow]:
+    """Return the next rows whose content in the file equals that in the store."""
+    found: list[ArchivedRow] = []
+    with closing(read_store(path)) as connection, closing(ArchivedDayReader(connection)) as days:
+        while not found and (numbers := _numbers(connection, kind, after, day.upto[kind])):
+            volume = 0
+            for number in numbers:
+                key = day.key if kind == BLOCKS else _key(messages_key, kind, number)
+                content = _content(connection, kind, number)
+                if content and days.read_from_day(day, kind, number, key) == content:
+                    found.append((None if kind == BLOCKS else key, number))
+                    volume += len(content)
+                if volume > BYTES_AT_ONCE:
+                    break
+            after = numbers[-1]
+            pause()
+    return found
+
+
+def _empty(connection: sqlite3.Connection, kind: str, rows: list[ArchivedRow]) -> int:
+    """Empty these rows in the store. A delivery that is queued again keeps its content."""
+    if kind == BLOCKS:
+        return archive_table.empty_sealed(connection, [sequence for _, sequence in rows])
+    return (raw_table.empty_sealed if kind == "raw" else delivery_table.empty_sealed)(connection, rows)
+
+
+def _finish(connection: sqlite3.Connection, day: str) -> None:
+    """Delete the day's master key, so that only each message's own key can decrypt it."""
+    connection.execute("UPDATE sealed_day SET messages_key = NULL WHERE day = ?", (day,))

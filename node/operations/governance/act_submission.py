@@ -1,0 +1,335 @@
+"""Queue governance acts and other public entries in the outbox from a command, and await their outcome.
+
+A running node publishes them within a second; a stopped node does so at its next start.
+"""
+
+import datetime
+import sqlite3
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from functools import cache, partial
+from pathlib import Path
+from typing import TypeVar
+from zoneinfo import ZoneInfo
+
+from adapters.errors import YakujoError
+from node.consortium.encryption.document import PrivateDocument
+from node.consortium.network.act import (
+    AdmitInstitution,
+    AdmitMember,
+    GovernanceAct,
+    InstitutionStatement,
+    encode_act,
+    proposal_id,
+)
+from node.consortium.network.act_descriptions import SHORT_DIGITS, describe_act, shorten_description
+from node.consortium.network.network_file import Member
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.consortium.setup.data_folder import is_running, lock_data_folder
+from node.consortium.setup.settings import NodeSettings, SettingsError
+from node.core.base.output_model import OutputModel
+from node.core.keys.identity import verify_statement
+from node.core.ledger.entry import ActEntry, Entry
+from node.core.rules.needed_version import find_version_problem
+from node.core.store.connections import connect
+from node.core.store.seal import seal_path
+from node.core.store.store import STORE_FILE, StoreError, close_store, fetch_all, open_store
+from node.core.store.write_lock import WriteLock
+from node.operations.governance.documents import document_entries
+from node.pipeline.publishing.outbox import is_queued, queue_public
+from node.pipeline.replica.replica import head
+from node.reporting.inspection.store_reader import StoreReader, open_reader
+
+ATTEMPTS = 3
+BUSY_SECONDS = 10.0
+LOOK_SECONDS = 0.1
+
+Found = TypeVar("Found")
+
+
+class ActSubmissionError(YakujoError):
+    """Raised when a governance act or entry was not submitted; the message says why."""
+
+
+class NoMemberError(ActSubmissionError):
+    """Raised when this node's service provider is not a member, and so cannot submit."""
+
+
+class IneffectiveActError(ActSubmissionError):
+    """Raised when a governance act would have no effect, as far as this node knows."""
+
+
+class ActOutcome(OutputModel):
+    """The outcome of a submitted governance act.
+
+    position: on the ledger; None while in the outbox. in_effect: it applies from there on. proposal, voted,
+    needed: an open vote's id, its voters and the number required. fault: why the act has no effect.
+    """
+
+    act: str
+    position: int | None = None
+    in_effect: bool = False
+    proposal: str | None = None
+    voted: tuple[str, ...] = ()
+    needed: int | None = None
+    fault: str | None = None
+
+
+class ActListOutcome(ActOutcome):
+    """The outcome of a list submitted as several acts. Position and votes are those of the last part.
+
+    in_effect: all parts apply. fault: the first of any part. parts: the outcome of each.
+    """
+
+    parts: tuple[ActOutcome, ...]
+
+
+def submit_act(
+    settings: NodeSettings, act: GovernanceAct, wait_seconds: float, document: PrivateDocument | None = None
+) -> ActOutcome:
+    """Submit a governance act, after the document that it names, and wait for it if the node runs.
+
+    Raises ActSubmissionError, DocumentSubmissionError, StoreError.
+    """
+    [found] = submit_acts(settings, [act], wait_seconds, document)
+    return found
+
+
+def submit_acts(
+    settings: NodeSettings,
+    acts: Sequence[GovernanceAct],
+    wait_seconds: float,
+    document: PrivateDocument | None = None,
+) -> list[ActOutcome]:
+    """Submit governance acts in order and return their outcomes. If one would fail, submit none."""
+    with open_reader(settings) as view:
+        _check(view, acts)
+        before = [entry for act in acts for entry in document_entries(view, act, document)]
+        (after,) = view.connection.execute("SELECT COALESCE(MAX(position), -1) FROM act").fetchone()
+        entries = [ActEntry(encode_act(act)) for act in acts]
+        new = [entry for entry in entries if not is_queued(view.connection, entry)]
+    if new:
+        _queue(settings, [*before, *new])
+    found: list[ActOutcome] = []
+
+    def landed() -> bool | None:
+        with open_reader(settings) as view:
+            register = cache(partial(load_network_state, view.connection, view.network))
+            while len(found) < len(acts) and (one := _landed(view, register, acts[len(found)], after)):
+                found.append(one)
+        return len(found) == len(acts) or None
+
+    _awaited(settings, landed, wait_seconds)
+    return [*found, *(ActOutcome(act=describe_act(act)) for act in acts[len(found) :])]
+
+
+def submit_entries(settings: NodeSettings, entries: Sequence[Entry], wait_seconds: float) -> bool:
+    """Submit public entries; return whether they reached the ledger.
+
+    Raises ActSubmissionError, StoreError.
+    """
+    with open_reader(settings) as view:
+        _check_member(view, load_network_state(view.connection, view.network))
+    _queue(settings, entries)
+
+    def landed() -> bool | None:
+        with open_reader(settings) as view:
+            return not any(is_queued(view.connection, entry) for entry in entries) or None
+
+    return bool(_awaited(settings, landed, wait_seconds))
+
+
+def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
+    """Raise if an act would have no effect as far as this node knows, before it reaches the ledger."""
+    register = load_network_state(view.connection, view.network)
+    _check_member(view, register)
+    today = datetime.datetime.now(ZoneInfo(view.network.time_zone)).date()
+    for position, act in enumerate(acts, start=head(view.connection).size):
+        try:
+            register.apply(view.settings.sp, act, position, today)
+        except ActRejectedError as error:
+            raise IneffectiveActError(f"it would have no effect: {error}{_remedy(register, act)}") from error
+        _check_rules(register, act, position)
+
+
+def _check_rules(register: NetworkState, act: GovernanceAct, position: int) -> None:
+    chosen = register.contracts.at(position).contract
+    for relationship in act.relationships if isinstance(act, AdmitInstitution) else ():
+        if text := find_version_problem(relationship.rules, chosen):
+            raise IneffectiveActError(text)
+
+
+def _remedy(register: NetworkState, act: GovernanceAct) -> str:
+    """What to do about a card or a statement that does not count."""
+    if isinstance(act, AdmitMember):
+        return _remedy_of_card(register, act.member)
+    if (
+        not isinstance(act, InstitutionStatement)
+        or (institution := register.now.by_lei.get(act.institution)) is None
+    ):
+        return ""
+    if act.number != (number := register.next_number(institution.lei)):
+        return f". If it is not on the ledger yet, sign it again with --number {number}"
+    if not verify_statement(institution.identity_key, act.bytes_to_sign(register.id.hex()), act.signature):
+        return ". Sign it with the identity that `yakujo members` shows"
+    return ""
+
+
+def _remedy_of_card(register: NetworkState, member: Member) -> str:
+    """A member that has another key, and a former one that comes back, need a new key."""
+    used = register.past_keys(member.sp)
+    if register.is_member(member.sp):
+        return "" if member.signing_key == used[-1] else ". To replace its key, use `yakujo replace-key`"
+    if member.signing_key not in used:
+        return ""
+    return (
+        f". Let {member.sp} make a new one with `yakujo keys renew`, and vote for the card that this writes"
+    )
+
+
+def _check_member(view: StoreReader, register: NetworkState) -> None:
+    sp = view.settings.sp
+    if not register.is_member(sp):
+        raise NoMemberError(
+            f"{sp} is not a member, as far as this node has read the ledger: ask a member to submit it"
+        )
+
+
+def _queue(settings: NodeSettings, entries: Sequence[Entry]) -> None:
+    """Bring entries into the outbox, in one transaction that is on disk when this returns."""
+    folder = settings.data_folder
+    for _ in range(ATTEMPTS):  # the node may start or end meanwhile
+        queue = _queue_beside if is_running(folder) else _queue_alone
+        if queue(folder, entries):
+            return
+    raise StoreError(f"{folder / STORE_FILE} is being opened or closed: try again in a moment")
+
+
+def _queue_beside(folder: Path, entries: Sequence[Entry]) -> bool:
+    """Write beside the running node; False where it has just closed its store, which must stay as it is."""
+    path = folder / STORE_FILE
+    with WriteLock(folder, BUSY_SECONDS):
+        if seal_path(path).exists():
+            return False
+        with closing(connect(path)) as connection, _transaction(connection):
+            connection.execute("PRAGMA wal_autocheckpoint = 0")  # only the node checkpoints the log
+            for entry in entries:
+                queue_public(connection, entry)
+    return True
+
+
+def _queue_alone(folder: Path, entries: Sequence[Entry]) -> bool:
+    """Write in the place of a node that does not run; False where it has just been started."""
+    path = folder / STORE_FILE
+    with ExitStack() as stack:
+        try:
+            stack.enter_context(lock_data_folder(folder))
+        except SettingsError:
+            return False
+        stack.enter_context(WriteLock(folder, BUSY_SECONDS))
+        connection = open_store(path)
+        stack.callback(close_store, connection, path)
+        with _transaction(connection):
+            for entry in entries:
+                queue_public(connection, entry)
+    return True
+
+
+@contextmanager
+def _transaction(connection: sqlite3.Connection) -> Iterator[None]:
+    try:
+        connection.execute("PRAGMA synchronous = FULL")
+        connection.execute("BEGIN IMMEDIATE")
+        yield
+        connection.execute("COMMIT")
+    except sqlite3.Error as error:
+        raise StoreError(f"the store cannot be written: {error}; try again in a moment") from error
+    finally:
+        if connection.in_transaction:
+            connection.execute("ROLLBACK")
+
+
+def _awaited(settings: NodeSettings, landed: Callable[[], Found | None], wait_seconds: float) -> Found | None:
+    """What `landed` finds, asked until it finds something; None where that takes too long."""
+    deadline = time.monotonic() + wait_seconds
+    while (found := landed()) is None:
+        if time.monotonic() >= deadline or not is_running(settings.data_folder):
+            return None
+        time.sleep(LOOK_SECONDS)
+    return found
+
+
+def _landed(
+    view: StoreReader, register: Callable[[], NetworkState], act: GovernanceAct, after: int
+) -> ActOutcome | None:
+    """Return the outcome of an act submitted after position `after`; None while it is pending."""
+    rows = fetch_all(
+        view.connection,
+        "SELECT position, in_effect, fault FROM act WHERE sp = ? AND act = ? AND position > ?"
+        " ORDER BY position LIMIT 1",
+        view.settings.sp,
+        encode_act(act).decode(),
+        after,
+    )
+    if not rows:
+        return None
+    ((position, in_effect, fault),) = rows
+    told = ActOutcome(act=describe_act(act), position=position, in_effect=bool(in_effect), fault=fault)
+    name = proposal_id(act)
+    if name is None or in_effect or fault:
+        return told
+    if name not in register().pending:
+        return told
+    said, voted = register().pending[name]
+    return told.model_copy(update={"proposal": name, "voted": voted, "needed": register().needed_for(said)})
+
+
+def describe_outcome(found: ActOutcome) -> str:
+    """Describe the outcome of a governance act for the operator, with any votes still needed."""
+    act = shorten_description(found.act)
+    if found.position is None:
+        return f"{act}: it waits in the outbox; `yakujo members` shows it once it is on the ledger"
+    where = f"{act}: entry {found.position}"
+    if found.fault:
+        return f"{where}, without effect: {found.fault}"
+    if found.in_effect:
+        return f"{where}, in effect from there on"
+    missing = (found.needed or 0) - len(found.voted)
+    votes = f"{missing} more {'votes are' if missing > 1 else 'vote is'} needed"
+    how = f": `yakujo approve {found.proposal[:SHORT_DIGITS]}`" if found.proposal else ""
+    return f"{where}; so far from {', '.join(found.voted)}, {votes}{how}"
+
+
+def combine_outcomes(parts: Sequence[ActOutcome]) -> ActListOutcome:
+    """Combine the outcomes of a list's parts into one outcome."""
+    last = parts[-1]
+    return ActListOutcome(
+        act=f"a list in {len(parts)} parts" if len(parts) > 1 else last.act,
+        proposal=None if len(parts) > 1 else last.proposal,
+        position=last.position,
+        in_effect=all(one.in_effect for one in parts),
+        voted=last.voted,
+        needed=last.needed,
+        fault=next((one.fault for one in parts if one.fault), None),
+        parts=tuple(parts),
+    )
+
+
+def describe_list_outcome(found: ActListOutcome) -> str:
+    """Describe for the operator the outcome of a list that was submitted as several acts."""
+    if len(found.parts) == 1:
+        return describe_outcome(found.parts[0])
+    if lost := [one for one in found.parts if one.fault]:
+        return "\n".join(map(describe_outcome, lost))
+    parts = f"the list has {len(found.parts)} parts"
+    if found.position is None:
+        return f"{parts}: they wait in the outbox; `yakujo members` shows them once they are on the ledger"
+    where = f"{parts}, entries {found.parts[0].position} to {found.position}"
+    if found.in_effect:
+        return f"{where}, in effect from there on"
+    missing = (found.needed or 0) - len(found.voted)
+    votes = f"each needs {missing} more {'votes' if missing > 1 else 'vote'}"
+    how = "Other members propose the same list, or approve each part by its id in `yakujo decisions`"
+    return f"{where}; so far from {', '.join(found.voted)}, {votes}. {how}"

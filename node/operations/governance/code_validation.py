@@ -1,0 +1,108 @@
+"""Detect implausible codes in master data files before they are signed or voted on.
+
+Nodes still accept such codes if they are already on a ledger or in a network file.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, TypeVar
+
+from pydantic import ValidationError
+
+from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from canonical.identifiers import Instrument, LocalCode
+from node.consortium.network.act import (
+    AdmitInstitution,
+    DeclareCodes,
+    DeclareFunds,
+    GovernanceAct,
+    ListSecurities,
+)
+from node.consortium.network.network_file import FundEntry, Network, Security
+
+Checked = TypeVar("Checked", bound=GovernanceAct)
+
+_POWER: Final = re.compile(r"[0-9](?:[.,][0-9]+)?[Ee]\+[0-9]{2,3}")
+_ROUNDED: Final = "is what a spreadsheet has made of a longer code: write all digits of the code"
+
+
+def code_faults(act: GovernanceAct) -> Iterator[str]:
+    """Yield an error, with its place in the file, for each invalid or duplicate code in an act."""
+    match act:
+        case ListSecurities():
+            yield from _of_securities(act.securities)
+            yield from _repeated("securities", ([one.isin, one.japan_code] for one in act.securities))
+        case DeclareFunds():
+            yield from _of_funds(act.funds)
+            accounts = ([one.account, *one.aliases] for one in act.funds)
+            yield from _repeated("funds", ([f"{a.code} ({a.scheme})" for a in one] for one in accounts))
+            stated = {one.account for one in act.funds}
+            for number, account in enumerate(act.closed, start=1):
+                if account in stated:
+                    yield f"closed[{number}]: {account.code} stands under funds too: leave out one of them"
+        case DeclareCodes():
+            yield from _of_institution("codes", act.codes)
+        case AdmitInstitution():
+            yield from _of_institution("institution.codes", act.institution.codes)
+
+
+def normalize_codes(act: Checked) -> Checked:
+    """Return the act with vendor suffixes removed from Japanese security codes: 7203.T becomes 7203."""
+    if not isinstance(act, ListSecurities):
+        return act
+    plain = ({"japan_code": _meant(one.japan_code or "") or one.japan_code} for one in act.securities)
+    securities = tuple(one.model_copy(update=each) for one, each in zip(act.securities, plain, strict=True))
+    return act.model_copy(update={"securities": securities})
+
+
+def plan_faults(network: Network) -> Iterator[str]:
+    """Yield an error for each invalid code in a network being founded. Nodes reject duplicates anyway."""
+    for number, one in enumerate(network.institutions, start=1):
+        yield from _of_institution(f"institutions[{number}].codes", one.codes)
+    yield from _of_securities(network.securities)
+    yield from _of_funds(network.funds)
+
+
+def _of_institution(place: str, codes: Sequence[LocalCode]) -> Iterator[str]:
+    return _rounded((f"{place}[{number}].code", one.code) for number, one in enumerate(codes, start=1))
+
+
+def _of_funds(funds: Sequence[FundEntry]) -> Iterator[str]:
+    for number, fund in enumerate(funds, start=1):
+        place = f"funds[{number}]"
+        yield from _rounded([(f"{place}.account.code", fund.account.code)])
+        aliases = enumerate(fund.aliases, start=1)
+        yield from _rounded((f"{place}.aliases[{at}].code", alias.code) for at, alias in aliases)
+
+
+def _rounded(codes: Iterable[tuple[str, str]]) -> Iterator[str]:
+    return (f"{place}: {code} {_ROUNDED}" for place, code in codes if _POWER.fullmatch(code.strip()))
+
+
+def _of_securities(securities: Sequence[Security]) -> Iterator[str]:
+    for number, one in enumerate(securities, start=1):
+        if one.japan_code is not None and not _meant(one.japan_code):
+            remedy = "write one such as 7203 or 130A, or leave it out"
+            yield (
+                f"securities[{number}].japan_code: {one.japan_code} is not a Japanese security code: {remedy}"
+            )
+
+
+def _meant(code: str) -> str:
+    """A Japanese code, also where vendors write it as 7203.T; empty for none."""
+    try:
+        found = str(CONVERTERS["security_code"].decode(code.strip(), ConverterOptions()))
+        return found if Instrument(japan_code=found).japan_code == found else ""
+    except (ConversionError, ValidationError):
+        return ""
+
+
+def _repeated(place: str, entries: Iterable[Sequence[str | None]]) -> Iterator[str]:
+    """A fault for each code that an entry shares with an earlier one, or has itself twice."""
+    seen: dict[str, int] = {}
+    for number, codes in enumerate(entries, start=1):
+        for code in filter(None, codes):
+            if first := seen.get(code):
+                yield f"{place}[{number}]: {code} stands in {place}[{first}] already: write it once"
+                break
+            seen[code] = number

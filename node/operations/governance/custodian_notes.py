@@ -1,0 +1,136 @@
+"""Build the ledger entries with which commands record custodian instructions and answers."""
+
+import datetime
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
+
+from canonical.encoding import canonical_bytes
+from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.next_step import Standing, taking_back
+from node.consortium.encryption.cipher import new_secret
+from node.consortium.encryption.institution_secrets import encrypt_for_institution
+from node.consortium.network_state.ledger_time import machine_clock, to_local_time
+from node.consortium.setup.cards import SetupError
+from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
+from node.core.store.store import fetch_all
+from node.operations.governance.key_grants import KeyOfDay
+from node.pipeline.replica.replica import head
+from node.pipeline.settlement.instructing_range import (
+    build_end_entry,
+    build_start_entry,
+    load_instructing_range,
+)
+from node.pipeline.settlement.notes import CustodianResponseNote, HandoverInstruction
+from node.pipeline.settlement.records import find_instruction, load_responses
+from node.reporting.inspection.store_reader import StoreReader
+
+_TOLD = """
+    SELECT entry, trade, account, number, instruction.position, latest, standing, instruction
+    FROM instruction JOIN decided USING (position) JOIN day_key USING (key_id)
+    WHERE institution = ? ORDER BY instruction.position, account, number
+"""
+
+
+def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> list[KeyEntry | SealedEntry]:
+    """Build the entries that record a custodian's cancellation, confirmed to `person` by telephone.
+
+    reference: of the instruction or its cancellation. Raises SetupError unless a cancellation is awaited.
+    """
+    record = find_instruction(view.connection, reference)
+    if record is None:
+        raise SetupError(f"no custodian was instructed with the reference {reference}")
+    lei, standing, taken_back = record.institution, record.standing, taking_back(record.instruction).reference
+    if standing not in (Standing.CANCELLING, Standing.KEPT):
+        raise SetupError(f"the instruction {reference} is {standing}: nobody waits for its cancellation")
+    if standing == Standing.KEPT and record.progress.has_moved:
+        raise SetupError(
+            f"all or a part has settled by the instruction {reference}, so no other one takes its place:"
+            " have the institution put the rest right with its custodian"
+        )
+    heard = Reason(text=f"by telephone, says {person}")
+    answer = CustodianAnswer(
+        reference=f"T{taken_back[1:]}",
+        about=taken_back,
+        statuses=(CustodianStatus(stage=Stage.CANCELLED, reasons=(heard,)),),
+    )
+    today = to_local_time(machine_clock(), view.network.time_zone).date()
+    return _sealed(
+        view,
+        lei,
+        today,
+        view.register.institution_reader_keys(lei, today),
+        [CustodianResponseNote(answer=answer)],
+    )
+
+
+def build_instructing_switch(view: StoreReader, lei: str, *, begins: bool) -> DocumentEntry:
+    """Build the entry by which an institution resumes or stops instructing custodians for new trades.
+
+    Raises SetupError if it changes nothing, or this node does not act for the institution.
+    """
+    _check_served(view, lei)
+    span = load_instructing_range(view.connection, lei)
+    if span is None:
+        raise SetupError(f"{view.name_of(lei)} has never instructed: it begins with its custodian's file")
+    if begins == (span.until is None):
+        how = "instructs its custodians already" if begins else "does not instruct custodians any more"
+        raise SetupError(f"{view.name_of(lei)} {how}")
+    size = head(view.connection).size
+    return (
+        build_start_entry(view.register, lei, size) if begins else build_end_entry(view.register, lei, size)
+    )
+
+
+def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[KeyEntry | SealedEntry]:
+    """Build entries that give another SP of an institution all its instructions and their answers.
+
+    They are destroyed with their trades' days there too. Raises SetupError unless this node acts for it.
+    """
+    by_day = dict[datetime.date, list[HandoverInstruction]]()
+    for day, told in _told(view, lei):
+        by_day.setdefault(day, []).append(told)
+    return [one for day, notes in by_day.items() for one in _sealed(view, lei, day, [grantee(day)], notes)]
+
+
+def _told(view: StoreReader, lei: str) -> Iterator[tuple[datetime.date, HandoverInstruction]]:
+    for raw, trade, account, number, position, latest, standing, text in fetch_all(
+        view.connection, _TOLD, lei
+    ):
+        entry = decode_entry(raw)
+        assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
+        # Nodes of earlier releases would pass over a note with the quantity's type.
+        instruction = replace(SettlementInstruction.model_validate_json(text), quantity_type=None, claim=None)
+        yield (
+            entry.day,
+            HandoverInstruction(
+                trade=trade,
+                account=account,
+                number=number,
+                position=position,
+                latest=latest,
+                standing=Standing(standing),
+                instruction=instruction,
+                answers=tuple(load_responses(view.connection, lei, instruction.reference)),
+            ),
+        )
+
+
+def _sealed(
+    view: StoreReader,
+    lei: str,
+    day: datetime.date,
+    readers: Sequence[MLKEM768X25519PublicKey],
+    notes: Sequence[CustodianResponseNote | HandoverInstruction],
+) -> list[KeyEntry | SealedEntry]:
+    _check_served(view, lei)
+    register, sp = view.register, view.settings.sp
+    secret = new_secret(register.id, lei, lei, day, acts=register.acts)
+    return encrypt_for_institution(secret, sp, readers, EntryKind.CUSTODIAN, map(canonical_bytes, notes))
+
+
+def _check_served(view: StoreReader, lei: str) -> None:
+    if lei not in view.register.served_by(view.settings.sp):
+        raise SetupError(f"{view.settings.sp} does not act for {lei}: an SP that does must do this")

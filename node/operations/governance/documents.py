@@ -1,0 +1,116 @@
+"""Handle the document that a governance act names: encrypt it for submission, or read it for approval.
+
+Only the nodes of the two sides can read such a document.
+"""
+
+import tomli_w
+
+from adapters.errors import YakujoError
+from node.consortium.encryption.document import PrivateDocument, encrypt_document
+from node.consortium.encryption.document_store import (
+    has_document,
+    load_document,
+    long_lived_readers,
+    parse_rules_document,
+)
+from node.consortium.network.act import AgreeRules, DocumentAgreement, GovernanceAct
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.rules_history import matches_agreement
+from node.consortium.setup.cards import SetupError
+from node.consortium.setup.key_protection import load_key_protection
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.entry import DocumentEntry
+from node.core.rules.document import RulesDocument
+from node.core.rules.needed_version import find_version_problem
+from node.pipeline.replica.replica import head
+from node.reporting.inspection.store_reader import StoreReader
+
+
+class DocumentSubmissionError(YakujoError):
+    """Raised when an act's document is missing or cannot be submitted; the message says what to do."""
+
+
+def document_entries(
+    view: StoreReader, act: GovernanceAct, document: PrivateDocument | None
+) -> list[DocumentEntry]:
+    """Return the encrypted document entry that must precede an act; none if it needs none or has it.
+
+    Raises DocumentSubmissionError.
+    """
+    if not isinstance(act, DocumentAgreement):
+        if document is not None:
+            raise DocumentSubmissionError("this statement names no document: leave out --document")
+        return []
+    register = load_network_state(view.connection, view.network)
+    is_served = bool(register.served_by(view.settings.sp) & {act.broker, act.investor})
+    if has_document(view.connection, bytes.fromhex(act.document)):
+        return []
+    if document is None:
+        if is_served:
+            raise DocumentSubmissionError(
+                "the document that the statement names is not on the ledger, or this SP cannot read it: "
+                "give the document with --document"
+            )
+        return []  # only the two sides can tell whether it is there
+    if not is_served:
+        raise DocumentSubmissionError(
+            f"{view.settings.sp} acts for neither side, so it may not read the document. Ask an SP of one "
+            "of them to submit both"
+        )
+    _check_is_named(act, document)
+    if text := _in_vain(view, document):
+        raise DocumentSubmissionError(text)
+    return [encrypt_document(document, long_lived_readers(register, act.broker, act.investor))]
+
+
+def _check_is_named(act: DocumentAgreement, document: PrivateDocument) -> None:
+    """Raise DocumentSubmissionError where a document is not the one that an act names, or not of it."""
+    if document.id.hex() != act.document:
+        raise DocumentSubmissionError(
+            "this is not the document that the statement names: give that one with --document"
+        )
+    if isinstance(act, AgreeRules) and not matches_agreement(parse_rules_document(document), act):
+        raise DocumentSubmissionError(
+            "the document does not have the rules that the statement is about, or they are not valid: "
+            "propose them again"
+        )
+
+
+def read_proposed_document(view: StoreReader, act: DocumentAgreement) -> PrivateDocument:
+    """Decrypt and check the document that a proposed act names, for review before approval.
+
+    Raises SetupError if this node cannot read it or it does not match the act; KeyFileError.
+    """
+    ring = KeyRing.load(view.settings.keys_folder, load_key_protection(view.settings))
+    document = load_document(view.connection, view.network.id, ring, bytes.fromhex(act.document))
+    if document is None:
+        raise SetupError(
+            f"this node cannot read the document {act.document[:12]}: its SP acts for neither side, or was "
+            "not granted access. Read and approve the document at a node of the institution's SP"
+        )
+    if isinstance(act, AgreeRules) and not matches_agreement(parse_rules_document(document), act):
+        raise SetupError(
+            f"the document {act.document[:12]} does not have the rules that the proposal is about, or has "
+            "rules that this release does not know: do not approve it"
+        )
+    if text := _in_vain(view, document):
+        raise SetupError(text)
+    return document
+
+
+def _in_vain(view: StoreReader, document: PrivateDocument) -> str | None:
+    """Describe what the rules need that the current matching version lacks; None if nothing."""
+    rules = parse_rules_document(document)
+    chosen = view.register.contracts.at(head(view.connection).size).contract
+    return find_version_problem(rules.rules, chosen) if rules is not None else None
+
+
+def format_document(document: PrivateDocument) -> bytes:
+    """Format a document for reading: rules as TOML (conf/rules.toml), anything else unchanged."""
+    rules = parse_rules_document(document)
+    return document.text if rules is None else format_rules(rules)
+
+
+def format_rules(rules: RulesDocument) -> bytes:
+    """Format a rules document as the TOML that `yakujo propose rules` accepts."""
+    return tomli_w.dumps(rules.model_dump(exclude_none=True, exclude_unset=True)).encode()

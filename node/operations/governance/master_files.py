@@ -1,0 +1,235 @@
+"""Turn files of master data changes into governance acts. They use the syntax of a network file.
+
+A file holds one change, which is one act unless its list is too long (node.operations.governance.long_lists).
+
+A vote: [institution] with [[relationships]], or [[securities]], or [calendar], or [market], or one of
+[[calendars]] as `yakujo calendar make` drafts it. A statement: name, bic and [[codes]], or [[funds]] and
+[[closed]]. Securities and funds may also come as lists (node.operations.governance.master_lists).
+"""
+
+import datetime
+from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+from pydantic import ValidationError
+
+from adapters.file_errors import describe_read_error
+from canonical.rules.timetable import DEADLINES_MAX
+from node.consortium.encryption.document import TEXT_BYTES_MAX, DocumentKind, PrivateDocument
+from node.consortium.network.act import (
+    AdmitInstitution,
+    CorrectEntry,
+    DeclareCodes,
+    DeclareFunds,
+    InstitutionAct,
+    ListSecurities,
+    MembersAct,
+    SetCalendar,
+    SetDeadlines,
+    SetMarket,
+    StartRelationship,
+)
+from node.consortium.network.network_file import Network, NetworkDeadlines, Security
+from node.consortium.setup.cards import SetupError
+from node.consortium.setup.market_clocks import with_clock
+from node.core.base.list_files import is_list_file
+from node.core.base.toml_files import find_close_match
+from node.core.keys.identity import InstitutionIdentity
+from node.core.rules.document import read_rules_toml
+from node.operations.governance.code_validation import code_faults, normalize_codes
+from node.operations.governance.long_lists import FILE_MAX, ListAct, build_list_act, split_act
+from node.operations.governance.master_lists import MasterList, read_fund_list, read_securities
+from node.operations.governance.statements import add_signature, build_document, build_statement, validate_act
+
+DAYS_TO_VOTE = 7
+_FUNDS = frozenset({"funds", "closed"})
+_NAMES = frozenset({"name", "bic", "codes"})
+
+Checked = TypeVar("Checked", AdmitInstitution, ListSecurities, DeclareCodes, DeclareFunds)
+
+
+def load_member_votes(
+    path: Path,
+    since: datetime.date | None = None,
+    *,
+    today: datetime.date | None = None,
+    known: Collection[Security] = (),
+) -> tuple[MembersAct, ...]:
+    """Read a file of shared master data as acts for members to vote on.
+
+    since: a market's first trade date; by default from the file or `today`. known: securities already listed,
+    which are dropped from a long list. Raises SetupError, RulesDocumentError.
+    """
+    act = _common_change(path, since, today)
+    if not isinstance(act, ListSecurities):
+        return (act,)
+    parts = split_act(act, f"{path}: ")
+    if len(parts) == 1:
+        return parts
+    new = tuple(one for one in act.securities if one not in known)
+    if not new:
+        raise SetupError(f"{path}: the network lists all {len(act.securities):,} securities as they are here")
+    return split_act(act.model_copy(update={"securities": new}), f"{path}: ")
+
+
+def _common_change(path: Path, since: datetime.date | None, today: datetime.date | None) -> MembersAct:
+    if since is None and is_list_file(path):
+        return _of_list(path, ListSecurities, {}, "securities", read_securities(path))
+    tree = _alone(read_rules_toml(path))
+    if "market" in tree:
+        return _market(path, tree, since, today or datetime.datetime.now(datetime.UTC).date())
+    if since is not None:
+        raise SetupError(f"{path} has no market: a first trade date is only for that")
+    if "institution" in tree:
+        return _validate_codes(f"{path}: ", _admission(path, tree))
+    if "securities" in tree:
+        return _validate_codes(f"{path}: ", build_list_act(ListSecurities, tree, "securities", f"{path}: "))
+    if "calendar" in tree:
+        return validate_act(SetCalendar, tree, f"{path}: ")
+    _refuse_misspelt(path, tree, ("institution", "securities", "calendar", "market"))
+    known = "institution, securities, calendar or market"
+    raise SetupError(f"{path} has no {known}: members vote only on those")
+
+
+def _admission(path: Path, tree: dict[str, Any]) -> AdmitInstitution:
+    try:
+        return validate_act(AdmitInstitution, tree, f"{path}: ")
+    except SetupError as error:
+        where = "copy it from identity.toml, which `yakujo identity` writes at the institution"
+        text = str(error).replace(
+            "identity_key: it is missing: add it", f"identity_key: it is missing: {where}"
+        )
+        raise SetupError(text) from error
+
+
+def _validate_codes(place: str, act: Checked) -> Checked:
+    """Normalize and validate an act's codes. place: an error prefix. Raises SetupError."""
+    act = normalize_codes(act)
+    if faults := [f"{place}{fault}" for fault in code_faults(act)]:
+        raise SetupError("\n".join(faults))
+    return act
+
+
+def _of_list(
+    path: Path, model: type[ListAct], given: Mapping[str, Any], name: str, found: MasterList
+) -> ListAct:
+    """The act of what a list says. name: of its tables in the act. Raises SetupError."""
+    try:
+        return _validate_codes("", build_list_act(model, {**given, name: found.tables}, name))
+    except SetupError as error:
+        faults = found.told(str(error)).splitlines()
+        raise SetupError("\n".join(f"{path}: {fault}" for fault in faults)) from error
+
+
+def _refuse_misspelt(path: Path, tree: Mapping[str, Any], known: Sequence[str]) -> None:
+    """Raise SetupError where a name is nearly one of those that a file must have."""
+    for name in tree:
+        if meant := find_close_match(name, known):
+            raise SetupError(f"{path}: there is no {name} here: do you mean {meant[0]}?")
+
+
+def _market(path: Path, tree: dict[str, Any], since: datetime.date | None, today: datetime.date) -> SetMarket:
+    """A market, for trades from a week on if nobody says since when: the members need time to vote."""
+    market = tree["market"]
+    if isinstance(market, dict):
+        named = {"from_trade_date": since} if since is not None else {}
+        market = with_clock({**market, **named}, today + datetime.timedelta(days=DAYS_TO_VOTE))
+    return validate_act(SetMarket, {**tree, "market": market}, f"{path}: ")
+
+
+def build_deadlines_vote(times: str, since: datetime.date, *, at_once: bool) -> SetDeadlines:
+    """Build a vote on the network's deadlines. times: "15:45,16:00" or "none". Raises SetupError."""
+    named = [] if times == "none" else times.split(",")
+    tree = {"from_trade_date": since, "remind_at": named, "allege_at_once": at_once}
+    try:
+        deadlines = NetworkDeadlines.model_validate(tree)
+    except ValidationError as error:
+        how = f"write up to {DEADLINES_MAX} times that rise, with commas between them, such as 15:45,16:00"
+        raise SetupError(f"{times}: {how}") from error
+    return SetDeadlines(deadlines=deadlines)
+
+
+def load_own_changes(
+    path: Path, identity: InstitutionIdentity, network: Network, number: int
+) -> tuple[InstitutionAct, ...]:
+    """Read an institution's funds or codes as signed statements. Raises SetupError, RulesDocumentError."""
+    act = _own_change(path, identity, number)
+    parts: tuple[DeclareCodes | DeclareFunds, ...] = (act,)
+    if isinstance(act, DeclareFunds):
+        last = act.model_copy(update={"number": number + FILE_MAX})  # no part has a longer one
+        parts = split_act(last, f"{path}: ")
+    numbered = (part.model_copy(update={"number": number + at}) for at, part in enumerate(parts))
+    return tuple(add_signature(identity, network, part) for part in numbered)
+
+
+def _own_change(path: Path, identity: InstitutionIdentity, number: int) -> DeclareCodes | DeclareFunds:
+    by = {"institution": identity.lei, "number": number}
+    if is_list_file(path):
+        found = read_fund_list(path)
+        for fund in found.tables:
+            fund["investor"] = identity.lei
+        return _of_list(path, DeclareFunds, by, "funds", found)
+    said = read_rules_toml(path)
+    tree = {**said, **by}
+    has_funds, has_names = not _FUNDS.isdisjoint(said), not _NAMES.isdisjoint(said)
+    if has_funds and has_names:
+        raise SetupError(f"{path} has names and funds: write two files, and state each with its own number")
+    if has_funds:
+        if isinstance(tree.get("funds"), dict):  # one fund, below [funds] in the place of [[funds]]
+            tree["funds"] = [tree["funds"]]
+        for fund in tree.get("funds", []):
+            if isinstance(fund, dict):
+                fund.setdefault("investor", identity.lei)
+        return _validate_codes(f"{path}: ", build_list_act(DeclareFunds, tree, "funds", f"{path}: "))
+    if has_names:
+        return _validate_codes(f"{path}: ", validate_act(DeclareCodes, tree, f"{path}: "))
+    _refuse_misspelt(path, said, (*sorted(_FUNDS), *sorted(_NAMES)))
+    raise SetupError(f"{path} has neither funds nor a name: an institution can state only those")
+
+
+def sign_correction(
+    identity: InstitutionIdentity,
+    document: Path,
+    network: Network,
+    number: int,
+    *,
+    sides: tuple[str, str],
+    position: int,
+) -> tuple[CorrectEntry, PrivateDocument]:
+    """Sign a statement that a document corrects the ledger entry at a position, and return both.
+
+    sides: the LEIs of broker and investor. Raises SetupError.
+    """
+    if identity.lei not in sides:
+        raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
+    try:
+        with document.open("rb") as file:
+            text = file.read(TEXT_BYTES_MAX + 1)
+    except OSError as error:
+        raise SetupError(describe_read_error(document, error)) from error
+    made = build_document(network, *sides, DocumentKind.CORRECTION, text)
+    tree = {"broker": sides[0], "investor": sides[1], "position": position, "document": made.id.hex()}
+    return build_statement(CorrectEntry, identity, network, number, **tree), made
+
+
+def sign_relationship(
+    identity: InstitutionIdentity, network: Network, number: int, sides: tuple[str, str]
+) -> StartRelationship:
+    """Sign one side's statement that it confirms trades with the other.
+
+    sides: the LEIs of broker and investor. Raises SetupError.
+    """
+    if identity.lei not in sides:
+        raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
+    return build_statement(StartRelationship, identity, network, number, broker=sides[0], investor=sides[1])
+
+
+def _alone(tree: dict[str, Any]) -> dict[str, Any]:
+    """One of [[calendars]], as a draft has it, is the [calendar] that is voted on; so is one market."""
+    match tree:
+        case {"calendars": [calendar], **others}:
+            return {**others, "calendar": calendar}
+        case {"markets": [market], **others}:
+            return {**others, "market": market}
+    return tree

@@ -1,0 +1,46 @@
+"""Warn before a vote removes the voter itself, or a member whose server the ledger needs."""
+
+from collections.abc import Iterator
+
+from node.consortium.network.act import RemoveMember
+from node.consortium.network.network_file import Network
+from node.reporting.inspection.store_reader import StoreReader
+
+BOTH = 2
+
+
+def removes_itself(view: StoreReader, act: RemoveMember) -> bool:
+    """Return whether a vote would remove this node's own member. The last member cannot be removed."""
+    return act.sp == view.settings.sp and _can_be_removed(view, act.sp)
+
+
+def _can_be_removed(view: StoreReader, sp: str) -> bool:
+    return view.register.is_member(sp) and len(view.register.now.members) > 1
+
+
+def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]:
+    """Yield warnings about the effects of removing a member; none if the vote cannot take effect."""
+    if not _can_be_removed(view, act.sp):
+        return
+    if removes_itself(view, act):
+        yield (
+            f"{act.sp} is this node's own service provider. Once it is removed, this node can submit nothing "
+            "for its clients, and reads nothing new of their trades."
+        )
+    servers = len(view.register.now.members)
+    left, majority = servers - 1, servers // 2 + 1
+    if left < majority:
+        needs = "the ledger stops when its server does"
+    elif left == majority:
+        others = f"all {left} members" if left > BOTH else "both members"
+        needs = f"the ledger needs the servers of {others} that are left: it stops while one of them is away"
+    else:
+        return
+    yield f"Once {act.sp} is removed, {needs}. {_remedy(left, view.network)}"
+
+
+def _remedy(left: int, network: Network) -> str:
+    """What ends that. A new stream needs as many servers as replicas, and of two none can be spared."""
+    if left == network.replicas == 1 or left >= max(BOTH + 1, network.replicas):
+        return "That ends when you have rebuilt its stream: see `yakujo rebuild`."
+    return "Admit another member first: see `yakujo admit`."

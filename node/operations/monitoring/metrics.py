@@ -1,0 +1,237 @@
+"""A node's metrics, in the text format of Prometheus: the same figures as in `yakujo status --json`.
+
+Labels are names from settings and from the network file, and words of this release; never what messages say.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, time
+
+from node.consortium.watchdog.state import ServerCondition
+from node.operations.monitoring.current_alarms import KINDS, alarm_kind, list_current_alarms
+from node.pipeline.contracts.matching_status import NodeState
+from node.reporting.inspection.status import NodeStatus
+
+CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+
+Sample = tuple[dict[str, str], float | None]
+"""A metric's labels and value. A sample whose value is None is omitted."""
+
+
+@dataclass(frozen=True, slots=True)
+class Metric:
+    """A metric's definition: its name, help text, and the function that samples it from a status."""
+
+    name: str
+    told: str
+    of: Callable[[NodeStatus], Iterable[Sample]]
+    is_counter: bool = False
+
+    def lines(self, status: NodeStatus) -> Iterator[str]:
+        """Yield the metric's lines in Prometheus text format."""
+        yield f"# HELP {self.name} {self.told}"
+        yield f"# TYPE {self.name} {'counter' if self.is_counter else 'gauge'}"
+        for labels, value in self.of(status):
+            if value is not None:
+                named = ",".join(f'{name}="{_escaped(text)}"' for name, text in labels.items())
+                yield f"{self.name}{{{named}}} {value!r}" if named else f"{self.name} {value!r}"
+
+
+def render_metrics(status: NodeStatus) -> str:
+    """Render all metrics of a node in Prometheus text format."""
+    return "".join(f"{line}\n" for metric in METRICS for line in metric.lines(status))
+
+
+def _alone(value: Callable[[NodeStatus], float | None]) -> Callable[[NodeStatus], Iterable[Sample]]:
+    return lambda status: [({}, value(status))]
+
+
+def _states(status: NodeStatus) -> Iterator[Sample]:
+    return (({"state": state.value}, int(status.state is state)) for state in NodeState)
+
+
+def _watchdog(status: NodeStatus) -> Iterator[Sample]:
+    found = status.guard
+    return (({"state": word.value}, int(found.word is word)) for word in ServerCondition if found is not None)
+
+
+def _alarms(status: NodeStatus) -> Iterator[Sample]:
+    found = Counter(alarm_kind(alarm.about) for alarm in list_current_alarms(status))
+    return (({"kind": kind}, found[kind]) for kind in dict.fromkeys((*KINDS, *found)))
+
+
+def _unmatched(status: NodeStatus) -> Iterator[Sample]:
+    """By the two institutions that the alarms are about."""
+    about = [alarm.about.split("/") for alarm in status.alarms if alarm_kind(alarm.about) == "unmatched"]
+    pairs = Counter((broker, investor) for _, broker, investor, *_ in about)
+    return (({"broker": broker, "investor": investor}, days) for (broker, investor), days in pairs.items())
+
+
+def _counted(label: str, counts: Callable[[NodeStatus], dict[str, int]]) -> Callable[..., Iterable[Sample]]:
+    return lambda status: [({label: name}, count) for name, count in counts(status).items()]
+
+
+def _of_members(value: Callable[..., float | None]) -> Callable[[NodeStatus], Iterable[Sample]]:
+    return lambda status: [({"member": member.sp}, value(member)) for member in status.members]
+
+
+def _of_clients(value: Callable[..., float | None]) -> Callable[[NodeStatus], Iterable[Sample]]:
+    return lambda status: [({"client": queue.client}, value(queue)) for queue in status.deliveries]
+
+
+def _of_processes(status: NodeStatus) -> Iterator[Sample]:
+    return (({"process": process.name}, process.memory_bytes) for process in status.processes)
+
+
+def _of_sessions(status: NodeStatus) -> Iterator[Sample]:
+    return (({"client": session.client}, int(session.connected)) for session in status.sessions)
+
+
+def _of_expiry(status: NodeStatus) -> Iterator[Sample]:
+    for one in status.expiring:
+        yield {"institution": one.institution, "what": one.what}, _seconds(one.last_day)
+
+
+def _seconds(at: datetime | date | None) -> float | None:
+    """Since 1970. A day counts from its beginning, UTC."""
+    if at is None:
+        return None
+    moment = at if isinstance(at, datetime) else datetime.combine(at, time(), UTC)
+    return moment.timestamp()
+
+
+def _escaped(text: str) -> str:
+    return text.replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n")
+
+
+METRICS: tuple[Metric, ...] = (
+    Metric("yakujo_state", "1 for the state that the node is in, 0 for the others.", _states),
+    Metric(
+        "yakujo_findings",
+        "How many things `yakujo status` says that a person should look at.",
+        _alone(lambda status: len(status.findings)),
+    ),
+    Metric("yakujo_alarms", "Alarms that are not over, by kind.", _alarms),
+    Metric(
+        "yakujo_unmatched_before_deadline",
+        "Trade dates with trades that were open shortly before their deadline, and still are.",
+        _unmatched,
+    ),
+    Metric(
+        "yakujo_expiry_timestamp_seconds",
+        "The last day of a delegation or of announced keys that end soon.",
+        _of_expiry,
+    ),
+    Metric(
+        "yakujo_heartbeat_age_seconds",
+        "Seconds since the node's last heartbeat.",
+        _alone(lambda status: status.silent_seconds),
+    ),
+    Metric("yakujo_process_memory_bytes", "Memory of each process of the node.", _of_processes),
+    Metric(
+        "yakujo_ledger_blocks", "The number of the last ledger block.", _alone(lambda status: status.sequence)
+    ),
+    Metric(
+        "yakujo_ledger_blocks_to_read",
+        "Blocks that a node which has been started has yet to read before it serves its clients.",
+        _alone(lambda status: status.reading.of - status.reading.read if status.reading else 0),
+    ),
+    Metric("yakujo_ledger_entries", "Entries on the ledger.", _alone(lambda status: status.size)),
+    Metric(
+        "yakujo_agreed_entries",
+        "Up to which size all members have signed the same ledger.",
+        _alone(lambda status: status.agreed_size),
+    ),
+    Metric(
+        "yakujo_skipped_blocks_total",
+        "Ledger blocks that did not count.",
+        _alone(lambda status: status.passed_over),
+        is_counter=True,
+    ),
+    Metric(
+        "yakujo_ledger_time_lag_seconds",
+        "How far ledger time is behind this node's clock.",
+        _alone(lambda status: status.time.lag_seconds if status.time else None),
+    ),
+    Metric(
+        "yakujo_member_blocks_total",
+        "Ledger blocks of a member.",
+        _of_members(lambda member: member.blocks),
+        is_counter=True,
+    ),
+    Metric(
+        "yakujo_member_last_block_timestamp_seconds",
+        "When a member made its last ledger block, by its own clock.",
+        _of_members(lambda member: _seconds(member.last_block)),
+    ),
+    Metric(
+        "yakujo_member_lag_entries",
+        "Entries since a member's last signature.",
+        _of_members(lambda member: member.lag),
+    ),
+    Metric(
+        "yakujo_member_agrees",
+        "1 if a member has signed the same ledger as this node, 0 if it has signed another one.",
+        _of_members(lambda member: None if member.agrees is None else int(member.agrees)),
+    ),
+    Metric("yakujo_trades", "Trades by status.", _counted("status", lambda status: status.trades)),
+    Metric(
+        "yakujo_trades_awaiting_trust_bank",
+        "Trades that wait for a trust bank's affirmation alone.",
+        _alone(lambda status: status.awaiting_trust_bank),
+    ),
+    Metric(
+        "yakujo_results",
+        "Results by how far both sides' nodes have confirmed them.",
+        _counted("finality", lambda status: status.results),
+    ),
+    Metric(
+        "yakujo_messages",
+        "Messages of clients by how far the node is with them.",
+        _counted("state", lambda status: status.arrivals),
+    ),
+    Metric(
+        "yakujo_outbox_entries", "Entries that wait for the ledger.", _alone(lambda status: status.outbox)
+    ),
+    Metric(
+        "yakujo_deliveries_total",
+        "Answers and copies that a client has taken.",
+        _of_clients(lambda queue: queue.delivered),
+        is_counter=True,
+    ),
+    Metric(
+        "yakujo_deliveries_waiting",
+        "Answers and copies that wait for a client.",
+        _of_clients(lambda queue: queue.waiting),
+    ),
+    Metric(
+        "yakujo_deliveries_oldest_timestamp_seconds",
+        "When the delivery was queued that waits longest for a client.",
+        _of_clients(lambda queue: _seconds(queue.oldest)),
+    ),
+    Metric("yakujo_client_connected", "1 while a client's FIX session is logged on.", _of_sessions),
+    Metric(
+        "yakujo_refused_logons",
+        "Logons, and requests to the API without a known token, that the node has rejected lately.",
+        _alone(lambda status: sum(refused.times for refused in status.refused_logons)),
+    ),
+    Metric(
+        "yakujo_disk_free_bytes",
+        "Free on the file system of the data folder.",
+        _alone(lambda status: status.disk.free_bytes),
+    ),
+    Metric(
+        "yakujo_disk_used_ratio",
+        "How much of that file system is used, from 0 to 1.",
+        _alone(lambda status: round(status.disk.used_percent / 100, 3)),
+    ),
+    Metric("yakujo_store_bytes", "Size of the node's store.", _alone(lambda status: status.disk.store_bytes)),
+    Metric("yakujo_watchdog", "1 for the state that the watchdog of the nats-server is in.", _watchdog),
+    Metric(
+        "yakujo_scrub_timestamp_seconds",
+        "When the last check of the whole archive began.",
+        _alone(lambda status: _seconds(status.last_scrub.began) if status.last_scrub else None),
+    ),
+)
+"""All metrics. docs/operators/monitoring.md has the same list."""

@@ -1,0 +1,117 @@
+"""Poll a node's alarms, and send notices of changes until each receiver has accepted them."""
+
+import asyncio
+import os
+import sqlite3
+from collections.abc import Callable
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+
+import structlog
+from pydantic import ValidationError
+
+from adapters.errors import YakujoError
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.private_file import write_private
+from node.operations.monitoring.current_alarms import list_current_alarms
+from node.operations.monitoring.notices import NoticeQueue, mark_delivered, queue_notices
+from node.operations.monitoring.receivers import NoticeDeliveryError, Send, build_senders
+from node.operations.monitoring.status_sampler import StatusSampler
+from node.reporting.inspection.status import NodeStatus
+
+BOOK_FILE = "notices.json"
+LOOK_SECONDS = 5.0
+PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 5.0, 300.0
+
+log = structlog.get_logger(__name__)
+
+
+async def run_notifier(settings: NodeSettings, time_zone: str, sampler: StatusSampler) -> None:
+    """Send alarm notices until cancelled; return at once if no receiver is configured."""
+    if receivers := build_senders(settings.alarms, time_zone):
+        await AlarmNotifier(settings.sp, settings.data_folder / BOOK_FILE, receivers, sampler).run()
+
+
+class AlarmNotifier:
+    """Sender of alarm notices, with retries. path: its state file. pause: the first retry delay."""
+
+    def __init__(
+        self,
+        sp: str,
+        path: Path,
+        receivers: dict[str, Send],
+        sampler: StatusSampler,
+        *,
+        look: float = LOOK_SECONDS,
+        pause: float = PAUSE_SECONDS_MIN,
+    ) -> None:
+        self._sp = sp
+        self._path = path
+        self._receivers = receivers
+        self._sampler = sampler
+        self._look_seconds = look
+        self._pause = pause
+        self._book = _read(path)
+        self._turn = asyncio.Lock()
+
+    async def run(self) -> None:
+        """Poll the alarms and send notices until cancelled."""
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self._look(), name="alarms for people")
+            for name, send in self._receivers.items():
+                group.create_task(self._send(name, send), name=f"notices by {name}")
+
+    async def _look(self) -> None:
+        while True:
+            try:
+                status = await self._sampler.now()
+            except (YakujoError, OSError, sqlite3.Error) as error:
+                log.warning("whether there are alarms cannot be told", reason=str(error))
+            else:
+                if status.pid == os.getpid():  # before its first heartbeat, a node knows only how it was
+                    await self._change(partial(self._noted, status=status))
+            await asyncio.sleep(self._look_seconds)
+
+    def _noted(self, book: NoticeQueue, status: NodeStatus) -> NoticeQueue:
+        return queue_notices(book, list_current_alarms(status), self._receivers, self._sp, datetime.now(UTC))
+
+    async def _send(self, name: str, send: Send) -> None:
+        """One notice after the other, in their order."""
+        pause = self._pause
+        while True:
+            waiting = self._book.waiting.get(name, ())
+            if not waiting:
+                await asyncio.sleep(min(1.0, self._look_seconds))
+                continue
+            try:
+                await send(waiting[0])
+            except NoticeDeliveryError as error:
+                log.warning("a notice was not taken", by=name, reason=str(error), again_seconds=pause)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, PAUSE_SECONDS_MAX)
+            else:
+                log.info("a notice was taken", by=name, about=waiting[0].about, state=waiting[0].state)
+                pause = self._pause
+                await self._change(partial(mark_delivered, receiver=name, notice=waiting[0]))
+
+    async def _change(self, change: Callable[[NoticeQueue], NoticeQueue]) -> None:
+        """Write it before anybody acts on it. Where the disk is full, the node remembers it until it ends."""
+        async with self._turn:
+            book = change(self._book)
+            if book != self._book:
+                try:
+                    await asyncio.to_thread(write_private, self._path, book.model_dump_json().encode())
+                except OSError as error:
+                    log.warning("what people were told cannot be written", reason=error.strerror)
+                self._book = book
+
+
+def _read(path: Path) -> NoticeQueue:
+    try:
+        return NoticeQueue.model_validate_json(path.read_bytes())
+    except FileNotFoundError:
+        return NoticeQueue()
+    except (OSError, ValidationError) as error:
+        log.warning("what people were told cannot be read: they are told again", reason=type(error).__name__)
+        return NoticeQueue()

@@ -1,0 +1,145 @@
+"""Send alarm notices to the webhook and mail server configured in node.toml.
+
+Each sender returns the receiver's response, and raises NoticeDeliveryError if the notice was not accepted.
+"""
+
+import asyncio
+import smtplib
+import ssl
+from collections.abc import Awaitable, Callable
+from contextlib import closing, suppress
+from email.message import EmailMessage
+from email.utils import format_datetime
+from functools import partial
+from zoneinfo import ZoneInfo
+
+import aiohttp
+
+from adapters.errors import YakujoError
+from adapters.secret_files import SecretFileError, read_secret_text
+from node.consortium.setup.settings import AlarmSettings, MailSettings, WebhookSettings
+from node.operations.monitoring.notices import WORDS, AlarmNotice
+
+ANSWER_SECONDS = 15.0
+ANSWER_CHARACTERS_MAX = 200
+
+_ENCRYPTION = (ssl.SSLError, smtplib.SMTPNotSupportedError, smtplib.SMTPServerDisconnected)
+"""Errors which suggest that the mail server expects another kind of encryption."""
+
+Send = Callable[[AlarmNotice], Awaitable[str]]
+
+
+class NoticeDeliveryError(YakujoError):
+    """Raised when a receiver does not accept an alarm notice. The text says why, without secrets."""
+
+
+def build_senders(alarms: AlarmSettings, time_zone: str) -> dict[str, Send]:
+    """Return a send function for each configured receiver, by section name. time_zone: for mail."""
+    found: dict[str, Send] = {}
+    if alarms.webhook is not None:
+        found["webhook"] = partial(_post, alarms.webhook)
+    if alarms.mail is not None:
+        found["mail"] = partial(_mail, alarms.mail, ZoneInfo(time_zone))
+    return found
+
+
+async def _post(webhook: WebhookSettings, notice: AlarmNotice) -> str:
+    """POST a notice. Redirects are not followed, and the URL, possibly a secret, is never reported."""
+    headers = {"Content-Type": "application/json"}
+    if webhook.token_file is not None:
+        headers["Authorization"] = f"Bearer {_secret(webhook.token_file)}"
+    within = aiohttp.ClientTimeout(total=ANSWER_SECONDS)
+    try:
+        async with (
+            aiohttp.ClientSession(timeout=within) as session,
+            session.post(
+                webhook.url, data=notice.model_dump_json(), headers=headers, allow_redirects=False
+            ) as answer,
+        ):
+            said = await answer.content.read(ANSWER_CHARACTERS_MAX)
+    except TimeoutError as error:
+        raise NoticeDeliveryError(f"no answer within {ANSWER_SECONDS:.0f} seconds") from error
+    except (aiohttp.ClientError, OSError, ValueError) as error:
+        reason = getattr(error, "strerror", None) or type(error).__name__
+        raise NoticeDeliveryError(f"the address cannot be reached: {reason}") from error
+    told = _line(f"{answer.status} {answer.reason or ''} {said.decode(errors='replace')}")
+    if not answer.ok or answer.status >= 300:  # noqa: PLR2004 - a redirection
+        raise NoticeDeliveryError(f"the address answered: {told}")
+    return told
+
+
+async def _mail(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> str:
+    password = _secret(mail.password_file) if mail.password_file is not None else ""
+    try:
+        refused = await asyncio.to_thread(_hand_over, mail, password, _letter(mail, zone, notice))
+    except smtplib.SMTPRecipientsRefused as error:
+        raise NoticeDeliveryError(
+            f"the mail server takes it for nobody: {_refusals(error.recipients)}"
+        ) from error
+    except smtplib.SMTPResponseException as error:
+        raise NoticeDeliveryError(
+            f"the mail server answered: {_answer(error.smtp_code, error.smtp_error)}"
+        ) from error
+    except TimeoutError as error:
+        raise NoticeDeliveryError(
+            f"no answer from the mail server within {ANSWER_SECONDS:.0f} seconds"
+        ) from error
+    except (smtplib.SMTPException, OSError) as error:
+        reason = getattr(error, "strerror", None) or str(error)
+        text = f"the mail server cannot be used: {_line(reason).removesuffix('.')}"
+        if isinstance(error, _ENCRYPTION) and not isinstance(error, ssl.SSLCertVerificationError):
+            text += f'. Perhaps port {mail.port} needs another security in node.toml than "{mail.security}"'
+        raise NoticeDeliveryError(text) from error
+    count = len(mail.recipients) - len(refused)
+    beside = f", but not for {_refusals(refused)}" if refused else ""
+    return f"the mail server has taken it for {count} recipient{'s' if count > 1 else ''}{beside}"
+
+
+def _hand_over(mail: MailSettings, password: str, letter: EmailMessage) -> dict[str, tuple[int, bytes]]:
+    """Send the mail, and return the rejected recipients with the reasons."""
+    context = ssl.create_default_context()
+    if mail.security == "tls":
+        server: smtplib.SMTP = smtplib.SMTP_SSL(mail.host, mail.port, timeout=ANSWER_SECONDS, context=context)
+    else:
+        server = smtplib.SMTP(mail.host, mail.port, timeout=ANSWER_SECONDS)
+    with closing(server):
+        if mail.security == "starttls":
+            server.starttls(context=context)
+        if mail.user:
+            server.login(mail.user, password)
+        refused = server.send_message(letter, mail.sender, mail.recipients)
+        with suppress(smtplib.SMTPException, OSError):  # the mail is accepted even if QUIT fails
+            server.quit()
+        return refused
+
+
+def _letter(mail: MailSettings, zone: ZoneInfo, notice: AlarmNotice) -> EmailMessage:
+    letter, since = EmailMessage(), notice.at.astimezone(zone)
+    letter["Subject"] = f"Yakujo {notice.sp}: {WORDS[notice.state]}: {notice.kind}"
+    letter["From"], letter["To"] = mail.sender, ", ".join(mail.recipients)
+    letter["Date"] = format_datetime(since)
+    letter["Message-ID"] = f"<{notice.id}@{mail.sender.rpartition('@')[2]}>"
+    letter["Auto-Submitted"] = "auto-generated"
+    letter.set_content(f"{notice.text}\n\nSince: {since:%Y-%m-%d %H:%M:%S} {zone}\n")
+    return letter
+
+
+def _secret(source: object) -> str:
+    try:
+        return read_secret_text(str(source))
+    except SecretFileError as error:
+        raise NoticeDeliveryError(str(error)) from error
+
+
+def _refusals(recipients: dict[str, tuple[int, bytes]]) -> str:
+    return "; ".join(f"{name}: {_answer(*why)}" for name, why in recipients.items())
+
+
+def _answer(code: int, text: bytes | str) -> str:
+    return _line(f"{code} {text.decode(errors='replace') if isinstance(text, bytes) else text}")
+
+
+def _line(text: str) -> str:
+    """What others say, as one line that can be shown."""
+    shown = "".join(letter if letter.isprintable() else " " for letter in text)
+    return " ".join(shown.split())[:ANSWER_CHARACTERS_MAX]

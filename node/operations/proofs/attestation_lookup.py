@@ -1,0 +1,89 @@
+"""Locate the attestations of a result on the ledger, by decrypting the entries that follow it."""
+
+import sqlite3
+from typing import NamedTuple
+
+from node.consortium.encryption.cipher import (
+    DaySecret,
+    EncryptionError,
+    decrypt_entry,
+    decrypt_grant,
+    decrypt_secret,
+)
+from node.consortium.network_state.state import NetworkState
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.block import parse_archived_block
+from node.core.ledger.entry import (
+    EntryInvalidError,
+    EntryKind,
+    GrantEntry,
+    KeyEntry,
+    SealedEntry,
+    decode_entry,
+)
+from node.core.store.store import fetch_all
+from node.pipeline.contracts.attestation import read_attestation
+
+
+class AttestationLocation(NamedTuple):
+    """The ledger position of a service provider's attestation."""
+
+    position: int
+    sp: str
+
+
+def find_attestations(
+    connection: sqlite3.Connection, register: NetworkState, ring: KeyRing, position: int
+) -> list[AttestationLocation]:
+    """Locate each SP's valid attestation of the decision at a position, in ledger order.
+
+    The list is empty if there are none, or their day was destroyed.
+    """
+    waiting = {sp for (sp,) in fetch_all(connection, "SELECT sp FROM attested WHERE position = ?", position)}
+    keys = fetch_all(connection, "SELECT key_id FROM decided WHERE position = ?", position)
+    secret = stored_secret(connection, register.id, ring, keys[0][0]) if keys else None
+    found: list[AttestationLocation] = []
+    if secret is None:
+        return found
+    later = "SELECT first, block FROM archive WHERE first > ? AND entries > 0 ORDER BY first"
+    for first, raw in connection.execute(later, (position,)):
+        if not waiting:
+            break
+        block = parse_archived_block(raw)
+        for number, entry in enumerate(block.entries):
+            at = AttestationLocation(first + number, block.sp)
+            if block.sp in waiting and _attests(entry, at, secret, register, position):
+                found.append(at)
+                waiting.remove(block.sp)
+    return found
+
+
+def stored_secret(
+    connection: sqlite3.Connection, network: bytes, ring: KeyRing, key_id: bytes
+) -> DaySecret | None:
+    """The day secret of a key id; None where the store has none, or these keys do not open it."""
+    for (raw,) in fetch_all(connection, "SELECT entry FROM day_key WHERE key_id = ?", key_id):
+        entry = decode_entry(raw)
+        assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
+        keys = ring.keys.decryption_keys(entry.day)
+        if isinstance(entry, GrantEntry):
+            opened = decrypt_grant(entry, network, keys)
+        else:
+            opened = decrypt_secret(entry, network, keys)
+        return opened.secret if opened is not None else None
+    return None
+
+
+def _attests(
+    raw: bytes, at: AttestationLocation, secret: DaySecret, register: NetworkState, position: int
+) -> bool:
+    if raw[1:2] != bytes([EntryKind.ATTESTATION]):  # most are something else, and need not be taken apart
+        return False
+    try:
+        entry = decode_entry(raw)
+        if not isinstance(entry, SealedEntry) or entry.key_id != secret.key_id:
+            return False
+        said = read_attestation(decrypt_entry(entry, secret, at.sp), secret, at.sp, at.position, register)
+    except (EntryInvalidError, EncryptionError, ValueError):
+        return False
+    return any(item.position == position for item in said.items)

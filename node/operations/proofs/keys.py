@@ -1,0 +1,110 @@
+"""Determine the member keys that a proof's verifier trusts: the founders', voted ones and given ones.
+
+The network file has the founders' keys; the verifier must compare its id with one from a trusted source.
+Later changes of members and keys follow from the votes in the proof, each in a block signed by a member of
+that time. An outsider cannot see whether votes are omitted, but omitting some gains nothing without the keys
+of a majority of the members at some time. Keys that the verifier gives (vkeys, node.core.ledger.checkpoint)
+override the network file and the votes for those SPs.
+"""
+
+import datetime
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from node.consortium.network.act import (
+    ActInvalidError,
+    AdmitMember,
+    RemoveMember,
+    ReplaceMemberKey,
+    SetQuorum,
+    WithdrawVote,
+    decode_act,
+)
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.core.keys.node_keys import parse_signing_key
+from node.core.ledger.block import SP_NAME, Block, BlockInvalidError, open_block
+from node.core.ledger.checkpoint import SignatureKind, VerifierKey, network_origin
+from node.core.ledger.entry import ActEntry, EntryInvalidError, decode_entry
+from node.operations.proofs.proof import ProofFault, ProofInvalidError
+
+MembershipAct = AdmitMember | RemoveMember | ReplaceMemberKey | SetQuorum | WithdrawVote
+"""The acts that determine membership: votes on members, keys and quorums, and their withdrawal."""
+_ANY_DAY = datetime.date.min  # it does not matter to a vote
+
+
+class NonMemberKeyError(ValueError):
+    """Raised when a key given by the verifier cannot belong to a member of this network."""
+
+
+@dataclass(frozen=True, slots=True)
+class TrustedKeys:
+    """The 32-byte public keys that a verifier trusts, by SP. ever: includes members' former keys."""
+
+    current: Mapping[str, frozenset[bytes]]
+    ever: Mapping[str, frozenset[bytes]]
+
+
+def derive_trusted_keys(
+    network: Network, acts: Iterable[bytes], vkeys: Sequence[VerifierKey] = ()
+) -> TrustedKeys:
+    """Derive the trusted keys from the network file, the blocks of votes in `acts`, and `vkeys`.
+
+    The blocks must be in ledger order. Raises ProofInvalidError if one is not signed by a member of its time,
+    and NonMemberKeyError for a vkey that does not belong to this network.
+    """
+    told = _told(network, vkeys)
+    register = NetworkState(network)
+    for number, raw in enumerate(acts):
+        _vote(register, number, raw)
+    current = {sp: frozenset({key.public_bytes_raw()}) for sp, key in register.signing_keys.items()}
+    ever = {sp: _raw(register.past_keys(sp)) for sp in current}
+    return TrustedKeys({**current, **told}, {**ever, **told})
+
+
+def _told(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset[bytes]]:
+    """The keys that the reader names, by SP."""
+    prefix = network_origin(network.name, network.id) + "/"
+    told: dict[str, frozenset[bytes]] = {}
+    for key in vkeys:
+        sp = key.name.removeprefix(prefix)
+        if not key.name.startswith(prefix) or not SP_NAME.fullmatch(sp):
+            raise NonMemberKeyError(
+                f"{key.name} is not a member of this network: their names are {prefix}<sp>"
+            )
+        if key.kind is not SignatureKind.COSIGNATURE:
+            raise NonMemberKeyError(f"the key of {key.name} is not for cosignatures: ask {sp} for that one")
+        told[sp] = told.get(sp, frozenset()) | {key.public.public_bytes_raw()}
+    return told
+
+
+def _vote(register: NetworkState, number: int, raw: bytes) -> None:
+    """Count the votes in one block. What does not count on the ledger does not count here."""
+    try:
+        block = open_block(raw, register.signing_keys, register.id)
+    except BlockInvalidError as error:
+        raise ProofInvalidError(
+            ProofFault.ACTS, f"block {number + 1} of those with votes: {error}"
+        ) from error
+    for act in _votes(block):
+        try:
+            register.apply(block.sp, act, number, _ANY_DAY)
+        except ActRejectedError:
+            continue
+
+
+def _votes(block: Block) -> list[MembershipAct]:
+    votes = []
+    for raw in block.entries:
+        try:
+            entry = decode_entry(raw)
+            act = decode_act(entry.act) if isinstance(entry, ActEntry) else None
+        except (EntryInvalidError, ActInvalidError):
+            continue
+        if isinstance(act, MembershipAct):
+            votes.append(act)
+    return votes
+
+
+def _raw(keys: Iterable[str]) -> frozenset[bytes]:
+    return frozenset(parse_signing_key(key).public_bytes_raw() for key in keys)

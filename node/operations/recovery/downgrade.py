@@ -1,0 +1,84 @@
+"""Convert the store for an earlier release: keep what the ledger lacks, in the first release's tables.
+
+`yakujo restore` of any release accepts such a store, keeps all of it, and gets the rest from the ledger.
+"""
+
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+from typing import Final
+
+from adapters.durable_files import sync_folder
+from node.consortium.setup.data_folder import lock_data_folder
+from node.core.store.connections import connect
+from node.core.store.file import as_store_error
+from node.core.store.migrations import FIRST_VERSION
+from node.core.store.store import STORE_FILE, StoreError, read_store
+from node.core.store.write_lock import WriteLock
+from node.operations.recovery.restore import move_store_aside
+from node.pipeline.publishing.unconfirmed_blocks import FIRST
+
+KEPT: Final = ("setting", "raw", "submission", "part", "outbox", "flight", "delivery", "unwritten")
+"""The first release's tables. It has one unconfirmed block; `yakujo restore` resolves a second."""
+ADDED: Final = {
+    "raw": ("sealed_key",),
+    "submission": ("fate", "reference"),
+    "part": ("reference", "awaits_head"),
+    "delivery": ("sealed_key",),
+}
+"""Columns that later releases have added to these tables."""
+NETWORK: Final = "network"
+"""The one setting that `yakujo restore` keeps."""
+NEW_FILE: Final = f"{STORE_FILE}.downgraded"
+
+
+# The first release publishes 'ordered' messages again that it cannot read on the ledger, also rejected ones.
+_DEALT_WITH = """
+    UPDATE older.raw SET state = 'answered' WHERE state = 'ordered'
+    AND id NOT IN (SELECT raw FROM main.submission WHERE fate = 'under way')
+"""
+
+
+def downgrade(data_folder: Path) -> Path:
+    """Replace the store by one for earlier releases, and return the folder that keeps the old one.
+
+    Raises SettingsError while the node runs, and StoreError; the store is then unchanged.
+    """
+    with lock_data_folder(data_folder), WriteLock(data_folder):
+        store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
+        read_store(store).close()  # whole, and of this release
+        new.unlink(missing_ok=True)
+        try:
+            _write(new, store)
+        except sqlite3.Error as error:
+            raise as_store_error(new, "written", error) from error
+        aside = move_store_aside(data_folder, "newer")
+        if aside is None:
+            raise StoreError(f"{store} is gone: another program has moved it")
+        new.replace(store)
+        sync_folder(data_folder)
+        return aside
+
+
+def _write(new: Path, store: Path) -> None:
+    """Copy the tables, each as the first release had it; also what lies in the files of sealed days."""
+    with closing(read_store(store)) as reading:
+        new.touch(mode=0o600)
+        with closing(connect(new, "rwc")) as connection:
+            for table in KEPT:
+                query = "SELECT sql FROM main.sqlite_master WHERE name = ?"
+                connection.execute(reading.execute(query, (table,)).fetchone()[0])
+                for column in ADDED.get(table, ()):
+                    connection.execute(f"ALTER TABLE {table} DROP COLUMN {column}")
+            connection.execute(f"PRAGMA user_version = {FIRST_VERSION}")
+        reading.execute("ATTACH ? AS older", (f"{new.absolute().as_uri()}?mode=rw",))
+        reading.execute("BEGIN")
+        for table in KEPT:
+            names = ", ".join(row[1] for row in reading.execute(f"PRAGMA older.table_info({table})"))
+            reading.execute(f"INSERT INTO older.{table} ({names}) SELECT {names} FROM {table}")  # noqa: S608 - the schema's own names
+        reading.execute("DELETE FROM older.flight")
+        reading.execute(f"INSERT INTO older.flight {FIRST}")
+        reading.execute("DELETE FROM older.setting WHERE name <> ?", (NETWORK,))
+        reading.execute("DELETE FROM older.outbox WHERE kind = 'standing'")  # others say it too
+        reading.execute(_DEALT_WITH)
+        reading.execute("COMMIT")

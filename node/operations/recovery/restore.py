@@ -1,0 +1,115 @@
+"""Replace a damaged or lost store with a new one that holds the salvaged rows and no ledger yet.
+
+The old files are only read until the new store is complete, and are then moved aside. An interrupted restore
+continues when it is repeated. The node then reads the ledger from its peers, and recognises its own old
+blocks (node.pipeline.publishing.publisher).
+"""
+
+import sqlite3
+from contextlib import closing
+from datetime import UTC, datetime
+from pathlib import Path
+
+from adapters.durable_files import sync_folder
+from node.consortium.setup.data_folder import lock_data_folder
+from node.core.base.output_model import OutputModel
+from node.core.store.file import StoreOutdatedError, as_store_error
+from node.core.store.seal import find_seal_mismatch, read_seal, seal_path, wal_path
+from node.core.store.store import (
+    STORE_FILE,
+    StoreError,
+    StoreVersionError,
+    close_store,
+    open_store,
+    read_store,
+    save_setting,
+)
+from node.core.store.write_lock import WriteLock
+from node.operations.recovery.salvage import SalvageReport, salvage
+from node.pipeline.publishing.publisher import RESTORING
+
+NEW_FILE = f"{STORE_FILE}.new"
+
+
+class StoreRestoreReport(OutputModel):
+    """The result of restoring a store. aside: the folder that now holds the old store, if there was one.
+
+    salvaged: what was kept of it; None without an old store, or if an interrupted run had salvaged it.
+    """
+
+    aside: Path | None
+    salvaged: SalvageReport | None
+
+
+def restore_store(data_folder: Path) -> StoreRestoreReport:
+    """Put a new store in the place of the one in `data_folder`, which may be damaged, or absent altogether.
+
+    Raises SettingsError while the node runs, StoreVersionError for a whole store of a newer release, and
+    StoreError or OSError where the new store cannot be written; the old one is as it was then.
+    """
+    data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with lock_data_folder(data_folder), WriteLock(data_folder):
+        old, new = data_folder / STORE_FILE, data_folder / NEW_FILE
+        report = None
+        if old.exists() or not _is_complete(new):
+            _refuse_other_release(old)
+            report = _make(new, old if old.exists() else None)
+            if read_seal(new) is None:
+                raise StoreError(f"{new} cannot be completed: make room on the disk, and try again")
+        aside = move_store_aside(data_folder)
+        new.replace(old)
+        seal_path(new).replace(seal_path(old))
+        sync_folder(data_folder)
+        return StoreRestoreReport(aside=aside, salvaged=report)
+
+
+def _is_complete(new: Path) -> bool:
+    """Whether a new store was made and sealed, and only not yet put in its place."""
+    seal = read_seal(new)
+    return seal is not None and new.exists() and find_seal_mismatch(seal, new) is None
+
+
+def _refuse_other_release(path: Path) -> None:
+    """Raise StoreVersionError for a store that is not damaged: a newer release can go on with it."""
+    try:
+        read_store(path).close()
+    except StoreOutdatedError:
+        return
+    except StoreVersionError:
+        seal = read_seal(path)
+        if seal is None or find_seal_mismatch(seal, path) is None:
+            raise
+    except StoreError:
+        return
+
+
+def _make(new: Path, old: Path | None) -> SalvageReport | None:
+    """Create and seal the new store, discarding what an interrupted run left."""
+    for file in _files(new):
+        file.unlink(missing_ok=True)
+    try:
+        with closing(open_store(new)) as connection:
+            report = salvage(old, connection) if old is not None else None
+            save_setting(connection, RESTORING, "1")
+            close_store(connection, new)
+    except sqlite3.Error as error:
+        raise as_store_error(new, "written", error) from error
+    return report
+
+
+def move_store_aside(data_folder: Path, what: str = "damaged") -> Path | None:
+    """Move the store's files to a new folder and return it. The database goes before its WAL."""
+    files = [file for file in _files(data_folder / STORE_FILE) if file.exists()]
+    if not files:
+        return None
+    aside = data_folder / f"{what}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    aside.mkdir(mode=0o700)
+    for file in files:
+        file.replace(aside / file.name)
+    sync_folder(aside)
+    sync_folder(data_folder)
+    return aside
+
+
+def _files(store: Path) -> list[Path]:
+    return [store, wal_path(store), store.with_name(f"{store.name}-shm"), seal_path(store)]

@@ -1,0 +1,15 @@
+"""The route of a message: from a client to the ledger, through matching, and back.
+
+Each part imports only the parts above it.
+
+history         looks up earlier messages and their state
+publishing      turns the outbox into ledger blocks and publishes them
+trade_notes     notes, assignments and user actions on trades, as ledger entries
+clients         a client's settings, mappings and rights; parses its messages
+outbound        writes, queues, delivers and resends answers and copies
+settlement      instructs custodians, and keeps standing settlement instructions (SSIs)
+inbound         receives, validates and completes messages, then submits or rejects them
+contracts       runs the matching versions, attests their results and releases them
+match_workers   runs the matching in worker processes, each for a share of the relationships
+replica         checks, archives and applies each ledger block to the store
+"""

@@ -1,0 +1,500 @@
+"""A client system with its format and mappings, built once from its settings.
+
+A client parses raw bytes into canonical messages, and encodes answers and copies. It knows nothing of links,
+stores or ledgers.
+"""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from functools import cache, cached_property
+from pathlib import Path
+from types import MappingProxyType
+from typing import Any, BinaryIO
+from zoneinfo import ZoneInfo
+
+from adapters.errors import YakujoError
+from adapters.format import Format, NativeMessage, merge_files
+from adapters.mapping.check import DIFFERENCES
+from adapters.mapping.file import MappingError, MappingFile, load_mapping
+from adapters.mapping.mapping import (
+    BROKER,
+    COUNTERPARTY,
+    INVESTOR,
+    LEFT,
+    RAW,
+    SENDER,
+    ZONE,
+    Completer,
+    MappingResult,
+    locate_problems,
+    read_native,
+)
+from adapters.mapping.objections import find_relevant_doubts
+from adapters.mapping.paths import get_first
+from adapters.mapping.reconstruct import reconstruct_native
+from adapters.mapping.replaced_allocations import Parts, match_replaced_allocations
+from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
+from adapters.sections import FileSurvey, SectionedFormat, unpack_section
+from canonical.answer import Answer, AnswerStatus
+from canonical.encoding import digest
+from canonical.message import Cancellation, Confirmation, Kind, Message, Role
+from canonical.problems import Problem, Rule
+from canonical.result import Difference
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.submission import Submission
+from node.consortium.network.network_file import Network
+from node.consortium.setup.package_data import shared_folder
+from node.consortium.setup.settings import ClientSettings, SettingsError
+from node.pipeline.clients.instruction_values import prepare_values
+from node.pipeline.clients.read_back import check_instruction
+
+_IN_SHADOW = 'this network is a shadow and answers nobody: the client needs a link of kind "copies"'
+_IN_EARNEST = (
+    'a link of kind "copies" gives no answers: only clients of a network that `yakujo shadow init` '
+    "has made can have it"
+)
+_PROVIDER = "this is your service provider: name the other side by its BIC, among the parties of the trade"
+ID_CHARACTERS = 32  # of the digest of what is copied: the copy's id
+
+
+class Client:
+    """A system connected to this provider: parses and encodes its messages by its format and mappings."""
+
+    def __init__(self, settings: ClientSettings, network: Network, provider_bic: str | None) -> None:
+        self.settings = settings
+        self.name = settings.name
+        self.format = settings.whole_format
+        if settings.institution not in network.by_lei:
+            text = "is not in this network, as far as this node knows: remove the client until it is"
+            raise SettingsError(f"client {settings.name}: institution {settings.institution} {text}")
+        if settings.link.answers is network.shadow:
+            raise SettingsError(f"client {settings.name}: {_IN_SHADOW if network.shadow else _IN_EARNEST}")
+        self.institution = network.by_lei[settings.institution]
+        self._zone = ZoneInfo(network.time_zone)
+        self._mappings: dict[str, MappingFile] = {}
+        self._load(provider_bic)
+        # What its institution's own people send is written as copies are, by mappings of its own.
+        own = settings.model_copy(update={"copies": settings.staff, "staff": {}})
+        self.for_staff = type(self)(own, network, provider_bic) if settings.staff else None
+        if settings.drop_copy and self.sends_trades and self.institution.role is not Role.INVESTOR:
+            text = "a trust bank affirms for an asset manager: name that as institution, or remove [reads]"
+            raise SettingsError(f"client {settings.name}: {text}")
+
+    @property
+    def sends_trades(self) -> bool:
+        """Whether the client may send trade messages, rather than only custodian responses."""
+        return not all(map(self.is_custodian, self.settings.reads.values()))
+
+    def is_custodian(self, name: str) -> bool:
+        """Return whether the mapping `name` reads a custodian's responses to settlement instructions."""
+        return self.mapping(name).custodian
+
+    def _load(self, provider_bic: str | None) -> None:
+        """Load what its format needs. Raises SettingsError, MappingError."""
+        settings = self.settings
+        if self.format.names_bics and not (provider_bic and self.institution.bic):
+            text = "headers need provider_bic in node.toml, and the institution's BIC in the network"
+            raise SettingsError(f"client {settings.name}, format {self.format.kind}: {text}")
+        self._folder = mappings_folder(settings)
+        if not self._folder.is_dir():
+            there = sorted(each.name for each in shared_folder("mappings").iterdir() if each.is_dir())
+            text = f"there is no folder of mappings {self._folder}. The shipped ones are: {', '.join(there)}"
+            raise MappingError(f"client {settings.name}: {text}")
+        self.reads = {native: self.mapping(name) for native, name in settings.reads.items()}
+        self.copies = {kind: self.mapping(name) for kind, name in settings.copies.items()}
+        self.instructions = tuple(self.mapping(name) for name in settings.instructions)
+        results = [self.mapping(settings.result)] if settings.result else []
+        self._told = [*self.instructions, *self.copies.values(), *results]
+        self._codecs: dict[str, Format] = {}
+        self._check_answers()
+        self._beside = {
+            "name": self.institution.name,
+            "bic": self.institution.bic,
+            "provider_bic": provider_bic,
+            "role": self.institution.role.value,
+            "drop_copy": "Y" if settings.drop_copy else None,
+            **self.format.choices,
+        }
+        self._reader = self._codec(next(iter((*self.reads.values(), *self._told))))
+
+    def _check_answers(self) -> None:
+        """Load now what answers will need: a missing file must show at the start, not at the first answer."""
+        names = [self.format.last_refusal] if self.format.last_refusal else []
+        for mapping in self.reads.values():
+            names += [*mapping.answer, *mapping.refusal]
+        for mapping in self._told:
+            names += mapping.copies
+        for name in names:
+            self.mapping(name)
+        for mapping in (*map(self.mapping, names), *self.reads.values(), *self._told):
+            self._codec(mapping)
+
+    def mapping(self, name: str) -> MappingFile:
+        """Load and cache this client's mapping `name`. Raises MappingError if missing or invalid."""
+        if name not in self._mappings:
+            path = self._folder / f"{name}.toml"
+            if not path.exists():
+                there = ", ".join(sorted(file.stem for file in self._folder.glob("*.toml"))) or "none"
+                raise MappingError(
+                    f"client {self.name}: there is no mapping {name} in {self._folder}. There are: {there}"
+                )
+            mapping = _loaded(path)
+            if mapping.format != self.format.kind:
+                raise MappingError(
+                    f"mapping {name} of {self.name} is for {mapping.format}, not {self.format.kind}"
+                )
+            self._mappings[name] = mapping
+        return self._mappings[name]
+
+    @property
+    def mappings(self) -> Mapping[Path, MappingFile]:
+        """The mappings loaded so far, by file."""
+        return {self._folder / f"{name}.toml": mapping for name, mapping in self._mappings.items()}
+
+    def mapping_name(self, native: str) -> str | None:
+        """The name of the mapping that reads a native type; None where the client may not send it."""
+        return self.settings.reads.get(self.format.resolve_message_type(native, self.settings.reads))
+
+    def is_information(self, name: str, decoded: NativeMessage) -> bool:
+        """Whether a message is a copy for information, which changes nothing."""
+        return self.mapping(name).is_information(decoded.fields)
+
+    def is_fill(self, name: str, decoded: NativeMessage) -> bool:
+        """Whether a message tells of one fill of an order, which is no block trade yet."""
+        return self.mapping(name).is_fill(decoded.fields)
+
+    def needs_store(self, name: str, decoded: NativeMessage) -> bool:
+        """Return whether parsing a message needs the store: for a lookup, or for its other parts."""
+        mapping = self.mapping(name)
+        return bool(mapping.looks_up or mapping.looks_up_own) or self.is_part(name, decoded)
+
+    def is_part(self, name: str, decoded: NativeMessage) -> bool:
+        """Return whether a message may be one part of a multi-part message."""
+        rule = self.mapping(name).parts
+        if rule is None or not all(c.holds(decoded.fields) for c in rule.conditions):
+            return False
+        if decoded.problems or find_relevant_doubts(self.mapping(name), decoded):
+            return False
+        return rule.get_last is None or rule.get_last(decoded.fields) is not None
+
+    def is_cumulative(self, name: str) -> bool:
+        """Return whether each message of this mapping states its order's cumulative totals."""
+        return self.mapping(name).cumulative
+
+    def sends_funds_alone(self, name: str) -> bool:
+        """Return whether an allocation arrives as one message per fund, with none for the block."""
+        rule = self.mapping(name).parts
+        return rule is not None and not rule.head_lacks and not rule.last
+
+    def restates(self, name: str) -> bool:  # noqa: ARG002 - for those that do
+        """Return whether a repeated reference replaces the earlier message, as it does in uploads."""
+        return False
+
+    @property
+    def may_confirm_singly(self) -> bool:
+        """Whether the client may send a block's funds one by one, without a block message."""
+        rules = (self.mapping(name).parts for name in self.settings.reads.values())
+        return any(rule is not None and bool(rule.head_lacks) for rule in rules)
+
+    @property
+    def hears_again(self) -> bool:
+        """Whether a resent message gets its current status, rather than a duplicate rejection."""
+        return self.settings.link.hears_again
+
+    def cites_own_message(self, name: str, decoded: NativeMessage) -> bool:
+        """Return whether a message cites an earlier one of the client's, which gives the counterparty."""
+        get = self.mapping(name).get_party_of
+        return get is not None and get(decoded.fields) is not None
+
+    def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
+        """Split and decode `raw` into native messages."""
+        section, body = unpack_section(raw)
+        if section is not None and isinstance(self._reader, SectionedFormat):
+            return self._reader.decode_section(section, body)
+        return self._reader.decode(raw)
+
+    def survey(self, file: BinaryIO) -> FileSurvey:
+        """Return the sections into which a large file can be split; none if its format is read whole."""
+        return self._reader.survey(file) if isinstance(self._reader, SectionedFormat) else FileSurvey()
+
+    def given(self, counterparty: str | None, source: str) -> dict[str, str]:
+        """Return the values that mappings get beside the message: parties, source and time zone."""
+        roles = (BROKER, INVESTOR) if self.institution.role is Role.BROKER else (INVESTOR, BROKER)
+        own = self.institution.lei
+        given = {SENDER: own, roles[0]: own, RAW: source, ZONE: self._zone.key}
+        found = {} if counterparty is None else {COUNTERPARTY: counterparty, roles[1]: counterparty}
+        return {**given, **found}
+
+    def read(
+        self,
+        name: str,
+        parts: Sequence[NativeMessage],
+        given: Mapping[str, str],
+        complete: Completer = LEFT,
+        head: NativeMessage | None = None,
+    ) -> MappingResult:
+        """Map native messages of one type to canonical ones. See `adapters.mapping.mapping.read_native`."""
+        return read_native(self.mapping(name), parts, given, complete, head=head)
+
+    def locate_problems(
+        self, name: str, parts: Sequence[NativeMessage], given: Mapping[str, str], problems: Sequence[Problem]
+    ) -> tuple[Problem, ...]:
+        """Return the problems, each pointing at a field of the client's native message."""
+        found = locate_problems(self.mapping(name), parts, given, problems)
+        provider = self._beside["provider_bic"]
+        return tuple(
+            problem.model_copy(update={"text": _PROVIDER})
+            if provider and problem.rule is Rule.UNKNOWN_PARTY and problem.value.startswith(provider)
+            else problem
+            for problem in found
+        )
+
+    def echo(self, name: str, *parts: NativeMessage) -> dict[str, str]:
+        """Extract the fields that answers to this message must repeat, keyed by their last path name.
+
+        parts: the head first. Numbered parts' fields are also stored under each part's reference.
+        """
+        mapping, head = self.mapping(name), parts[0]
+        texts = _echoed(mapping, head)
+        if mapping.parts is not None and mapping.parts.number:
+            own = next(rule.at_paths[0] for rule in mapping.field if rule.to[0] == "reference")
+            for part in parts:
+                told = _echoed(mapping, part)
+                news = [at for at in told if part is head or told[at] != texts.get(at)]
+                texts |= {f"{get_first(part.fields, own)}/{at}": told[at] for at in news}
+        return {**texts, "@message": head.message}
+
+    def foreign_echo(
+        self, submission: Submission, cancelled: Submission | None = None
+    ) -> tuple[str, dict[str, str]] | None:
+        """Return the mapping name and echo fields for a submission sent through another provider.
+
+        cancelled: the submission that it cancels, if known, which the same mapping read. None if no mapping
+        reads such a message. Of several, the most complete one that has an answer is chosen, because an
+        answer in a similar message's form is better than none.
+        """
+        found = self._unread(submission)
+        if cancelled is not None:
+            same = self._unread(cancelled)
+            found = {native: head for native, head in found.items() if native in same} or found
+        answered = [native for native in found if self.mapping(self.settings.reads[native]).answer]
+        native = max(answered, key=self._kinds) if answered else next(iter(found), None)
+        if native is None:
+            return None
+        name = self.settings.reads[native]
+        return name, self.echo(name, NativeMessage(native, found[native].fields))
+
+    def _kinds(self, native: str) -> int:
+        """How many kinds of message a native one may say."""
+        return len({says.kind for says in self.mapping(self.settings.reads[native]).says})
+
+    def _unread(self, submission: Submission) -> dict[str, NativeMessage]:
+        """The heads of native messages that say what was submitted, by their types."""
+        first = submission.messages[0]
+        parties = (first.broker.lei, first.investor.lei)
+        other = next((lei for lei in parties if lei and lei != submission.sender), "")
+        given = self.given(other, submission.source)
+        heads = {
+            native: reconstruct_native(mapping, submission.messages, given)
+            for native, mapping in self.reads.items()
+        }
+        return {native: head for native, head in heads.items() if head is not None}
+
+    def answer(self, name: str, answer: Answer, echo: Mapping[str, str]) -> list[bytes]:
+        """Encode an answer to a message that the mapping `name` read; empty if the format has none.
+
+        An empty name means that no mapping could read the message.
+        """
+        names = self._answering(name, refused=answer.status is AnswerStatus.REFUSED)
+        return self._written(names, answer, {"@echo": dict(echo), "@message": echo.get("@message")})
+
+    def _answering(self, name: str, *, refused: bool) -> Sequence[str]:
+        """The mappings that write answers to what the mapping `name` read."""
+        last = self.format.last_refusal
+        names = (last,) if refused and last else ()
+        if not name:
+            return names
+        mapping = self.mapping(name)
+        return (mapping.refusal if refused else ()) or mapping.answer or names
+
+    def join_answers(self, name: str, answers: Sequence[bytes], *, refused: bool) -> bytes:
+        """Join several encoded answers to messages of the mapping `name` into one file."""
+        if len(answers) == 1:
+            return answers[0]
+        codec = self._codec(self.mapping(self._answering(name, refused=refused)[0]))
+        return merge_files(codec, answers)
+
+    @cached_property
+    def alleged_with(self) -> str | None:
+        """The mapping used to report alleged trades: the first that defines answers.
+
+        None if the client gets no answers.
+        """
+        return next((name for name in self.settings.reads.values() if self.mapping(name).answer), None)
+
+    def select_for_copy(self, messages: Sequence[Message]) -> Sequence[Message]:
+        """Select the messages of a submission that the client gets copies of, one per mapping.
+
+        Of several with the same mapping, such as an allocation and its figures, the last is the most
+        complete. A block summed from a broker's single-fund confirmations is only for matching, and is not
+        copied.
+        """
+        if Kind.CONFIRMATION in self.settings.copies and any(map(_is_of_funds_alone, messages)):
+            messages = [message for message in messages if message.kind is not Kind.EXECUTION_NOTICE]
+        wanted = {self.settings.copies[m.kind]: m for m in messages if m.kind in self.settings.copies}
+        return tuple(wanted.values())
+
+    @cached_property
+    def reports_differences(self) -> bool:
+        """Whether the client's copy of a confirmation has fields for mismatches."""
+        name = None if self.format.unmapped else self.settings.copies.get(Kind.CONFIRMATION)
+        return name is not None and any(group.to == DIFFERENCES for group in self.mapping(name).group)
+
+    def copy(
+        self,
+        message: Message,
+        echo: Mapping[str, str] = MappingProxyType({}),
+        earlier: Message | None = None,
+    ) -> list[bytes]:
+        """Encode a copy of a counterparty's message; empty if the client does not want its kind.
+
+        echo: fields to repeat from the client's related message. earlier: the message that it replaces.
+        """
+        if message.kind not in self.settings.copies:
+            return []
+        beside: dict[str, Any] = {COPY: digest(message)[:ID_CHARACTERS], "@echo": dict(echo)}
+        if earlier is not None:
+            beside[REPLACED] = dump_accounts(earlier)
+            beside[PLACES] = match_replaced_allocations(get_fund_lines(message), get_fund_lines(earlier))
+        return self._written(self._writers(self.settings.copies[message.kind]), message, beside)
+
+    def can_copy_cancellation(self, earlier: Message) -> bool:
+        """Return whether the client's copy of this message can be marked as cancelled."""
+        name = self.settings.copies.get(earlier.kind)
+        rules = self.mapping(name).constant if name is not None else ()
+        return any(TAKEN_BACK in rule.where for rule in rules)
+
+    def copy_of_cancellation(self, earlier: Message, by: Message, gone: Sequence[int]) -> list[bytes]:
+        """Encode a copy that cancels some funds of the message `earlier`, on account of the message `by`.
+
+        gone: the funds' indexes, from 0. Empty if one message holds all funds and only some are cancelled:
+        the copy of the replacement then covers it.
+        """
+        every, writers = dump_accounts(earlier), self._writers(self.settings.copies[earlier.kind])
+        is_in_one = not self.mapping(writers[0]).each
+        if is_in_one and (by.replaces is not None or len(gone) < len(every)):
+            return []
+        # A replacement has parts of its own that go by its name.
+        name = by.reference if by.replaces is None else f"{by.reference} for {earlier.reference}"
+        told = earlier.model_copy(update={"reference": name, "replaces": earlier.reference})
+        beside: dict[str, Any] = {COPY: digest(by)[:ID_CHARACTERS], "@echo": {}, TAKEN_BACK: "Y"}
+        beside |= {REPLACED: every, PLACES: range(len(every))}
+        return self._written(writers, told, beside, None if is_in_one else gone)
+
+    def result_for_third_party(self, answer: Answer) -> list[bytes]:
+        """Encode a trade's status for a third party; empty if the client does not want results."""
+        name = self.settings.result
+        return self._written(self._writers(name), answer, {"@echo": {}}) if name else []
+
+    def instruct(self, instruction: SettlementInstruction) -> list[bytes]:
+        """Encode a settlement instruction or its cancellation for a custodian.
+
+        Raises ValueError if no mapping writes it, or the bytes do not read back as agreed.
+        """
+        extra = {"@client": self._beside, **prepare_values(instruction, self.instructions)}
+        written = self._written(self.settings.instructions, instruction, extra)
+        if not written:
+            what = "cancels an instruction to" if instruction.cancels is not None else "instructs to"
+            names = ", ".join(self.settings.instructions)
+            raise ValueError(f"no mapping {what} {instruction.movement.value}: `instructions` has {names}")
+        check_instruction(instruction, extra, self.instructions, self.format, written)
+        return written
+
+    def _writers(self, name: str) -> Sequence[str]:
+        """The mappings that write copies where a client's file names this one."""
+        return self.mapping(name).copies or (name,)
+
+    def copy_with_differences(self, message: Confirmation, differences: Sequence[Difference]) -> list[bytes]:
+        """Encode a copy of a confirmation together with its mismatches."""
+        beside = {DIFFERENCES: [each.model_dump(exclude_none=True) for each in differences]}
+        return self._written(self._writers(self.settings.copies[message.kind]), message, beside)
+
+    def _written(
+        self,
+        names: Sequence[str],
+        value: Answer | Message | SettlementInstruction,
+        extra: Mapping[str, Any],
+        chosen: Sequence[int] | None = None,
+    ) -> list[bytes]:
+        """What goes out: all messages together, or each alone, as the format has it.
+
+        chosen: of a message that is written for each fund, the numbers of those that are meant, from 0.
+        """
+        beside = {"@now": datetime.now(self._zone), "@client": self._beside, **extra}
+        messages: list[NativeMessage] = []
+        tree = value.model_dump(mode="python", exclude_none=True)
+        for number, name in enumerate(names):
+            if COPY in extra:
+                beside[COPY] = f"{extra[COPY]}-{number}"
+            messages += write_tree(self.mapping(name), tree, beside)
+        if chosen is not None:
+            messages = [messages[number] for number in chosen]
+        if not messages:
+            return []
+        codec = self._codec(self.mapping(names[0]))
+        if self.format.sends_alone:
+            return [codec.encode((message,)) for message in messages]
+        return [codec.encode(messages)]
+
+    def _codec(self, mapping: MappingFile) -> Format:
+        """The codec for what `mapping` reads or writes, one for each native message.
+
+        Raises MappingError where a layout, a data dictionary or a schema cannot be used.
+        """
+        message = mapping.message
+        if message not in self._codecs:
+            try:
+                self._codecs[message] = self.format.codec(message, mapping.layout)
+            except (YakujoError, ValueError) as error:
+                raise MappingError(f"client {self.name}, {message}: {error}") from error
+        return self._codecs[message]
+
+
+def get_fund_lines(message: Message) -> Parts:
+    """Return a message's allocations or per-fund figures, in order."""
+    parts: Parts = getattr(message, "allocations", ()) or getattr(message, "funds", ())
+    return parts
+
+
+def dump_accounts(message: Message) -> list[Any]:
+    """Return the accounts of a message's funds as dictionaries, for mappings."""
+    return [part.account.model_dump(mode="python", exclude_none=True) for part in get_fund_lines(message)]
+
+
+def _echoed(mapping: MappingFile, decoded: NativeMessage) -> dict[str, str]:
+    """The texts that answers repeat, by the last name of the place of each."""
+    found = {name: get(decoded.fields) for name, get in mapping.echo_getters}
+    return {name: text for name, text in found.items() if isinstance(text, str)}
+
+
+def mappings_folder(settings: ClientSettings) -> Path:
+    """Return the folder of a client's mappings: the operator's own, or a shipped one."""
+    own = Path(settings.mappings)
+    return own if own.is_absolute() else shared_folder("mappings") / settings.mappings
+
+
+@cache
+def _loaded(path: Path) -> MappingFile:
+    return load_mapping(path, shared_folder("mappings"))
+
+
+def clear_mapping_cache() -> None:
+    """Clear the cache, so that clients built from now on reload their mapping files."""
+    _loaded.cache_clear()
+
+
+def _is_of_funds_alone(message: Message) -> bool:
+    """Whether a broker confirms a fund by itself, or takes it back, and says nothing of the block."""
+    if isinstance(message, Cancellation):
+        return True
+    return isinstance(message, Confirmation) and message.block is None and len(message.funds) == 1

@@ -1,0 +1,322 @@
+"""Resolve a message's parties, instruments and accounts against the network's master data.
+
+A message may name a party by BIC or local code, a security by its Japanese code, and a fund by the broker's
+alias. The ledger uses one identifier for each; unknown codes are reported to the client.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+from datetime import date
+from functools import lru_cache
+from typing import Any, TypeVar
+from unicodedata import normalize
+
+from pydantic import ValidationError
+
+from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from canonical.base import Canonical
+from canonical.calendar import Calendar
+from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party
+from canonical.market import market_for
+from canonical.message import Affirmation, Message, Role
+from canonical.problems import Problem, Rule
+from canonical.rules import Rules
+from node.consortium.network.network_file import Institution, Network, Security
+
+_UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
+_UNKNOWN_SECURITY = "not a security of this network: check the code, or have the security added"
+_UNKNOWN_ACCOUNT = "not a fund account of this investor: check the code, or have the fund added"
+_BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
+_ORDINARY = 4  # characters of the code of ordinary shares
+_COMMON = ("broker", "investor", "terms")  # of messages that one raw message says
+
+
+Named = TypeVar("Named", bound=Canonical)
+
+
+class MasterDataIndex:
+    """Looks up parties, securities and fund accounts by any of their codes. Built once per network."""
+
+    def __init__(self, network: Network) -> None:
+        self._network = network
+        self._parties = {i.lei: _party_of(i) for i in network.institutions}
+        self._by_bic = {_without_xxx(i.bic): i for i in network.institutions if i.bic}
+        self._by_code = {code: i for i in network.institutions for code in i.codes}
+        plain = [((_plain(code.code), _plain(code.issuer)), i) for code, i in self._by_code.items()]
+        often = Counter(key for key, _ in plain)
+        self._by_plain_code = {key: i for key, i in plain if often[key] == 1}
+        self._by_isin = {s.isin: s for s in network.securities}
+        self._japan_codes = {s.isin: _japan_code_of(s) for s in network.securities}
+        self._by_japan_code = {code: s for s in network.securities if (code := self._japan_codes[s.isin])}
+        self._accounts = {
+            (f.investor, name.scheme, name.code): f.account
+            for f in network.funds
+            for name in (f.account, *f.aliases)
+        }
+        bare = [(investor, code, fund) for (investor, _, code), fund in self._accounts.items()]
+        self._by_bare_account = _of_one_fund(bare)
+        self._by_plain_account = _of_one_fund([(who, _plain(code), fund) for who, code, fund in bare])
+        short = [(investor, code.lstrip("0"), fund) for investor, code, fund in bare if code.isdecimal()]
+        self._by_short_account = _of_one_fund(short)
+
+    def resolve(
+        self, message: Message, before: tuple[Message, Message] | None = None
+    ) -> tuple[Message, tuple[Problem, ...]]:
+        """Return `message` with the ledger's identifiers, or unchanged with problems for unknown codes.
+
+        before: another message of the client and its resolved form, whose shared parts are reused.
+        """
+        problems: list[Problem] = []
+        changes = _taken_over(message, *before) if before is not None else {}
+        if not changes:
+            changes = self._common(message, problems)
+        investor = changes["investor"].lei
+        for name in ("allocations", "funds"):
+            if hasattr(message, name):
+                changes[name] = tuple(self._parts(getattr(message, name), name, investor, problems))
+        if isinstance(message, Affirmation) and message.account is not None:
+            changes["account"] = self._account(
+                message.account, "", investor, []
+            )  # matching knows what it has
+        if problems:
+            return message, tuple(problems)
+        resolved: Message = message.model_copy(update=changes)
+        return resolved, ()
+
+    def _common(self, message: Message, problems: list[Problem]) -> dict[str, Any]:
+        """What messages of one raw message have in common: the parties, and the terms where there are any."""
+        changes: dict[str, Any] = {
+            "broker": self._party(message.broker, Role.BROKER, problems),
+            "investor": self._party(message.investor, Role.INVESTOR, problems),
+        }
+        self._check_relationship(changes, problems)
+        terms = getattr(message, "terms", None)
+        if terms is not None:
+            instrument = self._instrument(terms.instrument, problems)
+            changes["terms"] = terms.model_copy(update={"instrument": instrument})
+        return changes
+
+    def institution(self, party: Party) -> Institution | None:
+        """Return the institution for a party's first known identifier, or None."""
+        return next((found for _, _, found in self._named(party) if found is not None), None)
+
+    def fund(self, investor: str, said: FundAccount) -> FundAccount | None:
+        """Return the ledger's account for an investor's fund code or alias; None if it is unknown."""
+        if said.code != said.code.strip():  # an old system has filled its field with blanks
+            said = said.model_copy(update={"code": said.code.strip()})
+        account = self._accounts.get((investor, said.scheme, said.code))
+        if account is None and said.scheme is AccountScheme.PROPRIETARY:  # as where none is named
+            account = self._by_bare_account.get((investor, said.code))
+        if account is None and said.code.isdecimal():  # a spreadsheet has made a number of the code
+            account = self._by_short_account.get((investor, said.code.lstrip("0")))
+        if account is None and said.scheme is AccountScheme.PROPRIETARY:
+            account = self._by_plain_account.get((investor, _plain(said.code)))
+        return account
+
+    @property
+    def calendars(self) -> tuple[Calendar, ...]:
+        """The business days of the markets."""
+        return self._network.calendars
+
+    def partners(self, lei: str) -> tuple[str, ...]:
+        """Return the LEIs of the institutions that have a relationship with this one."""
+        pairs = [pair for pair in self._network.rules if lei in pair]
+        return tuple(broker if investor == lei else investor for broker, investor in pairs)
+
+    def find_rules(self, document: dict[str, Any]) -> Rules | None:
+        """Return the matching rules of a document's two parties in its market; None if they are unknown."""
+        leis = []
+        for role in (Role.BROKER, Role.INVESTOR):
+            party = try_validate(Party, document.get(role.value))
+            found = [one for _, _, one in self._named(party) if one is not None] if party is not None else []
+            leis.append(found[0].lei if found else "")
+        rules = self._network.rules.get((leis[0], leis[1]))
+        return self._in_market(rules, document.get("terms", {})) if rules and self._network.markets else rules
+
+    def _in_market(self, rules: Rules, terms: dict[str, Any]) -> Rules:
+        """Rules in the market to which the security belongs on the trade date."""
+        instrument, day = try_validate(Instrument, terms.get("instrument")), terms.get("trade_date")
+        if instrument is None or not isinstance(day, date):
+            return rules
+        known = self._share(instrument.japan_code or "")
+        isin = instrument.isin or (known.isin if known is not None else "")
+        market = market_for(self._network.markets, isin, day)
+        return market.rules_on(day, rules, self._network.calendars) if market is not None else rules
+
+    def find_unknown_codes(self, document: dict[str, Any]) -> tuple[Problem, ...]:
+        """Return problems for the unknown codes in a message that is already rejected for other reasons."""
+        problems: list[Problem] = []
+        parties = {role: try_validate(Party, document.get(role.value)) for role in Role}
+        known = {role: self._party(p, role, problems) for role, p in parties.items() if p is not None}
+        instrument = try_validate(Instrument, document.get("terms", {}).get("instrument"))
+        if instrument is not None:
+            self._instrument(instrument, problems)
+        investor = known[Role.INVESTOR].lei if Role.INVESTOR in known else None
+        for name in ("allocations", "funds"):
+            for number, part in enumerate(document.get(name, ())):
+                account = try_validate(FundAccount, part.get("account"))
+                if account is not None:
+                    self._account(account, f"{name}/{number}", investor, problems)
+        return tuple(problems)
+
+    def _party(self, party: Party, role: Role, problems: list[Problem]) -> Party:
+        named = list(self._named(party))
+        unknown = [(name, code) for name, code, found in named if found is None]
+        for name, code in unknown:
+            text = self._other_issuer(party) if name == "local" else ""
+            text = text or _UNKNOWN_PARTY
+            problems.append(_problem(f"{role.value}/{name}", code, Rule.UNKNOWN_PARTY, text))
+        if unknown:
+            return party
+        found = [institution for _, _, institution in named if institution is not None]
+        if any(i.lei != found[0].lei for i in found) or found[0].role is not role:
+            text = f"its codes do not identify a single {role.value}: correct them"
+            problems.append(_problem(role.value, _shown(party), Rule.UNKNOWN_PARTY, text))
+            return party
+        return self._parties[found[0].lei]
+
+    def _other_issuer(self, party: Party) -> str:
+        """What is wrong with a local code that is known of another issuer alone; else nothing."""
+        assert party.local is not None
+        issuers = sorted({known.issuer for known in self._by_code if known.code == party.local.code})
+        if not issuers:
+            return ""
+        return (
+            f"known as a code of {', '.join(issuers)}, not of {party.local.issuer}: send the BIC or the LEI, "
+            "or have this code enrolled"
+        )
+
+    def _named(self, party: Party) -> Iterator[tuple[str, str, Institution | None]]:
+        """Each identifier of a party: its name, its code, and whom it means."""
+        if party.lei is not None:
+            yield "lei", party.lei, self._network.by_lei.get(party.lei)
+        if party.bic is not None:
+            yield "bic", party.bic, self._firm(party.bic)
+        if party.local is not None:
+            key = _plain(party.local.code), _plain(party.local.issuer)
+            yield "local", party.local.code, self._by_code.get(party.local) or self._by_plain_code.get(key)
+
+    def _firm(self, bic: str) -> Institution | None:
+        """Whose BIC it is. A branch that is no institution of its own belongs to the firm's head office."""
+        return self._by_bic.get(_without_xxx(bic)) or self._by_bic.get(bic[:_BIC_OF_FIRM])
+
+    def _check_relationship(self, parties: dict[str, Any], problems: list[Problem]) -> None:
+        broker: str | None = parties["broker"].lei
+        investor: str | None = parties["investor"].lei
+        if broker is None or investor is None or problems:
+            return
+        if (broker, investor) not in self._network.rules:
+            text = "you have no relationship with this counterparty: both sides must set it up first"
+            problems.append(_problem("broker", broker, Rule.NOT_ALLOWED, text))
+
+    def _instrument(self, instrument: Instrument, problems: list[Problem]) -> Instrument:
+        found: list[Security | None] = []
+        if instrument.isin is not None:
+            found.append(self._by_isin.get(instrument.isin))
+        if instrument.japan_code is not None:
+            found.append(self._share(instrument.japan_code))
+        first = found[0]
+        if first is None or any(s is not first for s in found):
+            value = instrument.isin or instrument.japan_code or ""
+            field = "terms/instrument/isin" if instrument.isin else "terms/instrument/japan_code"
+            problems.append(_problem(field, value, Rule.UNKNOWN_INSTRUMENT, _UNKNOWN_SECURITY))
+            return instrument
+        return _instrument_of(first.isin, self._japan_codes[first.isin])
+
+    def _share(self, code: str) -> Security | None:
+        """What a Japanese code means. Ordinary shares may have a 0 behind their four characters, or none."""
+        other = code.removesuffix("0") if len(code) > _ORDINARY else f"{code}0"
+        return self._by_japan_code.get(code) or self._by_japan_code.get(other)
+
+    def _parts(
+        self, parts: tuple[Any, ...], name: str, investor: str | None, problems: list[Problem]
+    ) -> Iterator[Any]:
+        for number, part in enumerate(parts):
+            account = self._account(part.account, f"{name}/{number}", investor, problems)
+            yield part if account == part.account else part.model_copy(update={"account": account})
+
+    def _account(
+        self, said: FundAccount, place: str, investor: str | None, problems: list[Problem]
+    ) -> FundAccount:
+        """The account that the ledger uses for `said`, or `said` itself where the investor has none such."""
+        account = self.fund(investor or "", said)
+        if account is None and investor is not None:
+            other = self._by_bare_account.get((investor, said.code))
+            if other is None:
+                field, value, text = "code", said.code, _UNKNOWN_ACCOUNT
+            else:
+                field, value = "scheme", said.scheme.value
+                text = (
+                    f"{said.code} is a fund, but not in the list that this names: correct it or leave it out"
+                )
+            problems.append(_problem(f"{place}/account/{field}", value, Rule.UNKNOWN_ACCOUNT, text))
+        return account or said
+
+
+def _taken_over(message: Message, said: Message, resolved: Message) -> dict[str, Any]:
+    """The resolved parts that `message` shares with one that was resolved before; nothing if not all."""
+    names = [name for name in _COMMON if hasattr(message, name)]
+    is_shared = all(getattr(message, name) is getattr(said, name, None) for name in names)
+    return {name: getattr(resolved, name) for name in names} if is_shared else {}
+
+
+def _party_of(institution: Institution) -> Party:
+    """An institution as the ledger names it."""
+    local = institution.codes[0] if institution.codes else None
+    return Party(lei=institution.lei, bic=institution.bic, local=local)
+
+
+@lru_cache(maxsize=4096)  # a market's: to make one anew checks its codes again
+def _instrument_of(isin: str, japan_code: str | None) -> Instrument:
+    """A security as the ledger names it."""
+    return Instrument(isin=isin, japan_code=japan_code)
+
+
+def _japan_code_of(security: Security) -> str | None:
+    """The Japanese code of a security, also where the master data has it as vendors write it, 7203.T.
+
+    None where it has something else there: the security is known by its ISIN.
+    """
+    said = normalize("NFKC", security.japan_code or "").strip()
+    try:
+        code = CONVERTERS["security_code"].decode(said, ConverterOptions())
+        return Instrument(isin=security.isin, japan_code=code).japan_code
+    except (ConversionError, ValidationError):
+        return None
+
+
+def _of_one_fund(named: list[tuple[str, str, FundAccount]]) -> dict[tuple[str, str], FundAccount]:
+    """The funds by investor and code, without codes that several funds have."""
+    funds: dict[tuple[str, str], set[FundAccount]] = {}
+    for investor, code, fund in named:
+        funds.setdefault((investor, code), set()).add(fund)
+    return {key: next(iter(found)) for key, found in funds.items() if len(found) == 1}
+
+
+def _plain(code: str) -> str:
+    """A code without spaces around it, and without differences of width and letter case.
+
+    Whoever copies codes from a spreadsheet into the master data, or into a message, hardly sees these.
+    """
+    return code if code.isdecimal() and code.isascii() else normalize("NFKC", code).strip().casefold()
+
+
+def try_validate(model: type[Named], tree: object) -> Named | None:
+    """Validate `tree` as `model`; return None if it is invalid."""
+    try:
+        return model.model_validate(tree)
+    except ValidationError:
+        return None
+
+
+def _without_xxx(bic: str) -> str:
+    """A BIC without the branch code XXX, which means the head office as its absence does (ISO 9362)."""
+    return bic.removesuffix("XXX") if len(bic) == _BIC_WITH_BRANCH else bic
+
+
+def _shown(party: Party) -> str:
+    return party.lei or party.bic or (party.local.code if party.local else "")
+
+
+def _problem(path: str, value: str, rule: Rule, text: str) -> Problem:
+    return Problem(field=path, value=value[:64], rule=rule, text=text, path=path)

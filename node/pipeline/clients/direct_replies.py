@@ -1,0 +1,83 @@
+"""Build the replies to client messages that are rejected or only recorded.
+
+Each sentence of the text is written where the fault is found; problem_text joins them.
+"""
+
+from dataclasses import dataclass
+
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import MappingResult
+from adapters.mapping.paths import without_exclusions
+from canonical.answer import Answer, AnswerStatus
+from canonical.answer_text import problem_text
+from canonical.message import Kind
+from canonical.problems import Problem
+from canonical.result import Source
+from node.pipeline.clients.client import Client
+from node.pipeline.history.message_state import MessageState
+
+NO_REFERENCE = "UNKNOWN"
+
+
+@dataclass(frozen=True, slots=True)
+class DirectReply:
+    """A rejection or other reply that this node sends without the ledger. name: the mapping to use."""
+
+    name: str
+    echo: dict[str, str]
+    answer: Answer
+    fate: MessageState = MessageState.ANSWERED
+
+
+def build_rejection(
+    client: Client,
+    name: str,
+    said: MappingResult,
+    source: str,
+    echo: dict[str, str],
+    problems: tuple[Problem, ...],
+    *,
+    unread: bool = False,
+) -> DirectReply:
+    """Build the rejection of a client message. unread: its type is unknown, so no usual answer fits."""
+    problems = tuple(
+        problem.model_copy(update={"field": without_exclusions(problem.field)}) for problem in problems
+    )
+    answer = Answer(
+        id=f"{source[:40]}-refused",
+        outcome="",
+        to=(build_answer_source(client, said, source),),
+        status=AnswerStatus.REFUSED,
+        trade_date=said.trade_date,
+        reason=problems[0].rule,
+        problems=problems,
+        text=problem_text(problems),
+    )
+    fits_no_answer = unread or not said.reference
+    return DirectReply("" if client.format.last_refusal and fits_no_answer else name, echo, answer)
+
+
+def build_recorded_receipt(
+    client: Client, name: str, decoded: NativeMessage, source: str, text: str
+) -> DirectReply:
+    """Build the receipt for a message that is recorded but has no effect. text: the reason."""
+    said = client.read(name, (decoded,), client.given(None, source))
+    answer = Answer(
+        id=f"{source[:40]}-noted",
+        outcome="",
+        to=(build_answer_source(client, said, source),),
+        status=AnswerStatus.RECEIVED,
+        trade_date=said.trade_date,
+        text=text,
+    )
+    return DirectReply(name, client.echo(name, decoded), answer, MessageState.RECORDED)
+
+
+def build_answer_source(client: Client, said: MappingResult, source: str) -> Source:
+    """Identify the message that an answer refers to, as far as it could be parsed."""
+    return Source(
+        author=client.institution.role,
+        kind=said.kinds[0] if said.kinds else Kind.ALLOCATION_INSTRUCTION,
+        reference=said.reference or NO_REFERENCE,
+        raw=source,
+    )

@@ -1,0 +1,37 @@
+"""Build the links of a node's clients, one for each kind of transport."""
+
+from adapters.catalog import LINKS
+from adapters.link import LargeFile, Link, OversizedInput, RejectionHandler
+from node.consortium.setup.settings import NodeSettings, SettingsError
+
+
+def build_links(settings: NodeSettings, refusals: RejectionHandler) -> dict[str, Link]:
+    """Build a link of each kind, even without clients, since one may be added while the node runs.
+
+    API clients poll and have no link: see node.web.api. Raises SettingsError if clients' settings conflict.
+    """
+    links: dict[str, Link] = {}
+    for kind, row in LINKS.items():
+        clients = {client.name: client.link for client in settings.clients if client.link.kind == kind}
+        if row.make is None:
+            continue
+        try:
+            links[kind] = row.make(clients, settings.data_folder / kind, refusals)
+        except ValueError as error:
+            raise SettingsError(f"the clients' links: {error}") from error
+    return links
+
+
+class NullRejectionHandler:
+    """A no-op implementation of Refusals, for links that never receive messages."""
+
+    async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
+        """Ignore a message that the link's engine rejected."""
+
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
+        """Ignore an oversized file."""
+
+    async def ingest_in_sections(self, large: LargeFile) -> bool:
+        """Return False: the file is not read in sections."""
+        del large
+        return False

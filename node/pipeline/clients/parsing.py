@@ -1,0 +1,424 @@
+"""Parse one client's raw bytes into submissions and replies, without store, secrets or clock."""
+
+import hashlib
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from decimal import Decimal
+from functools import partial
+
+from adapters.format import NativeMessage
+from adapters.mapping.custodian import read_custodian, read_receipt
+from adapters.mapping.mapping import MappingResult
+from adapters.mapping.paths import find, parse_path
+from adapters.mapping.rules import MappingFile
+from adapters.sections import unpack_section
+from canonical.contracts import NEWEST
+from canonical.identifiers import Party
+from canonical.message import Message
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
+from canonical.settlement.answer import CustodianAnswer
+from canonical.settlement.quantity_type import KindStatement
+from canonical.settlement.reconciliation import ConfirmedDetails
+from canonical.submission import Submission
+from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
+from node.consortium.network.network_file import Institution, Network
+from node.core.base.lockstep import Steps, run_in_lockstep
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.defaults import ConsistencyChecker
+from node.pipeline.clients.direct_replies import DirectReply, build_recorded_receipt, build_rejection
+from node.pipeline.clients.known_fields import (
+    cancels_one_fund,
+    is_known_to_all,
+    reject_non_trades,
+    with_known_fields,
+)
+from node.pipeline.clients.minor_units import with_minor_unit_advice
+from node.pipeline.clients.native_fields import find_native_field
+from node.pipeline.clients.security_kind import KIND, detect_security_kind
+from node.pipeline.clients.self_check import check_consistency
+from node.pipeline.clients.stored_upload import digest_upload_source
+from node.pipeline.clients.trust_bank import apply_sender_role
+from node.pipeline.publishing.outbox import serialize_submission
+
+_NO_DELEGATION = (
+    "this service provider does not act for you: send it through another one that does, or have your "
+    "delegation put on the ledger and send it again"
+)
+_WHOLE_ALONE = Problem(
+    field="account",
+    rule=Rule.UNSUPPORTED,
+    text="this network's matching version cancels whole messages alone: it has to choose matching/3",
+    path="account",
+)
+_FOR_INFORMATION = "a copy for information: it is recorded, and changes nothing"
+_FILL = "one fill of an order: it is recorded, and the block trade is told once nothing is left on order"
+
+
+@dataclass(frozen=True, slots=True)
+class UnresolvedMessage:
+    """A decoded message that needs a store lookup or its other parts. name: of its mapping."""
+
+    name: str
+    decoded: NativeMessage
+    source: str
+
+
+@dataclass(frozen=True)  # with slots it would take long to travel from the reader
+class ParsedSubmission:
+    """A valid submission, ready for the outbox. plaintext: canonical bytes. digests: of its messages."""
+
+    name: str
+    source: str
+    echo: dict[str, str]
+    submission: Submission
+    plaintext: bytes
+    digests: tuple[str, ...]
+
+    @property
+    def parties(self) -> tuple[str, str]:
+        """The LEIs of broker and investor."""
+        first = self.submission.messages[0]
+        assert first.broker.lei is not None
+        assert first.investor.lei is not None
+        return first.broker.lei, first.investor.lei
+
+    def saying(self, submission: Submission) -> "ParsedSubmission":
+        """Return a copy that holds another submission of the same sender."""
+        plaintext, digests = serialize_submission(submission)
+        return replace(self, submission=submission, plaintext=plaintext, digests=digests)
+
+
+@dataclass(frozen=True, slots=True)
+class ParsedCustodianResponse:
+    """A custodian's parsed response to an instruction. before: the quantity it says settled earlier."""
+
+    name: str
+    source: str
+    echo: dict[str, str]
+    answer: CustodianAnswer
+    before: Decimal | None = None
+    confirms: ConfirmedDetails | None = None
+
+
+Item = UnresolvedMessage | ParsedSubmission | DirectReply | ParsedCustodianResponse
+
+
+@dataclass(frozen=True, slots=True)
+class CheckedMessage:
+    """A validated message: `messages` with ledger identifiers, or `problems` at its native fields."""
+
+    said: MappingResult
+    messages: tuple[Message, ...]
+    problems: tuple[Problem, ...]
+
+
+def make_parser_factory(
+    network: Callable[[], Network], speaks_for: Callable[[str], bool], contract: Callable[[], str | None]
+) -> Callable[[], "MessageParser"]:
+    """Return a function that gives a parser for the current master data, rebuilt when that changes.
+
+    contract: gives the matching version for the next entry, or None if matching is stopped.
+    """
+    made: dict[str, tuple[Network, MessageParser]] = {}
+
+    def current() -> MessageParser:
+        now = network()
+        if "now" not in made or made["now"][0] is not now:
+            made["now"] = now, MessageParser(MasterDataIndex(now), speaks_for, contract)
+        return made["now"][1]
+
+    return current
+
+
+class MessageParser:
+    """Parses and validates clients' raw messages.
+
+    speaks_for: whether this provider now acts for an institution, by LEI. contract: gives the network's
+    matching version, which determines the fields that its nodes know.
+    """
+
+    def __init__(
+        self,
+        directory: MasterDataIndex,
+        speaks_for: Callable[[str], bool] = lambda _: True,
+        contract: Callable[[], str | None] = lambda: NEWEST,
+    ) -> None:
+        self._directory = directory
+        self._contract = contract
+        self._complete = ConsistencyChecker(directory)
+        self._speaks_for = speaks_for
+
+    @property
+    def contract(self) -> str | None:
+        """The network's matching version."""
+        return self._contract()
+
+    @property
+    def all_fields_known(self) -> bool:
+        """Whether every node of the network knows all fields of the layout."""
+        return is_known_to_all(self._contract())
+
+    def partners(self, own: Institution) -> tuple[str, ...]:
+        """Return the LEIs of an institution's counterparties."""
+        return self._directory.partners(own.lei)
+
+    def items(self, client: Client, digest: str, raw: bytes) -> list[Item]:
+        """Parse `raw` into submissions, replies and unresolved messages, in order. digest: its SHA-256."""
+        [found] = run_in_lockstep([self.steps(client, digest, raw)])
+        return found
+
+    def steps(self, client: Client, digest: str, raw: bytes) -> Steps[list[Item]]:
+        """Parse like `items`, but as a generator of steps, so that many messages can be interleaved."""
+        found: list[Item] = []
+        for one, source in decode_with_sources(client, digest, raw):
+            yield
+            found += yield from self._steps(client, one, source)
+        return found
+
+    def items_of_message(self, client: Client, decoded: NativeMessage, source: str) -> list[Item]:
+        """Read one of the native messages that `decode_with_sources` gives."""
+        [found] = run_in_lockstep([self._steps(client, decoded, source)])
+        return found
+
+    def _steps(self, client: Client, decoded: NativeMessage, source: str) -> Steps[list[Item]]:
+        if decoded.receipt is not None and client.settings.instructions:
+            any_mapping = next(iter(client.settings.reads.values()), "")
+            return [ParsedCustodianResponse(any_mapping, source, {}, read_receipt(decoded.receipt, source))]
+        # Whoever may confirm (sese.025) may also reverse that (sese.026).
+        name = client.mapping_name(decoded.message) or client.mapping_name(
+            decoded.message.replace("sese.026", "sese.025")
+        )
+        # Without fields there is nothing to be read field by field.
+        if name is None or (decoded.problems and not decoded.fields):
+            return [self._unread(client, decoded, source)]
+        if (item := _not_read_alone(client, name, decoded, source)) is not None:
+            return [item]
+        parts, given = (decoded,), client.given(None, source)
+        said = self._read(client, name, parts, given)
+        yield
+        checked = CheckedMessage(said, *self._in_ledger_words(client, name, parts, given, said))
+        yield
+        found = list(self.build_item(client, name, parts, source, checked))
+        if client.cites_own_message(name, decoded) and any(isinstance(item, DirectReply) for item in found):
+            return [UnresolvedMessage(name, decoded, source)]
+        return found
+
+    def read(
+        self, client: Client, name: str, parts: Sequence[NativeMessage], source: str, counterparty: str | None
+    ) -> Iterator[Item]:
+        """Parse one message, or the parts of one, into at most one item. counterparty: LEI, if found."""
+        checked = self.check(client, name, parts, source, counterparty=counterparty)
+        yield from self.build_item(client, name, parts, source, checked)
+
+    def build_item(
+        self, client: Client, name: str, parts: Sequence[NativeMessage], source: str, checked: CheckedMessage
+    ) -> Iterator[Item]:
+        """Yield the submission or rejection for a message that `check` has validated; none if empty."""
+        said, echo = checked.said, client.echo(name, *parts)
+        if checked.problems:
+            yield build_rejection(client, name, said, source, echo, checked.problems)
+        elif checked.messages:
+            mapping = find_mapping(client, name)
+            kind = detect_security_kind(mapping, parts, checked.messages) if mapping else KindStatement.NONE
+            echo.setdefault(KIND, kind.value)
+            yield self._ready(client, name, said, source, echo, checked.messages)
+
+    def check(
+        self,
+        client: Client,
+        name: str,
+        parts: Sequence[NativeMessage],
+        source: str,
+        *,
+        counterparty: str | None = None,
+        head: NativeMessage | None = None,
+    ) -> CheckedMessage:
+        """Map and validate one message, or the parts of one, collecting all problems.
+
+        head: when checking a single part, the head message that governs all parts, if known.
+        """
+        given = client.given(counterparty, source)
+        said = self._read(client, name, parts, given, head)
+        return CheckedMessage(said, *self._in_ledger_words(client, name, parts, given, said))
+
+    def _read(
+        self,
+        client: Client,
+        name: str,
+        parts: Sequence[NativeMessage],
+        given: Mapping[str, str],
+        head: NativeMessage | None = None,
+    ) -> MappingResult:
+        """Read a message, complete it and check it against itself."""
+        said = client.read(name, parts, given, self._complete, head)
+        locate = partial(client.locate_problems, name, parts, given)
+        return check_consistency(find_mapping(client, name), parts, said, locate)
+
+    def _in_ledger_words(
+        self,
+        client: Client,
+        name: str,
+        parts: Sequence[NativeMessage],
+        given: Mapping[str, str],
+        said: MappingResult,
+    ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
+        """The messages in the ledger's words, or all problems, at the client's own fields."""
+        if said.problems:
+            unknown = client.locate_problems(
+                name, parts, given, self._directory.find_unknown_codes(said.document)
+            )
+            fields = {problem.field for problem in said.problems}
+            every = (*said.problems, *(problem for problem in unknown if problem.field not in fields))
+            return (), every[:PROBLEMS_PER_MESSAGE_MAX]
+        messages, problems = self._resolved(said)
+        if not problems:
+            messages, problems = apply_sender_role(client, messages, is_known=self.all_fields_known)
+            if not self.all_fields_known and any(map(cancels_one_fund, messages)):
+                problems = (*problems, _WHOLE_ALONE)
+        problems = problems or reject_non_trades(messages, self._contract())
+        problems = problems or tuple(_unknown_parties(messages, client.institution))
+        return messages, client.locate_problems(name, parts, given, problems) if problems else ()
+
+    def _resolved(self, said: MappingResult) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
+        """The messages in the ledger's words; problems at their canonical places."""
+        messages: list[Message] = []
+        problems: dict[Problem, None] = {}
+        before: tuple[Message, Message] | None = None
+        for message in said.messages:
+            resolved, found = self._directory.resolve(message, before)
+            messages.append(resolved)
+            problems |= dict.fromkeys(found)
+            before = None if found else (message, resolved)
+        return tuple(messages), tuple(problems)
+
+    def _ready(
+        self,
+        client: Client,
+        name: str,
+        said: MappingResult,
+        source: str,
+        echo: dict[str, str],
+        messages: tuple[Message, ...],
+    ) -> Item:
+        if not self._speaks_for(client.institution.lei):
+            problem = Problem(field="message", rule=Rule.NOT_ALLOWED, text=_NO_DELEGATION)
+            return build_rejection(client, name, said, source, echo, (problem,))
+        contract = self._contract()
+        messages = tuple(with_known_fields(message, contract) for message in messages)
+        submission = Submission(sender=client.institution.lei, source=source, messages=messages)
+        plaintext, digests = serialize_submission(submission)
+        if len(plaintext) > PLAINTEXT_BYTES_MAX:
+            text = f"the message is larger than {PLAINTEXT_BYTES_MAX} bytes: split its block trade"
+            problem = Problem(field="message", rule=Rule.TOO_LARGE, text=text)
+            return build_rejection(client, name, said, source, echo, (problem,))
+        return ParsedSubmission(name, source, echo, submission, plaintext, digests)
+
+    def reject_unread(self, client: Client, source: str, *problems: Problem) -> DirectReply:
+        """Build the rejection of input that was not even decoded."""
+        return self._unread(client, NativeMessage("", {}, problems), source)
+
+    def _unread(self, client: Client, decoded: NativeMessage, source: str) -> DirectReply:
+        """A message that no mapping of the client reads: of another type, or not to be read at all."""
+        reads = client.settings.reads
+        text = f"you have not agreed on messages of this type: send one of {', '.join(reads)}"
+        if not reads:
+            text = "you get copies here, and can send nothing: ask the service provider if that is wrong"
+        value = decoded.message[:64].encode("utf-8", "replace").decode()  # it may hold bytes that are no text
+        unknown = Problem(field="message", value=value, rule=Rule.UNSUPPORTED, text=text)
+        is_other = bool(value) and all(found.rule is Rule.UNSUPPORTED for found in decoded.problems)
+        found = tuple(map(with_minor_unit_advice, decoded.problems))
+        problems = (unknown,) if is_other else found or (unknown,)
+        said = MappingResult((), problems, "", None, ())
+        name = next(iter(reads.values()), "")
+        echo = client.echo(name, decoded) if name else {}
+        return build_rejection(client, name, said, source, echo, problems, unread=True)
+
+
+def find_mapping(client: Client, name: str) -> MappingFile | None:
+    """Return the mapping that reads a client's message; None for the canonical layout, which needs none."""
+    return None if client.format.unmapped and name == client.format.kind else client.mapping(name)
+
+
+def _not_read_alone(client: Client, name: str, decoded: NativeMessage, source: str) -> Item | None:
+    """What a message is that says nothing for the ledger, or not by itself; None for all others."""
+    if client.is_custodian(name):
+        return _from_custodian(client, name, decoded, source)
+    if client.is_information(name, decoded):
+        return build_recorded_receipt(client, name, decoded, source, _FOR_INFORMATION)
+    if client.is_fill(name, decoded):
+        return build_recorded_receipt(client, name, decoded, source, _FILL)
+    return UnresolvedMessage(name, decoded, source) if client.needs_store(name, decoded) else None
+
+
+def _from_custodian(client: Client, name: str, decoded: NativeMessage, source: str) -> Item:
+    """A custodian's answer, or its refusal."""
+    read = read_custodian(client.mapping(name), decoded, client.given(None, source))
+    echo: dict[str, str] = {}
+    if read.answer is not None:
+        return ParsedCustodianResponse(name, source, echo, read.answer, read.before, read.confirms)
+    said = MappingResult((), read.problems, read.reference, None, ())
+    return build_rejection(client, name, said, source, echo, read.problems)
+
+
+def reject_custodian_response(client: Client, item: ParsedCustodianResponse, problem: Problem) -> DirectReply:
+    """Build the rejection of a valid custodian response that matches no instruction."""
+    said = MappingResult((), (problem,), item.answer.reference, None, ())
+    return build_rejection(client, item.name, said, item.source, item.echo, (problem,))
+
+
+def _unknown_parties(messages: Sequence[Message], own: Institution) -> Iterator[Problem]:
+    """What is said for others, or about several relationships at once: it cannot be sealed for its sides."""
+    for message in messages:
+        party: Party = getattr(message, own.role.value)
+        if party.lei != own.lei:
+            field, text = (
+                own.role.value,
+                "this is not your own institution: you can send messages only for yourself",
+            )
+            yield Problem(field=field, value=party.lei or "", rule=Rule.NOT_ALLOWED, text=text, path=field)
+        if (message.broker.lei, message.investor.lei) != (messages[0].broker.lei, messages[0].investor.lei):
+            text = "messages that are sent together must be about one relationship: send this one separately"
+            yield Problem(field="message", rule=Rule.NOT_ALLOWED, text=text)
+
+
+def get_reference(item: ParsedSubmission | DirectReply) -> str:
+    """Return the sender's own reference of a parsed or rejected message."""
+    return (
+        item.answer.to[0].reference
+        if isinstance(item, DirectReply)
+        else item.submission.messages[0].reference
+    )
+
+
+def reject_valid_message(client: Client, ready: ParsedSubmission, problem: Problem) -> DirectReply:
+    """Build the rejection of a valid message that cannot be accepted now."""
+    first = ready.submission.messages[0]
+    if not client.format.unmapped and not client.format.carried_alone:
+        field = find_native_field(client.mapping(ready.name), problem.path.replace(".", "/"))
+        problem = problem.model_copy(update={"field": field or problem.field})
+    said = MappingResult((), (problem,), first.reference, None, (first.kind,))
+    return build_rejection(client, ready.name, said, ready.source, ready.echo, (problem,))
+
+
+def text_at(decoded: NativeMessage, at: str) -> str:
+    """Return the text at a field path of a decoded native message; empty if there is none."""
+    found = next(find(decoded.fields, parse_path(at)), None)
+    return found[1] if found is not None and isinstance(found[1], str) else ""
+
+
+def decode_with_sources(client: Client, digest: str, raw: bytes) -> list[tuple[NativeMessage, str]]:
+    """Decode `raw` into native messages, each with its source digest. digest: the SHA-256 of `raw`.
+
+    Messages of a section get the digests that they would have in the whole file.
+    """
+    section, _ = unpack_section(raw)
+    digest = digest_upload_source(raw) or digest
+    decoded = client.decode(raw)
+    if len(decoded) == 1 and section is None:
+        return [(decoded[0], digest)]
+    file, first = (section.file, section.first) if section is not None else (digest, 0)
+    return [
+        (one, hashlib.sha256(f"{file}/{number}".encode()).hexdigest())
+        for number, one in enumerate(decoded, start=first)
+    ]

@@ -1,0 +1,158 @@
+"""Read a settlement instruction back before it is sent, and compare it with the agreed trade."""
+
+from collections.abc import Iterator, Sequence
+from decimal import Decimal, InvalidOperation
+from typing import Any, Final
+
+from adapters.format import FormatSettings, NativeMessage
+from adapters.mapping.paths import Tree, find, get_first
+from adapters.mapping.rules import FieldRule, MappingFile
+from adapters.mapping.write import native_text
+from canonical.amounts import total
+from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
+from canonical.trade import Side, TransactionType
+from node.pipeline.clients.standard_instructions import Reading, find_reader
+
+_OPTIONAL: Final = frozenset(("price", "trade date", "own cash account", "place of settlement"))
+"""The standards let a firm's mapping leave these out."""
+_OWN_ACCOUNT: Final = ("FIAC/97SAFE/account", "QtyAndAcctDtls/SfkpgAcct/Id", "SfkpgAcct/Id")
+_CHECKED: Final = frozenset(
+    (
+        *("reference", "cancels", "function", "movement", "terms", "account", "quantity", "quantity_type"),
+        *("price", "gross", "commission", "consumption_tax", "accrued", "net", "place", "own", "other"),
+    )
+)
+"""The fields of an instruction that are compared in a firm's own layout."""
+
+
+class ReadBackError(ValueError):
+    """An encoded instruction differs from the agreed trade. The text names fields, never values."""
+
+
+def check_instruction(
+    instruction: SettlementInstruction,
+    values: Tree,
+    mappings: Sequence[MappingFile],
+    settings: FormatSettings,
+    written: Sequence[bytes],
+) -> None:
+    """Raise ReadBackError unless `written` decodes to the instruction. values: its derived values."""
+    kind = instruction.terms.transaction_type
+    if instruction.function is Function.NEW and kind not in (None, TransactionType.TRADE):
+        raise ReadBackError(
+            f"the transaction is marked as {kind}, not as a trade: instruct it by other means"
+        )
+    document = {**instruction.model_dump(mode="python", exclude_none=True), **values}
+    codec = settings.codec_for_own_messages(mappings[0].message, mappings[0].layout)
+    messages = [message for raw in written for message in codec.decode(raw)]
+    for mapping in mappings:
+        if not all(condition.holds(document) for condition in mapping.write_conditions):
+            continue
+        if (read := find_reader(mapping.message)) is None:
+            wrong = list(_compare_own_layout(mapping, messages, document))
+        elif len(own := [one for one in messages if find_reader(one.message) is read]) != 1:
+            wrong = ["the number of messages"]
+        else:
+            wrong = list(_compare(instruction, read(own[0]), mapping))
+        if wrong:
+            raise ReadBackError(
+                f"the {mapping.message} that was written differs from the agreed trade in "
+                f"{', '.join(dict.fromkeys(wrong))}: correct the custodian's mapping, then retry"
+            )
+
+
+def _compare(instruction: SettlementInstruction, reading: Reading, mapping: MappingFile) -> Iterator[str]:
+    """Yield the fields of a standard message that differ."""
+    agreed = _agreed(instruction)
+    if not (instruction.own and instruction.own.account) and _sets_account(mapping):
+        del agreed["own account"]  # the custodian's mapping is the only one that knows it
+    if not (instruction.own and instruction.own.cash_account):
+        del agreed["own cash account"]
+    if instruction.place is None:
+        del agreed["place of settlement"]
+    for name, value in reading.items():
+        if name in agreed and value != agreed[name] and not (value is None and name in _OPTIONAL):
+            yield name
+    if reading.get("amounts") and instruction.function is Function.NEW:  # a cancellation moves no money
+        yield from _compare_amounts(instruction, reading["amounts"])
+
+
+def _agreed(instruction: SettlementInstruction) -> Reading:
+    terms, price = instruction.terms, instruction.price
+    is_face = instruction.quantity_type is QuantityType.FACE_AMOUNT
+    return {
+        "function": instruction.function.value,
+        "reference": instruction.reference,
+        "cancelled reference": instruction.cancels,
+        "direction": instruction.movement.value,
+        "own account": instruction.own_account,
+        "own cash account": instruction.own and instruction.own.cash_account,
+        "security": terms.instrument.isin or terms.instrument.japan_code,
+        "quantity": instruction.quantity,
+        "quantity type": "face_amount" if is_face else "units",
+        "price": price
+        and (("PRCT", price.value * 100, None) if is_face else ("ACTU", price.value, price.currency)),
+        "trade date": f"{terms.trade_date:%Y%m%d}",
+        "settlement date": f"{terms.settlement_date:%Y%m%d}",
+        "settlement amount": (instruction.net.currency, instruction.net.amount),
+        "place of settlement": instruction.place,
+    }
+
+
+def _compare_amounts(
+    instruction: SettlementInstruction, amounts: Sequence[tuple[str, str, Decimal]]
+) -> Iterator[str]:
+    """Check that the listed amounts are the agreed ones, and add up to the settlement amount."""
+    agreed = {
+        "gross": instruction.gross,
+        "accrued": instruction.accrued,
+        "commission": instruction.commission,
+    }
+    for name, _, amount in amounts:
+        if (stated := agreed.get(name)) is not None and stated.amount != amount:
+            yield f"the {name} amount"
+    is_buy = instruction.terms.side is Side.BUY
+    listed = total(
+        amount if is_buy or name in ("gross", "accrued") else -amount for name, _, amount in amounts
+    )
+    if listed != instruction.net.amount or {one for _, one, _ in amounts} != {instruction.net.currency}:
+        yield "the sum of its listed amounts"
+
+
+def _sets_account(mapping: MappingFile) -> bool:
+    """Return whether a mapping itself gives the firm's account, as a constant or by a table of codes."""
+    constants = (one.at for one in mapping.constant)
+    coded = (one.at[0] for one in mapping.field if one.native_codes)
+    return any(at in _OWN_ACCOUNT for at in (*constants, *coded))
+
+
+def _compare_own_layout(
+    mapping: MappingFile, messages: Sequence[NativeMessage], document: Tree
+) -> Iterator[str]:
+    """Yield the fields that the mapping writes and that do not come back as the instruction has them."""
+    for rule in mapping.fields_written:
+        if rule.to_paths[0][0].name not in _CHECKED or rule.converter.gathers:
+            continue
+        if all(condition.holds(document) for condition in rule.write_conditions):
+            expected = _expected(rule, document)
+            found = (value for one in messages for _, value in find(one.fields, rule.at_paths[0]))
+            if isinstance(expected, str) and expected and not any(_is_same(one, expected) for one in found):
+                yield rule.to[0]
+
+
+def _expected(rule: FieldRule, document: Tree) -> Any:
+    """Return the text that a rule has to write. An account or a reference that is cut short is wrong."""
+    value = next((found for path in rule.to_paths if (found := get_first(document, path)) is not None), None)
+    if value is None or rule.to[0].endswith("account_name"):
+        return None
+    return str(value) if rule.convert == "text" and not rule.native_codes else native_text(rule, value)
+
+
+def _is_same(found: Any, expected: str) -> bool:
+    """Compare texts, and numbers by value: a layout may pad them."""
+    if str(found).strip() == expected:
+        return True
+    try:
+        return Decimal(str(found)) == Decimal(expected)
+    except InvalidOperation:
+        return False

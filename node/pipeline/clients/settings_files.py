@@ -1,0 +1,84 @@
+"""Track the configuration files of clients, and whether a running node has loaded their current contents."""
+
+import hashlib
+import os
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+
+from adapters.secret_files import is_credential
+from node.consortium.setup.settings import NodeSettings
+from node.consortium.setup.toml_folder import toml_files
+from node.core.base.private_file import write_private
+from node.pipeline.clients.client import mappings_folder
+
+KNOWN_FILE = "settings.json"
+
+
+class LoadedSettings(BaseModel):
+    """Record of the configuration files that a running node has loaded.
+
+    pid: the process that loaded them. files: the digest of each, by path. needs_restart: sentences about
+    changes that take effect only after a restart.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="ignore")
+
+    pid: int = Field(default_factory=os.getpid)
+    files: dict[str, str] = {}
+    needs_restart: tuple[str, ...] = ()
+
+    def write(self, folder: Path) -> None:
+        """Write this record to the node's data folder."""
+        write_private(folder / KNOWN_FILE, self.model_dump_json().encode())
+
+
+def read_loaded_settings(folder: Path) -> LoadedSettings | None:
+    """Read a data folder's record of loaded configuration files; None if missing or invalid."""
+    try:
+        return LoadedSettings.model_validate_json((folder / KNOWN_FILE).read_bytes())
+    except (OSError, ValidationError):
+        return None
+
+
+def digest_settings_files(settings: NodeSettings) -> dict[str, str]:
+    """Return by path the digest of each client and user configuration file; empty without files."""
+    if settings.file is None:
+        return {}
+    folders = {mappings_folder(client) for client in settings.clients}
+    mappings = (path for folder in sorted(folders) for path in toml_files(folder, "**/*.toml"))
+    people = settings.user_files if settings.page is not None else ()
+    return digest_files((settings.file, *settings.client_files, *people, *mappings, *named_files(settings)))
+
+
+def digest_files(files: Iterable[Path]) -> dict[str, str]:
+    """Return each file's digest by path, with folder symlinks resolved; empty for an unreadable file."""
+    return {str(file.parent.resolve() / file.name): _digest(file) for file in files}
+
+
+def _digest(file: Path) -> str:
+    try:
+        return hashlib.sha256(file.read_bytes()).hexdigest()
+    except OSError:
+        return ""
+
+
+def named_files(settings: NodeSettings) -> Iterator[Path]:
+    """Yield the certificates, password files and dictionaries that client and server settings name."""
+    for part in (*settings.clients, settings.api, settings.page, settings.metrics):
+        yield from files_named_in(part)
+
+
+def files_named_in(part: object) -> Iterator[Path]:
+    """Yield the existing files that a settings model names at any depth, except credentials."""
+    return (path for path in paths_named_in(part) if not is_credential(path) and path.is_file())
+
+
+def paths_named_in(part: object) -> Iterator[Path]:
+    """Yield every path that a settings model names at any depth, whether or not it exists."""
+    if isinstance(part, BaseModel):
+        for name in type(part).model_fields:
+            yield from paths_named_in(getattr(part, name))
+    elif isinstance(part, Path):
+        yield part

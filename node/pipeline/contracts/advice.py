@@ -1,0 +1,167 @@
+"""Add advice to an answer: which trade was probably meant, or what to send instead."""
+
+import sqlite3
+from collections.abc import Callable
+from functools import partial
+
+from adapters.messages import render_both
+from canonical.advice import with_corrected, with_partner
+from canonical.answer import Answer
+from canonical.answer_text import SEPARATOR, problem_text, shortened_text
+from canonical.contracts.facade import (
+    Alone,
+    Half,
+    Messages,
+    corrected,
+    half_key,
+    likely_partner,
+    message_of,
+    messages_key,
+    relationship,
+)
+from canonical.contracts.state import Working
+from canonical.message import Role, whole_reference
+from canonical.problems import Problem, Rule
+from canonical.result import AnyOutcome, Receipt, Rejection, Result
+from node.core.store import decrypted_table
+from node.pipeline.contracts.ambiguous_matches import add_ambiguity_advice
+from node.pipeline.contracts.in_force import find_replacement, iter_messages_in_force
+from node.pipeline.contracts.likely_corrections import agreed_before, find_unpaired_duplicates
+from node.pipeline.outbound.after_consent import ASK_OTHER, CONSENTS
+
+Adviser = Callable[[Answer], Answer]
+
+
+def find_adviser(
+    connection: sqlite3.Connection, alone: Alone, outcome: AnyOutcome, role: Role
+) -> Adviser | None:
+    """Return a function that adds advice to a party's answers about an outcome; None if there is none."""
+    if isinstance(outcome, Rejection):
+        found = next(filter(_is_of_nothing, outcome.problems), None)
+        if found is None:
+            return None
+        if found.field == "answers":
+            return _advising_late(connection, alone.working, outcome, found)
+        return partial(_of_nothing, _instead(connection, alone.working, outcome, found))
+    if isinstance(outcome, Result) and outcome.change is not None and outcome.change.refused:
+        return _giving_reasons(connection, outcome)
+    if isinstance(outcome, Result) and outcome.candidates:
+        return partial(add_ambiguity_advice, alone.working, outcome)
+    half = _half_of(alone.working, outcome)
+    if half is None:
+        return None
+    if half.role is role and (references := corrected(alone.working, half)):
+        return lambda answer: with_corrected(answer, references)
+    if (
+        half.role is role
+        and isinstance(outcome, Receipt)
+        and (open_ := find_unpaired_duplicates(alone.working, half))
+    ):
+        return lambda answer: with_corrected(answer, open_)
+    if half.role is role and isinstance(outcome, Receipt) and (agreed := agreed_before(alone.working, half)):
+        return partial(_with_agreed, ", ".join(agreed))
+    partner = likely_partner(alone, half) if isinstance(outcome, Result) else None
+    return (lambda answer: with_partner(answer, partner)) if partner is not None else None
+
+
+def _giving_reasons(connection: sqlite3.Connection, result: Result) -> Adviser | None:
+    """What tells why a side has refused a change of an agreed trade; None where it has not said why."""
+    said = (
+        message
+        for one in decrypted_table.submissions_at(connection, result.position)
+        for message in one.messages
+    )
+    reasons = "; ".join(dict.fromkeys(message.remarks for message in said if message.remarks))
+    if not reasons:
+        return None
+    assert result.change is not None, "as asked for"
+    who = Role.INVESTOR if result.change.by is Role.BROKER else Role.BROKER
+    return partial(_with_words, f"{SEPARATOR}the {who} says: {reasons}")
+
+
+def _with_words(words: str, answer: Answer) -> Answer:
+    update = {name: shortened_text(getattr(answer, name) + words) for name in ("text", "summary")}
+    return answer.model_copy(update=update)
+
+
+def _with_agreed(names: str, answer: Answer) -> Answer:
+    """The receipt of what is new by its form, and says again what its author has agreed as `names`."""
+    words, words_ja = render_both("advice_same_order", references=names)
+    return answer.model_copy(
+        update={"text": words, "text_ja": words_ja, "summary": words, "summary_ja": words_ja}
+    )
+
+
+def _of_nothing(instead: str, answer: Answer) -> Answer:
+    """The rejection of what corrects or cancels a message that is not in force, with what to do instead."""
+    problems = tuple(
+        problem.model_copy(update={"text": problem.text + instead}) if _is_of_nothing(problem) else problem
+        for problem in answer.problems
+    )
+    return answer.model_copy(update={"problems": problems, "text": problem_text(problems)})
+
+
+def _advising_late(
+    connection: sqlite3.Connection, working: Working, outcome: Rejection, problem: Problem
+) -> Adviser | None:
+    """What a word hears on what the other side has said and what is in force no more; None of all else."""
+    if newer := _newer(connection, working, outcome, problem):
+        return partial(_answered_late, f"the other side has replaced this message by {newer}: answer that")
+    author = Role.BROKER if outcome.sources[0].author is Role.INVESTOR else Role.INVESTOR
+    key = messages_key(
+        relationship(outcome.broker, outcome.investor), author, whole_reference(problem.value)[0]
+    )
+    named = working.get(key, Messages)
+    if named is None or any(record.live for record in named.messages):
+        return None
+    text = "this message is not in force any more: it was taken back, or what it asks for was refused"
+    return partial(_answered_late, text)
+
+
+def _answered_late(text: str, answer: Answer) -> Answer:
+    """The rejection of a word on what ended meanwhile: both may cross on their way."""
+    problems = tuple(
+        problem.model_copy(update={"text": text}) if problem.field == "answers" else problem
+        for problem in answer.problems
+    )
+    return answer.model_copy(update={"problems": problems, "text": problem_text(problems)})
+
+
+def _newer(connection: sqlite3.Connection, working: Working, outcome: Rejection, problem: Problem) -> str:
+    """What the other side has in the place of the message that was answered; empty without any."""
+    author = Role.BROKER if outcome.sources[0].author is Role.INVESTOR else Role.INVESTOR
+    sides, whole = (outcome.broker, outcome.investor), whole_reference(problem.value)[0]
+    for reference in dict.fromkeys((problem.value, whole)):
+        for stated in iter_messages_in_force(working, author, sides, reference):
+            if newer := find_replacement(connection, stated, sides, reference):
+                return newer
+    return ""
+
+
+def _instead(connection: sqlite3.Connection, working: Working, outcome: Rejection, problem: Problem) -> str:
+    """What to do where a message that is not in force was to be corrected or cancelled."""
+    author, sides = outcome.sources[0].author, (outcome.broker, outcome.investor)
+    for stated in iter_messages_in_force(working, author, sides, problem.value):
+        if newer := find_replacement(connection, stated, sides, problem.value):
+            return f": your {newer} has taken its place: name that"
+        if any(source.kind in CONSENTS for source in stated):
+            text = ": you have consented to what the other side has in its place, and the trade is agreed"
+            return f"{text}: {ASK_OTHER}"
+    is_correction = problem.field == "replaces"
+    return ": if that was rejected or cancelled, send this as a new message" if is_correction else ""
+
+
+def _is_of_nothing(problem: Problem) -> bool:
+    return problem.rule is Rule.UNKNOWN_REFERENCE and problem.field in ("replaces", "cancels", "answers")
+
+
+def _half_of(working: Working, outcome: AnyOutcome) -> Half | None:
+    """What a message has begun, or what is told to wait for the other side; None for all else."""
+    if isinstance(outcome, Receipt):
+        first, between = outcome.sources[0], relationship(outcome.broker, outcome.investor)
+        record = message_of(working.view, between, first.author, first.kind, first.reference)
+        half = working.get(half_key(record.half), Half) if record is not None else None
+        return half if half is not None and half.opened == outcome.position else None
+    if isinstance(outcome, Result) and outcome.alleged is not None:
+        return working.get(half_key(outcome.trade), Half)
+    return None

@@ -1,0 +1,134 @@
+"""Attestations: a node's signed digests of its matching results, encrypted for the two parties.
+
+An attestation lists ledger positions, each with a digest of all outcomes and state changes there. Nodes that
+reached the same result have the same digest.
+"""
+
+import base64
+import binascii
+import hashlib
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Annotated
+
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from pydantic import Field, TypeAdapter
+
+from canonical.base import Canonical
+from canonical.encoding import canonical_bytes, from_canonical_bytes
+from canonical.identifiers import Lei
+from node.consortium.encryption.cipher import DaySecret
+from node.consortium.network.network_file import Delegation
+from node.consortium.network_state.state import NetworkState
+from node.core.keys.node_keys import parse_signing_key
+
+ITEMS_MAX = 1_000
+Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
+
+
+class AttestationInvalidError(ValueError):
+    """An entry is not a valid attestation, or its signer may not attest; the message says why."""
+
+
+class AttestedEntry(Canonical):
+    """A ledger position with the digest of the matching's outcomes and state changes there."""
+
+    position: Annotated[int, Field(ge=0)]
+    digest: Digest
+
+
+class InstitutionSignature(Canonical):
+    """A base64 signature for an institution, made with the key that it delegated to the provider."""
+
+    institution: Lei
+    signature: str
+
+
+class Attestation(Canonical):
+    """A node's result digests under one matching version, signed for each party that it acts for."""
+
+    contract: str
+    items: Annotated[tuple[AttestedEntry, ...], Field(min_length=1, max_length=ITEMS_MAX)]
+    signatures: Annotated[tuple[InstitutionSignature, ...], Field(max_length=2)] = ()
+
+
+ATTESTATION: TypeAdapter[Attestation] = TypeAdapter(Attestation)
+
+
+@dataclass(frozen=True, slots=True)
+class SerializedDecision:
+    """The serialized outcomes and state changes of matching one entry. A None change is a deletion.
+
+    Index records are left out (canonical.contracts.is_list).
+    """
+
+    outcomes: Sequence[bytes]
+    changes: Mapping[str, str | None]
+
+
+def decision_digest(contract: str, written: SerializedDecision) -> str:
+    """Return the SHA-256, in hex, of one entry's matching outcomes and state changes."""
+    parts = list(written.outcomes)
+    for key, text in sorted(written.changes.items()):
+        parts += (key.encode(), (text or "").encode())
+    told = [f"yakujo decision 1\n{contract}\n{len(written.outcomes)}\n".encode()]
+    for part in parts:
+        told += (len(part).to_bytes(8, "big"), part)
+    return hashlib.sha256(b"".join(told)).hexdigest()
+
+
+def build_attestation(
+    contract: str,
+    items: Iterable[tuple[int, str]],
+    secret: DaySecret,
+    sp: str,
+    keys: Mapping[str, Ed25519PrivateKey],
+) -> bytes:
+    """Build a signed attestation, not yet encrypted. items: positions, digests. keys: by institution."""
+    said = Attestation(
+        contract=contract,
+        items=tuple(AttestedEntry(position=position, digest=digest) for position, digest in items),
+    )
+    statement = _statement(said, secret, sp)
+    signatures = tuple(
+        InstitutionSignature(institution=lei, signature=base64.b64encode(keys[lei].sign(statement)).decode())
+        for lei in (secret.broker, secret.investor)
+        if lei in keys
+    )
+    assert signatures, "only a node that acts for a side attests"
+    return canonical_bytes(said.model_copy(update={"signatures": signatures}))
+
+
+def read_attestation(
+    raw: bytes, secret: DaySecret, sp: str, position: int, register: NetworkState
+) -> Attestation:
+    """Parse a provider's decrypted attestation and check signatures. Raises AttestationInvalidError."""
+    try:
+        found = from_canonical_bytes(ATTESTATION, raw)
+    except ValueError as error:
+        raise AttestationInvalidError("not an attestation in canonical form") from error
+    if not found.signatures:
+        raise AttestationInvalidError("an attestation is signed for at least one side")
+    statement = _statement(found, secret, sp)
+    for one in found.signatures:
+        if one.institution not in (secret.broker, secret.investor):
+            raise AttestationInvalidError("signed for an institution that is no party")
+        _check(one, statement, sp, register.delegation(one.institution, sp, position))
+    return found
+
+
+def _check(one: InstitutionSignature, statement: bytes, sp: str, delegation: Delegation | None) -> None:
+    if delegation is None:
+        raise AttestationInvalidError(f"{sp} attests for an institution that it does not act for")
+    try:
+        signature = base64.b64decode(one.signature, validate=True)
+        parse_signing_key(delegation.signing_key).verify(signature, statement)
+    except (InvalidSignature, binascii.Error, ValueError) as error:
+        raise AttestationInvalidError(f"not signed by the key that {sp} has for the institution") from error
+
+
+def _statement(said: Attestation, secret: DaySecret, sp: str) -> bytes:
+    """What is signed: bound to network, relationship and day by the key id, and to the SP."""
+    unsigned = canonical_bytes(said.model_copy(update={"signatures": ()}))
+    return b"yakujo attestation 1\n" + secret.network + secret.key_id + sp.encode() + b"\n" + unsigned

@@ -1,0 +1,48 @@
+"""Attest this node's matching results for the parties that it acts for."""
+
+import sqlite3
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from node.consortium.encryption.cipher import DaySecret
+from node.consortium.encryption.day_secrets import DaySecrets
+from node.consortium.network_state.state import NetworkState
+from node.core.keys.node_keys import NodeKeys
+from node.core.store import decided_table
+from node.pipeline.contracts.attestation import ITEMS_MAX, build_attestation
+from node.pipeline.publishing.outbox import queue_attestation
+
+
+class Attester:
+    """Signs and queues attestations of this node's matching results. Writer thread only."""
+
+    def __init__(self, sp: str, register: NetworkState, secrets: DaySecrets, keys: NodeKeys) -> None:
+        self._sp = sp
+        self._register = register
+        self._secrets = secrets
+        self._signing = {lei: own.signing for lei, own in keys.institutions.items()}
+
+    def attest(self, connection: sqlite3.Connection) -> bool:
+        """Queue attestations of results not yet attested, and return whether there were any."""
+        rows = decided_table.due_for_attestation(connection, ITEMS_MAX)
+        alike: dict[tuple[bytes, str], list[tuple[int, str]]] = {}
+        for position, key_id, digest, contract in rows:
+            alike.setdefault((key_id, contract), []).append((position, digest))
+        for (key_id, contract), items in alike.items():
+            secret = self._secrets.by_id(key_id)
+            keys = self._keys_for(secret) if secret is not None else {}
+            if secret is not None and keys:  # its day was destroyed, or the delegation revoked meanwhile
+                queue_attestation(
+                    connection, build_attestation(contract, items, secret, self._sp, keys), key_id
+                )
+        decided_table.mark_attested(connection, (row[0] for row in rows))
+        return bool(rows)
+
+    def _keys_for(self, secret: DaySecret) -> dict[str, Ed25519PrivateKey]:
+        """What this node signs with for the sides that it acts for now."""
+        served = self._register.served_by(self._sp)
+        return {
+            lei: self._signing[lei]
+            for lei in (secret.broker, secret.investor)
+            if lei in served and lei in self._signing
+        }

@@ -1,0 +1,59 @@
+"""Decide which counterparty messages each party may see after an accepted entry, and when."""
+
+import sqlite3
+from functools import partial
+
+from canonical.base import Canonical
+from canonical.contracts import SPEAKING_FIRST
+from canonical.contracts.state import Decision, View
+from canonical.hearing import Copied, copies, unheard_of
+from canonical.message import Affirmation, ChangeResponse, Message, Role
+from canonical.result import Result
+from canonical.submission import Submission
+from node.core.store import decrypted_table
+from node.pipeline.outbound.earlier_messages import WithheldCheck, nothing_withheld
+
+
+def find_released_copies(
+    connection: sqlite3.Connection, view: View, decision: Decision, submission: Submission, contract: str
+) -> tuple[list[Copied], WithheldCheck]:
+    """Return the copies that an accepted entry releases, and a check for what was withheld before.
+
+    view: the state before the entry. contract: the matching version's name. A request to change an agreed
+    trade is copied at once, as both parties have already submitted.
+    """
+    submission = _without_own_block(submission)
+    if contract not in SPEAKING_FIRST or is_change_request(decision):
+        first = submission.messages[0]
+        other = Role.INVESTOR if submission.sender == first.broker.lei else Role.BROKER
+        return [Copied(other, submission.messages, submission.source)], nothing_withheld
+    kept = {key: view(key) for key in decision.changes if key.endswith("/heard")}
+
+    def before(key: str) -> Canonical | None:
+        return kept[key] if key in kept else view(key)
+
+    said = partial(_said, connection, submission.messages[0])
+    return list(copies(view, decision, submission, said)), partial(unheard_of, before)
+
+
+def _without_own_block(submission: Submission) -> Submission:
+    """Consent without the split beside it: that was said before.
+
+    See node.pipeline.inbound.steps.agreed_block.
+    """
+    words = [one for one in submission.messages if isinstance(one, Affirmation | ChangeResponse)]
+    consents = {one.reference for one in words}
+    new = [one for one in submission.messages if one in words or one.reference not in consents]
+    return submission.model_copy(update={"messages": tuple(new)}) if consents else submission
+
+
+def is_change_request(decision: Decision) -> bool:
+    """Return whether a matched entry only requests a change of an agreed trade."""
+    return any(isinstance(each, Result) and each.change is not None for each in decision.outcomes)
+
+
+def _said(connection: sqlite3.Connection, like: Message, raw: str) -> tuple[Message, ...]:
+    """What a raw message has said in the relationship of another."""
+    sides = like.broker.lei, like.investor.lei
+    found = (message for one in decrypted_table.submissions_of(connection, raw) for message in one.messages)
+    return tuple(message for message in found if (message.broker.lei, message.investor.lei) == sides)

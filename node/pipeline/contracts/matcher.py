@@ -1,0 +1,164 @@
+"""Run the matching version on submissions without storing anything, identically at every node.
+
+Each step runs for all submissions before the next begins. That keeps its code in the CPU cache, and takes a
+fifth less time than one submission after another.
+"""
+
+import datetime
+import sqlite3
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from pydantic import ValidationError
+
+from canonical.base import Canonical
+from canonical.contracts.state import Decision, Entry, View
+from canonical.encoding import canonical_bytes
+from canonical.rules.versions import RulesOn
+from canonical.submission import ReadSubmission, Submission, read_submission
+from node.consortium.encryption.cipher import DaySecret
+from node.consortium.network_state.state import NetworkState
+from node.pipeline.clients.known_fields import has_unsupported_fields, is_known_to_all, needs_newer_release
+from node.pipeline.contracts.attestation import SerializedDecision, decision_digest
+from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, apply_judgement
+from node.pipeline.contracts.records import MatchStateCache, serialize_attested
+from node.pipeline.contracts.versions import MatchingVersion
+from node.pipeline.publishing.outbox import OwnSubmissionCache
+
+_NO_SUBMISSION = "not a submission in canonical form"
+
+
+class DecryptedEntry(NamedTuple):
+    """A decrypted submission entry with its position, provider, secret and matching version.
+
+    time: ledger time at that position, in the network's time zone.
+    """
+
+    sp: str
+    position: int
+    time: datetime.datetime
+    plaintext: bytes
+    secret: DaySecret
+    contract: MatchingVersion
+
+
+class MatchedSubmission(NamedTuple):
+    """A submission with the matching's decision, its serialized form and the digest to attest.
+
+    is_attested: other nodes attested it, while they could read a day that has since been destroyed.
+    """
+
+    submission: Submission
+    decision: Decision
+    written: SerializedDecision
+    digest: str
+    is_attested: bool
+
+
+class SubmissionMatcher:
+    """Runs the matching version on submissions without changing any state. Single-threaded.
+
+    stood: other members' judgements of entries that depended on a destroyed day, by position. own: the cache
+    of this node's own submissions.
+    """
+
+    def __init__(self, register: NetworkState, records: MatchStateCache) -> None:
+        self._register = register
+        self._records = records
+        self.stood: Mapping[int, EntryJudgement] = {}
+        self.own = OwnSubmissionCache()
+
+    def decide(
+        self, connection: sqlite3.Connection, opened: Sequence[DecryptedEntry]
+    ) -> list[MatchedSubmission | str]:
+        """Match entries in order, and return for each its decision or the reason why it is invalid."""
+        read = [self._read(one) for one in opened]
+        faults = [self._fault(one, said) for one, said in zip(opened, read, strict=True)]
+        admitted = [
+            (one, *self._entry(one, said))
+            for one, said, fault in zip(opened, read, faults, strict=True)
+            if said is not None and fault is None
+        ]
+        changed: dict[str, Canonical | None] = {}
+        recorded = self._records.get
+
+        def view(key: str) -> Canonical | None:
+            return changed[key] if key in changed else recorded(connection, key)
+
+        decisions = list[Decision]()
+        for one, entry, rules in admitted:
+            decisions.append(self._decision(view, entry, rules, one.contract))
+            changed |= decisions[-1].changes
+        outcomes = [[canonical_bytes(outcome) for outcome in one.outcomes] for one in decisions]
+        texts = [serialize_attested(one.changes) for one in decisions]
+        written = map(SerializedDecision, outcomes, texts)
+        decided = (
+            self._decided(one, entry.submission, decision, own)
+            for (one, entry, _), decision, own in zip(admitted, decisions, written, strict=True)
+        )
+        return [fault or next(decided) for fault in faults]
+
+    def parse_if_valid(self, opened: DecryptedEntry) -> Submission | None:
+        """Return an entry's submission if it is valid, without matching it."""
+        with suppress(Exception):  # `decide` has met it too, and its alarm is raised
+            read = self._read(opened)
+            return read.submission if read is not None and self._fault(opened, read) is None else None
+        return None
+
+    def _read(self, opened: DecryptedEntry) -> ReadSubmission | None:
+        try:
+            return self.own.take(opened.plaintext) or read_submission(opened.plaintext)
+        except (ValidationError, ValueError):
+            return None
+
+    def _fault(self, opened: DecryptedEntry, read: ReadSubmission | None) -> str | None:
+        """Why a submission does not count: every node that can open it judges alike."""
+        if read is None:
+            return _NO_SUBMISSION
+        submission, secret, contract = read.submission, opened.secret, opened.contract.id
+        if (not is_known_to_all(contract) and any(map(needs_newer_release, submission.messages))) or any(
+            has_unsupported_fields(message, contract) for message in submission.messages
+        ):
+            return _NO_SUBMISSION  # to nodes of earlier releases, which judge by this version too
+        delegation = self._register.delegation(submission.sender, opened.sp, opened.position)
+        if delegation is None or not delegation.is_valid_on(secret.day):
+            return f"{opened.sp} may not speak for its sender"
+        for message in submission.messages:
+            if (message.broker.lei, message.investor.lei) != (secret.broker, secret.investor):
+                return "sealed for another relationship than its own"
+        return None
+
+    def _entry(self, opened: DecryptedEntry, read: ReadSubmission) -> tuple[Entry, RulesOn]:
+        """A submission in its place, and the rules that hold there."""
+        position, secret = opened.position, opened.secret
+        now = self._register.at(position)
+        entry = Entry(position, read.submission, opened.time, now.calendars, read.digests, now.markets)
+        return entry, self._register.rules_versions(secret.broker, secret.investor, position)
+
+    def _decision(self, view: View, entry: Entry, rules: RulesOn, contract: MatchingVersion) -> Decision:
+        decision = contract.apply(view, entry, rules, contract.id)
+        stood = self.stood.get(entry.position)
+        return decision if stood is None else _mended(view, decision, entry, contract, stood)
+
+    def _decided(
+        self, opened: DecryptedEntry, submission: Submission, decision: Decision, written: SerializedDecision
+    ) -> MatchedSubmission:
+        stood = self.stood.get(opened.position)
+        digest = decision_digest(opened.contract.id, written) if stood is None else stood.digest
+        return MatchedSubmission(submission, decision, written, digest, is_attested=stood is not None)
+
+
+def _mended(
+    view: View, decision: Decision, entry: Entry, contract: MatchingVersion, stood: EntryJudgement
+) -> Decision:
+    """What a contract has come to, as it was where a day could be read that is destroyed since."""
+    outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
+    if (
+        decision_digest(contract.id, SerializedDecision(outcomes, serialize_attested(decision.changes)))
+        != stood.digest
+    ):
+        decision = apply_judgement(decision, entry, contract.id, stood)
+    first = entry.submission.messages[0]
+    sides = (str(first.broker.lei), str(first.investor.lei))
+    return Decision(add_lone_sides(view, decision.changes, stood.left, sides), decision.outcomes)

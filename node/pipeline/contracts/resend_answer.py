@@ -1,0 +1,149 @@
+"""Answer a resent message with the last status that was reported for it.
+
+Clients resend when in doubt, such as a whole day's messages after an engine restart. The matching rejects
+these as duplicates, which a client would read as the rejection of an agreed trade.
+"""
+
+import sqlite3
+from functools import partial
+from typing import Any
+
+from adapters.messages import render_both
+from canonical.answer import Answer, AnswerStatus, Finality, answers
+from canonical.contracts.facade import (
+    Half,
+    MessageRecord,
+    Messages,
+    half_key,
+    message_of,
+    messages_key,
+    relationship,
+)
+from canonical.contracts.state import View, Working
+from canonical.finality import with_finality
+from canonical.message import Message, Role, whole_reference
+from canonical.problems import Rule
+from canonical.result import AnyOutcome, Rejection, Source
+from node.core.store import decrypted_table, outcome_table
+from node.core.store.internal_errors import raise_error_alarm
+from node.pipeline.contracts.in_force import find_replacement, iter_messages_in_force
+from node.pipeline.contracts.open_change import with_open_change
+from node.pipeline.outbound.after_consent import CONSENTS
+from node.pipeline.outbound.explanations import drop_broken_diagnosis
+from node.pipeline.outbound.open_funds import add_open_funds
+
+_ENDS = (AnswerStatus.CANCELLED, AnswerStatus.CANCEL_REFUSED, AnswerStatus.AMEND_REFUSED)
+
+
+def build_resend_answer(
+    connection: sqlite3.Connection, view: View, outcome: AnyOutcome, network: str
+) -> Answer | None:
+    """Return the current status to send instead of a duplicate rejection; None for other outcomes.
+
+    network: the network's id.
+    """
+    if not isinstance(outcome, Rejection) or outcome.to is None:
+        return None
+    if not _is_repetition(outcome):
+        return _received(outcome) if _is_answered_again(connection, view, outcome) else None
+    first, between = outcome.sources[0], relationship(outcome.broker, outcome.investor)
+    record = message_of(view, between, outcome.to, first.kind, first.reference)
+    if record is None:
+        return None
+    answer = _last_told(connection, view, record, network) or _received(outcome)
+    if answer.status is AnswerStatus.AMEND_ASKED and (consent := _consent_since(view, record)) is not None:
+        answer = _last_told(connection, view, consent, network) or answer
+    elif not record.live and answer.status not in _ENDS:
+        answer = _not_in_force(connection, view, outcome)
+    told = {"id": f"{outcome.id}-0", "outcome": outcome.id, "to": outcome.sources}
+    return answer.model_copy(update=told)
+
+
+def _not_in_force(connection: sqlite3.Connection, view: View, rejection: Rejection) -> Answer:
+    """The answer to what its author has replaced or taken back: it says nothing of the trade any more."""
+    first, sides = rejection.sources[0], (rejection.broker, rejection.investor)
+    stated = iter_messages_in_force(Working(view), first.author, sides, first.reference)
+    found = (find_replacement(connection, sources, sides, first.reference) for sources in stated)
+    newer = next(filter(None, found), "")
+    words, words_ja = render_both("advice_replaced" if newer else "advice_cancelled", reference=newer)
+    update = {
+        "status": AnswerStatus.RECEIVED if newer else AnswerStatus.CANCELLED,
+        **{"text": words, "summary": words, "text_ja": words_ja, "summary_ja": words_ja},
+    }
+    return _received(rejection).model_copy(update=update)
+
+
+def _is_answered_again(connection: sqlite3.Connection, view: View, rejection: Rejection) -> bool:
+    """Whether a side repeats a word that has counted, on what is not in force since.
+
+    In FIX such words have no reference of their own by which they would be known again.
+    """
+    source = rejection.sources[0]
+    if source.kind not in CONSENTS:
+        return False
+    [submission] = decrypted_table.submissions_at(connection, rejection.position)
+    said = submission.messages
+    answered = whole_reference(getattr(said[0], "answers", ""))[0]
+    other = Role.BROKER if source.author is Role.INVESTOR else Role.INVESTOR
+    named = view(messages_key(relationship(rejection.broker, rejection.investor), other, answered))
+    halves = [record.half for record in named.messages] if isinstance(named, Messages) else []
+    trades = [*halves, *(_trade(view, half) for half in halves)]
+    earlier = decrypted_table.earlier_submissions(
+        connection, submission.sender, trades, answered, rejection.position
+    )
+    return any(_words(one.messages) == _words(said) for one in earlier)
+
+
+def _words(messages: tuple[Message, ...]) -> list[dict[str, Any]]:
+    return [message.model_dump(exclude={"reference"}) for message in messages]
+
+
+def _is_repetition(rejection: Rejection) -> bool:
+    return all(p.rule is Rule.DUPLICATE and p.field == "reference" for p in rejection.problems)
+
+
+def _received(rejection: Rejection) -> Answer:
+    """Nothing was said about it but that it had come."""
+    return Answer(
+        id=f"{rejection.id}-0",
+        outcome=rejection.id,
+        to=rejection.sources,
+        status=AnswerStatus.RECEIVED,
+        trade_date=rejection.trade_date,
+    )
+
+
+def _last_told(
+    connection: sqlite3.Connection, view: View, record: MessageRecord, network: str
+) -> Answer | None:
+    """The last answer to a message that was released."""
+    for stored, finality in outcome_table.released_naming(
+        connection, _trade(view, record.half), record.source.raw
+    ):
+        outcome = drop_broken_diagnosis(stored, partial(raise_error_alarm, connection))
+        told = with_open_change(view, outcome)
+        for answer in answers(told, record.source.author, network=network):
+            if _same(record.source) in map(_same, answer.to):
+                return add_open_funds(connection, with_finality(answer, Finality(finality)), network, view)
+    return None
+
+
+def _consent_since(view: View, record: MessageRecord) -> MessageRecord | None:
+    """The consent that stands in the place of a message whose author was asked for a change."""
+    half = view(half_key(record.half))
+    stated = [statement.source for statement in half.statements] if isinstance(half, Half) else []
+    found = next((source for source in stated if source.kind in CONSENTS), None)
+    return record.model_copy(update={"source": found}) if found and record.source not in stated else None
+
+
+def _same(source: Source) -> tuple[str, str, str]:
+    return source.kind, source.reference, source.raw
+
+
+def _trade(view: View, name: str) -> str:
+    """The trade that a half is part of: that of its earlier half."""
+    half = view(half_key(name))
+    other = view(half_key(half.other)) if isinstance(half, Half) and half.other is not None else None
+    if not isinstance(half, Half) or not isinstance(other, Half):
+        return name
+    return min((half.opened, half.id), (other.opened, other.id))[1]

@@ -1,0 +1,295 @@
+"""Match and store institutions' submissions, identically at every node that can read them."""
+
+import datetime
+import sqlite3
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+
+import structlog
+
+from adapters.mapping.short_references import lookup_digest
+from canonical.hearing import Copied
+from canonical.identifiers import SHORT_CHARACTERS
+from canonical.message import (
+    NODE_KINDS,
+    Confirmation,
+    Message,
+    Reminder,
+    Role,
+    TrustBankAffirmation,
+    part_reference,
+)
+from canonical.submission import Submission
+from node.consortium.encryption.cipher import DaySecret
+from node.consortium.network_state.state import NetworkState
+from node.core.store import decrypted_table, outcome_table
+from node.core.store.decrypted_table import DecryptedRow
+from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.core.store.set_aside import WorkItem, WorkKind, set_aside
+from node.pipeline.clients.trust_bank import strip_owner_suffix
+from node.pipeline.contracts.copies import find_released_copies, is_change_request
+from node.pipeline.contracts.deferral import DeferralQueue
+from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, collect_judgements
+from node.pipeline.contracts.finality import FinalityTracker
+from node.pipeline.contracts.matcher import DecryptedEntry, MatchedSubmission, SubmissionMatcher
+from node.pipeline.contracts.records import MatchStateCache, keys_between
+from node.pipeline.contracts.versions import MatchingVersion
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.outbound.earlier_messages import WithheldCheck, nothing_withheld
+from node.pipeline.outbound.retryable import CopyRequest, queue_copies, queue_staff_copies
+
+log = structlog.get_logger(__name__)
+
+
+class MatchingFailedError(Exception):
+    """Matching a submission raised the exception `error`."""
+
+    def __init__(self, error: Exception) -> None:
+        super().__init__()
+        self.error = error
+
+
+class SubmissionProcessor:
+    """Matches the submissions that this node can read, and stores their outcomes. Single-threaded."""
+
+    def __init__(
+        self,
+        register: NetworkState,
+        results: FinalityTracker,
+        deliveries: DeliveryRouter,
+        records: MatchStateCache,
+    ) -> None:
+        self._register = register
+        self._results = results
+        self._deliveries = deliveries
+        self._records = records
+        self.deciding = SubmissionMatcher(register, records)
+
+    def take(
+        self,
+        connection: sqlite3.Connection,
+        deferral: DeferralQueue,
+        opened: Sequence[DecryptedEntry],
+        *,
+        late: bool = False,
+    ) -> None:
+        """Match and store consecutive submissions. late: they became readable only after a grant.
+
+        One that raises an exception is held, and so are all later ones of its relationship.
+        """
+        free = [one for one in opened if not deferral.is_held(one.secret.broker, one.secret.investor)]
+        try:
+            together = self.deciding.decide(connection, free)
+        except Exception as error:  # noqa: BLE001 - it recurs below, for the one that causes it
+            raise_if_fatal(error)
+            together = []
+        decided = {one.position: result for one, result in zip(free, together, strict=False)}
+        for one in opened:
+            if not deferral.is_held(one.secret.broker, one.secret.investor):
+                try:
+                    self.store_one(connection, one, decided.get(one.position), late=late)
+                    continue
+                except MatchingFailedError as failure:
+                    set_aside(connection, self._matching_item(one), failure.error)
+            deferral.hold(connection, one.position, one.secret, late=late)
+            self._note_route(connection, one, self.deciding.parse_if_valid(one), late=late)
+
+    def store_one(
+        self,
+        connection: sqlite3.Connection,
+        opened: DecryptedEntry,
+        decided: MatchedSubmission | str | None,
+        *,
+        late: bool = False,
+    ) -> None:
+        """Store one submission with its decision, or with the reason why it is invalid, in ledger order.
+
+        decided: None to match it now. Raises MatchingFailedError, in which case nothing is stored.
+        """
+        sp, position, _, plaintext, secret, _ = opened
+        text = plaintext.decode("utf-8", "backslashreplace")
+        try:
+            decided = decided or self.deciding.decide(connection, [opened])[0]
+            if isinstance(decided, str):
+                decrypted_table.insert(
+                    connection, DecryptedRow(position, "", "", decided, text, sp, secret.key_id)
+                )
+                log.warning("submission passed over", position=position, sp=sp, fault=decided)
+                return
+            submission = decided.submission
+            row = DecryptedRow(position, submission.sender, submission.source, None, text, sp, secret.key_id)
+            decrypted_table.insert(connection, row)
+            copies = self._find_copies(connection, opened, decided, late=late)
+        except Exception as error:
+            raise_if_fatal(error)
+            decrypted_table.delete_at(connection, position)
+            raise MatchingFailedError(error) from error
+        self._note_route(connection, opened, submission, late=late)
+        self._keep_decided(connection, opened, decided, copies, late=late)
+
+    def adopt_judgements(
+        self,
+        connection: sqlite3.Connection,
+        sides: tuple[str, str],
+        stood: Mapping[int, EntryJudgement],
+        since: int,
+    ) -> None:
+        """Adopt other members' judgements; entries before `since`, already matched, are corrected now."""
+        self.deciding.stood = stood
+        view = partial(self._records.get, connection)
+        for position in sorted(stood):
+            if position < since:
+                self._records.change(add_lone_sides(view, {}, stood[position].left, sides))
+
+    def finish(self, connection: sqlite3.Connection) -> None:
+        """Write the state after a batch of entries, in the transaction that archives them."""
+        self._records.write(connection)
+
+    def forget_records(self) -> None:
+        """Clear the state cache, because match workers' rows have been written to the store."""
+        self._records.forget()
+
+    def reminders(
+        self,
+        connection: sqlite3.Connection,
+        contract: MatchingVersion,
+        position: int,
+        first: datetime.date,
+        now: datetime.datetime,
+    ) -> Iterator[Reminder]:
+        """Yield the deadline reminders due at network time `now`, for trade dates from `first` on.
+
+        position: the ledger position whose rules apply.
+        """
+        view, reminding = partial(self._records.get, connection), contract.reminding
+        for key in keys_between(connection, reminding.days_from(first), reminding.days_end):
+            day, broker, investor = reminding.day_of_key(key)
+            if self._register.agreed.missing(broker, investor):
+                continue  # nothing of theirs can be judged here
+            rules, network = (
+                self._register.rules_versions(broker, investor, position),
+                self._register.at(position),
+            )
+            place = (day, broker, investor)
+            try:
+                reminder = reminding.due(view, place, rules, now, network.markets, network.calendars)
+            except Exception as error:  # noqa: BLE001 - an alarm is raised
+                subject = f"looking for trades of {day} between {broker} and {investor} that are overdue"
+                raise_error_alarm(connection, subject, "These two are not reminded; all others are", error)
+                continue
+            if reminder is not None:
+                yield reminder
+
+    def forget(
+        self, connection: sqlite3.Connection, key_ids: Sequence[bytes], contract: MatchingVersion
+    ) -> dict[bytes, list[EntryJudgement]]:
+        """Erase from the matching state the trades submitted under these day secrets.
+
+        Return the judgements to publish for entries that depended on them, by those entries' secrets.
+        """
+        view = partial(self._records.get, connection)
+        halves: dict[str, None] = {}
+        for key_id in key_ids:
+            for submission in decrypted_table.accepted_submissions(connection, key_id):
+                halves |= dict.fromkeys(contract.halves_of(view, submission))
+        changes = contract.forget(view, tuple(halves))
+        found = collect_judgements(connection, view, halves, changes, key_ids) if halves else {}
+        self._records.change(changes)
+        return found
+
+    def _note_route(
+        self,
+        connection: sqlite3.Connection,
+        opened: DecryptedEntry,
+        submission: Submission | None,
+        *,
+        late: bool,
+    ) -> None:
+        """Note through which SP an institution speaks; also for what is held, as other nodes do."""
+        if submission is None or late or submission.messages[0].kind in NODE_KINDS:
+            return
+        if self._deliveries.note_route(connection, submission.sender, opened.sp, opened.position):
+            self._results.queue_answers_of_day(connection, submission.sender, opened.secret.day)
+
+    def _matching_item(self, opened: DecryptedEntry) -> WorkItem:
+        sides, known = (opened.secret.broker, opened.secret.investor), self._register.now.by_lei
+        names = " and ".join(known[lei].name if lei in known else lei for lei in sides)
+        submission = self.deciding.parse_if_valid(opened)
+        return WorkItem(
+            WorkKind.MATCHING,
+            key=str(opened.position),
+            subject=f"matching position:{opened.position} between {names}",
+            institution=" ".join(sides),
+            source=submission.source if submission is not None else "",
+            position=opened.position,
+        )
+
+    def _find_copies(
+        self,
+        connection: sqlite3.Connection,
+        opened: DecryptedEntry,
+        decided: MatchedSubmission,
+        *,
+        late: bool,
+    ) -> tuple[list[Copied], WithheldCheck] | None:
+        """Find what an entry lets each side see, from the state before it; None if it is no news."""
+        secret, decision = opened.secret, decided.decision
+        is_news = not late or (
+            self._deliveries.is_current_day(secret.day) and self._results.was_acting(secret, opened.position)
+        )
+        if not is_news or not any(outcome.kind == "receipt" for outcome in decision.outcomes):
+            return None
+        if not self._deliveries.wants_copies(secret.broker, secret.investor):
+            return [], nothing_withheld
+        view = partial(self._records.get, connection)
+        return find_released_copies(connection, view, decision, decided.submission, opened.contract.name)
+
+    def _keep_decided(
+        self,
+        connection: sqlite3.Connection,
+        opened: DecryptedEntry,
+        decided: MatchedSubmission,
+        copies: tuple[list[Copied], WithheldCheck] | None,
+        *,
+        late: bool,
+    ) -> None:
+        position, secret = opened.position, opened.secret
+        submission, decision, written, *_ = decided
+        self._records.change(decision.changes, written.changes)
+        _store_references(connection, position, submission, secret)
+        for outcome, text in zip(decision.outcomes, written.outcomes, strict=True):
+            outcome_table.insert(connection, outcome, text)
+        if copies is not None:
+            copied, waited = copies
+            for to, messages, source in copied:
+                lei = secret.investor if to is Role.INVESTOR else secret.broker
+                if self._deliveries.serves(lei):
+                    own = CopyRequest(lei, messages, source, position, is_change_request(decision))
+                    queue_copies(connection, self._deliveries, own, waited)
+            queue_staff_copies(connection, self._deliveries, submission, position)
+        self._results.record_decision(connection, opened, decided, late=late)
+
+
+def _store_references(
+    connection: sqlite3.Connection, position: int, submission: Submission, secret: DaySecret
+) -> None:
+    other = secret.investor if submission.sender == secret.broker else secret.broker
+    rows: dict[tuple[str, str], None] = {}
+    for message in submission.messages:
+        names = [
+            message.reference,
+            strip_owner_suffix(message.reference) if isinstance(message, TrustBankAffirmation) else None,
+            *(f.reference for name in ("funds", "allocations") for f in getattr(message, name, ())),
+            *_long_parts(message),
+        ]
+        rows |= {(name, message.kind.value): None for name in names if name}
+    stored = [(name, position, submission.sender, kind, other, lookup_digest(name)) for name, kind in rows]
+    decrypted_table.insert_references(connection, stored)
+
+
+def _long_parts(message: Message) -> Iterator[str]:
+    """What single funds of a confirmation are called where that alone is longer than a format may hold."""
+    if isinstance(message, Confirmation) and len(message.reference) + len("/1000") > SHORT_CHARACTERS:
+        of = len(message.funds)
+        names = (part_reference(message.reference, number, of) for number in range(1, of + 1))
+        yield from (name for name in names if len(name) > SHORT_CHARACTERS)

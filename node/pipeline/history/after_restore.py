@@ -1,0 +1,24 @@
+"""Decide which deliveries to repeat after a restored node has replayed the ledger.
+
+Replayed deliveries count as delivered. Then the current business day's are resent, with any after the lost
+node's last block of an earlier day.
+"""
+
+import sqlite3
+
+from node.core.store import delivery_table
+from node.core.store.store import drop_setting, read_setting, save_setting
+
+_TOLD = "told before"  # a setting: the last delivery that a predecessor has certainly made
+
+
+def mark_delivered_so_far(connection: sqlite3.Connection) -> None:
+    """Record that the lost node made all deliveries so far, as its block of an earlier day proves."""
+    save_setting(connection, _TOLD, str(delivery_table.last_number(connection)))
+
+
+def release_unconfirmed_deliveries(connection: sqlite3.Connection) -> None:
+    """Queue the replayed deliveries that clients may not have received before the restore."""
+    delivery_table.release_restored(connection, int(read_setting(connection, _TOLD) or 0))
+    drop_setting(connection, _TOLD)
+    save_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))

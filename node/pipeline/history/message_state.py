@@ -1,0 +1,289 @@
+"""Track which client sent each message, and whether it is pending, on the ledger or answered locally.
+
+A missing row proves nothing: a store can be restored while old entries are unreadable (lost keys, destroyed
+days). So each block also records its messages' senders, for its author to read after losing the store.
+"""
+
+import json
+import re
+import sqlite3
+from collections.abc import Iterable, Sequence
+from enum import StrEnum
+from typing import Any
+
+from node.core.store import part_table, raw_table
+from node.core.store.destroyed_rows import destroy_rows
+from node.core.store.store import fetch_all
+
+_OF_SOURCES = """
+    SELECT source, submission.client, mapping, echo, origin
+    FROM json_each(?) CROSS JOIN submission LEFT JOIN raw ON raw.id = raw
+    WHERE source = value AND fate = 'under way'
+"""
+_PARTS = """
+    SELECT value, source, submission.client, mapping, origin
+    FROM json_each(?) CROSS JOIN submission LEFT JOIN raw ON raw.id = raw
+    WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = +value
+"""
+
+
+class MessageState(StrEnum):
+    """Processing state of one client message, identified by its source digest and client."""
+
+    UNKNOWN = ""  # it came before fates were written down, and its store was damaged since
+    ANSWERED = "answered"  # refused, or noted as a part of what is still to come: the client was told
+    RECORDED = "recorded"  # a copy for information, or one fill of an order: nothing follows from it
+    PART = "part"  # of a message that goes by another source
+    UNDER_WAY = "under way"  # in the outbox
+    ORDERED = "ordered"  # it was seen on the ledger
+
+
+NAMED_MAX = 20  # messages
+LOOKED_THROUGH_MAX = 10_000  # of the last messages of all clients
+_FILE = re.compile(
+    r"(?P<name>.*):[0-9]+\.[0-9]+:[0-9a-f]{64}|list:[0-9a-f]{16}:[0-9a-f]{64}:[0-9]+:[^:]*:(?P<list>.*)",
+    re.DOTALL,
+)
+WHOLE = "@whole"  # beside what answers repeat: the source of the message of which this one is a part
+CHANGE = "@change"  # beside them, too: the change of an agreed trade to which this message consents in part
+_FUNDS = "@funds"  # the funds for which it does, as JSON
+
+_CONSENTED = """
+    SELECT fund.value FROM submission, json_each(json_extract(echo, '$."@funds"')) AS fund
+    WHERE client = ? AND fate = 'recorded' AND json_extract(echo, '$."@change"') = ?
+"""
+_WITHDRAW = """
+    UPDATE submission SET fate = 'answered' WHERE client = ? AND reference = ? AND reference <> ''
+    AND fate = 'recorded' AND json_extract(echo, '$."@change"') IS NOT NULL
+"""
+
+# What went into the outbox, is there no more, and was not seen on the ledger. Where no fate was written down,
+# an answer of the ledger's or the node's own shows that a message was dealt with.
+_LOST = """
+    SELECT source, client FROM submission WHERE fate IN ('under way', '')
+    AND source NOT IN (SELECT source FROM said)
+    AND source NOT IN (
+        SELECT json_extract(CAST(body AS TEXT), '$.source') FROM outbox WHERE kind = 'submission')
+    AND (fate <> '' OR (json_extract(echo, '$."@whole"') IS NULL AND NOT EXISTS (
+        SELECT 1 FROM delivery WHERE delivery.source = submission.source AND kind <> 'copy')))
+"""
+# What was refused under an earlier release, or by the ledger, only its refusal tells.
+_ANSWERED_ALONE = """
+    SELECT fate FROM submission WHERE client = ?1 AND reference = ?2 AND reference <> ''
+    AND fate IN ('answered', 'recorded') AND NOT EXISTS (
+        SELECT 1 FROM part WHERE part.raw = submission.raw AND part.reference = submission.reference)
+    UNION SELECT 'answered' FROM refused WHERE client = ?1 AND reference = ?2
+"""
+# What was answered under an earlier release has its reference in its bytes alone. What a FIX engine refused
+# then is in no other table.
+_ANSWERED_EARLIER = """
+    SELECT digest, bytes FROM raw WHERE state = 'answered' AND instr(bytes, ?2) AND id IN (
+        SELECT raw FROM submission WHERE raw > (SELECT MAX(id) FROM raw) - ?3
+            AND client = ?1 AND fate = 'answered' AND reference = ''
+        UNION ALL SELECT id FROM raw AS engines WHERE id > (SELECT MAX(id) FROM raw) - ?3
+            AND client = ?1 AND origin >= 'engine:' AND origin < 'engine;'
+            AND NOT EXISTS (SELECT 1 FROM submission WHERE submission.raw = engines.id))
+    ORDER BY id DESC LIMIT 10
+"""
+_LEFT_HERE = """
+    SELECT client, origin FROM raw WHERE state IN ('stored', 'held') OR id IN (
+        SELECT raw FROM submission WHERE source IN (
+            SELECT json_extract(CAST(body AS TEXT), '$.source') FROM outbox WHERE kind = 'submission'))
+    ORDER BY id LIMIT ?
+"""
+_PARTS_OF_LOST = """
+    SELECT source, client FROM submission WHERE fate IN ('part', '')
+    AND (json_extract(echo, '$."@whole"'), client) IN (SELECT source, client FROM lost)
+"""
+_FORGET = """
+    DELETE FROM submission WHERE (source, client) IN (SELECT source, client FROM lost)
+    AND raw IN (SELECT id FROM raw WHERE state = 'stored')
+"""
+
+
+def record_message(
+    connection: sqlite3.Connection,
+    source: str,
+    client: str,
+    fate: MessageState,
+    *,
+    mapping: str,
+    echo: dict[str, str],
+    raw: int,
+    reference: str = "",
+) -> None:
+    """Record a client message's state, and the mapping and echoed fields that its answers need.
+
+    raw: id of the received bytes. reference: the message's own, if it was answered only locally.
+    """
+    connection.execute(
+        "INSERT INTO submission (source, client, mapping, echo, raw, fate, reference)"
+        " VALUES (?, ?, ?, ?, ?, ?, ?)"
+        " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate,"
+        # A message that was rejected unread has neither.
+        " mapping = IIF(fate = 'answered', excluded.mapping, mapping),"
+        " echo = IIF(fate = 'answered', excluded.echo, echo) WHERE excluded.fate = 'under way'",
+        (source, client, mapping, json.dumps(echo), raw, fate, reference),
+    )
+
+
+def find_local_states(connection: sqlite3.Connection, client: str, reference: str) -> frozenset[MessageState]:
+    """Return the states of a client's messages with this reference that never reached the ledger."""
+    return frozenset(
+        MessageState(fate) for (fate,) in fetch_all(connection, _ANSWERED_ALONE, client, reference)
+    )
+
+
+def build_consent_echo(change: str, funds: Iterable[str]) -> dict[str, str]:
+    """Return the echo fields that record a message's consent to a change for some funds."""
+    return {CHANGE: change, _FUNDS: json.dumps(list(funds))}
+
+
+def find_consented_funds(connection: sqlite3.Connection, client: str, change: str) -> frozenset[str]:
+    """Return the funds for which a client has consented to a change that still awaits other funds."""
+    return frozenset(fund for (fund,) in fetch_all(connection, _CONSENTED, client, change))
+
+
+def withdraw_consent(connection: sqlite3.Connection, client: str, reference: str) -> None:
+    """Withdraw the partial consent to a change that a client gave under this reference."""
+    connection.execute(_WITHDRAW, (client, reference))
+
+
+def find_legacy_answered(
+    connection: sqlite3.Connection, client: str, reference: str
+) -> list[tuple[str, bytes]]:
+    """Return digest and bytes of messages that an older release answered and that hold this reference."""
+    return fetch_all(connection, _ANSWERED_EARLIER, client, reference.encode(), LOOKED_THROUGH_MAX)
+
+
+def link_parts(
+    connection: sqlite3.Connection, mapping: str, parts: Iterable[tuple[str, str, int]], whole: str
+) -> None:
+    """Link parts to the message assembled from them, so that they are destroyed with it.
+
+    parts: the source, client and raw id of each. whole: the source of the assembled message.
+    """
+    connection.executemany(
+        "INSERT INTO submission (source, client, mapping, echo, raw, fate)"
+        " VALUES (?, ?, ?, json_object(?, ?), ?, 'part') ON CONFLICT (source, client)"
+        " DO UPDATE SET echo = json_set(echo, ?, ?), fate = 'part'",
+        [
+            (source, client, mapping, WHOLE, whole, raw, f'$."{WHOLE}"', whole)
+            for source, client, raw in parts
+            if source != whole
+        ],
+    )
+
+
+def mark_ordered(connection: sqlite3.Connection, submissions: Iterable[bytes]) -> None:
+    """Record that submissions, given in canonical bytes, are on the ledger."""
+    rows = [(extract_source(one),) for one in submissions]
+    connection.executemany("UPDATE submission SET fate = 'ordered' WHERE source = ?", rows)
+
+
+def extract_source(submission: bytes) -> str:
+    """Return the source digest at the end of a submission's canonical bytes, without parsing them."""
+    return submission.rpartition(b'"source":"')[2].partition(b'"')[0].decode()
+
+
+def find_processed_sources(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str]]:
+    """Return the sources already processed for each raw message id; new raw messages are absent."""
+    query = "SELECT raw, source FROM submission WHERE raw IN (SELECT value FROM json_each(?))"
+    found: dict[int, set[str]] = {}
+    for raw, source in fetch_all(connection, query, json.dumps(raws)):
+        found.setdefault(raw, set()).add(source)
+    return found
+
+
+def requeue_lost_messages(connection: sqlite3.Connection) -> None:
+    """Mark for reprocessing only those messages that left the outbox but never reached the ledger."""
+    connection.execute(f"CREATE TEMP TABLE lost AS {_LOST}")
+    connection.execute(f"INSERT INTO lost {_PARTS_OF_LOST}")
+    raw_table.read_lost_again(connection)
+    connection.execute(_FORGET)
+    connection.execute("DROP TABLE lost")
+
+
+def list_unpublished(connection: sqlite3.Connection) -> list[str]:
+    """List, as "client: origin", the messages that only this store holds, up to NAMED_MAX."""
+    rows = fetch_all(connection, _LEFT_HERE, NAMED_MAX + 1)
+    named = [f"{client}: {format_origin(origin)}" for client, origin in rows[:NAMED_MAX]]
+    return [*named, "and more"] if len(rows) > NAMED_MAX else named
+
+
+def format_origin(origin: str) -> str:
+    """Return a received message's origin for display: the file name, if it came in a file."""
+    found = _FILE.fullmatch(origin)
+    return found["name"] or found["list"] or "" if found else origin
+
+
+def encode_origins(
+    connection: sqlite3.Connection, submissions: Iterable[bytes], *, in_short: bool = False
+) -> bytes | None:
+    """Encode as JSON which clients sent these canonical submissions; None if no client did.
+
+    Each row has the client, its mapping and echoed fields; parts of assembled messages are included.
+    in_short: omit the echoed fields of single parts.
+    """
+    told: dict[str, list[tuple[Any, ...]]] = {extract_source(one): [] for one in submissions}
+    sources = json.dumps(list(told))
+    for source, client, mapping, echo, origin in fetch_all(connection, _OF_SOURCES, sources):
+        repeated = json.loads(echo).items()
+        own = {name: text for name, text in repeated if name != WHOLE and not (in_short and "/" in name)}
+        told[source].append((source, client, mapping, own, origin))
+    for source, part, client, mapping, origin in fetch_all(connection, _PARTS, sources):
+        told[source].append((part, client, mapping, {WHOLE: source}, origin))
+    rows = [row for own in told.values() for row in own]
+    return json.dumps(rows, ensure_ascii=False, separators=(",", ":")).encode() if rows else None
+
+
+def store_origins(connection: sqlite3.Connection, origins: bytes, at: int) -> None:
+    """Store the senders that `encode_origins` encoded, unless known. at: the time of their block."""
+    for source, client, mapping, echo, origin in json.loads(origins):
+        name = origin or f"{at}:{source}"
+        raw_table.insert(connection, client, name, at, raw_table.NOTHING, b"", state="ordered")
+        raw = raw_table.find(connection, client, name)
+        assert raw is not None, "it was just stored"
+        if WHOLE in echo:
+            link_parts(connection, mapping, [(source, client, raw)], echo[WHOLE])
+            part_table.drop_ordered(connection, raw, source)
+            raw_table.release_held(connection, "ordered", raw)
+            continue
+        connection.execute(
+            "INSERT INTO submission (source, client, mapping, echo, raw, fate) VALUES (?, ?, ?, ?, ?, ?)"
+            " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate",
+            (source, client, mapping, json.dumps(echo), raw, MessageState.ORDERED),
+        )
+
+
+def find_senders(connection: sqlite3.Connection, source: str) -> dict[str, tuple[str, str]]:
+    """Return the mapping and echo of a message, for each client that has sent it to this node."""
+    rows = fetch_all(connection, "SELECT client, mapping, echo FROM submission WHERE source = ?", source)
+    return {client: (mapping, echo) for client, mapping, echo in rows}
+
+
+def is_processed(connection: sqlite3.Connection, source: str, client: str) -> bool:
+    """Return whether a client's message is known and came to more than an answer by this node alone."""
+    query = "SELECT 1 FROM submission WHERE source = ? AND client = ? AND fate <> ?"
+    return bool(fetch_all(connection, query, source, client, MessageState.ANSWERED))
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's messages to another client name."""
+    connection.execute("UPDATE submission SET client = ? WHERE client = ?", (new, old))
+
+
+def list_destroyed_parts(connection: sqlite3.Connection) -> None:
+    """Add to the temporary table `gone` the parts of the messages that it lists."""
+    query = """INSERT INTO gone SELECT NULL, source FROM submission
+        WHERE instr(echo, ?) AND json_extract(echo, ?) IN (SELECT source FROM gone)"""
+    connection.execute(query, (WHOLE, f'$."{WHOLE}"'))
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the messages listed in `gone`, and the arrivals that held nothing else."""
+    arrivals = "SELECT raw FROM submission WHERE source IN (SELECT source FROM gone)"
+    connection.execute(f"CREATE TEMP TABLE gone_raw AS {arrivals}")
+    destroy_rows(connection, "submission", "DELETE FROM submission WHERE source IN (SELECT source FROM gone)")
+    raw_table.delete_destroyed(connection)
+    connection.execute("DROP TABLE gone_raw")

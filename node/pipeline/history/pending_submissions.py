@@ -1,0 +1,113 @@
+"""Find submissions that wait in the outbox, by the references and links in them.
+
+Thousands may wait during a peak or an outage, so the store's writer indexes them in a temporary table from
+the first query on. Other connections scan the outbox.
+"""
+
+import json
+import sqlite3
+from collections.abc import Iterator
+from typing import Final
+
+from canonical.amounts import plain
+from canonical.encoding import canonical_bytes
+from canonical.message import ExecutionNotice, Kind, Message
+from canonical.submission import SUBMISSION, Submission
+from canonical.trade import Allocation, FundFigures
+from node.core.store.connections import StoreConnection
+from node.core.store.store import fetch_all
+
+_NAMING: Final = ("reference", "replaces", "cancels", "answers")
+_ANY_CANCELLATION: Final = f"{Kind.CANCELLATION.value}\nany"
+_TABLE: Final = (
+    "CREATE TEMP TABLE IF NOT EXISTS waiting_name"
+    " (sender TEXT, name TEXT, id INTEGER, PRIMARY KEY (sender, name, id)) WITHOUT ROWID",
+    "CREATE INDEX IF NOT EXISTS temp.waiting_row ON waiting_name (sender, id)",
+    "CREATE TEMP TRIGGER IF NOT EXISTS waiting_ends AFTER DELETE ON main.outbox"
+    " BEGIN DELETE FROM waiting_name WHERE sender = old.sender AND id = old.id; END",
+)
+_NEW: Final = """
+    SELECT id, body FROM outbox WHERE kind = 'submission' AND sender = ?1
+    AND id > (SELECT COALESCE(MAX(id), 0) FROM waiting_name WHERE sender = ?1)
+"""
+_NAMED: Final = """
+    SELECT body FROM outbox WHERE id IN (
+        SELECT id FROM waiting_name WHERE sender = ? AND name IN (SELECT value FROM json_each(?)))
+    ORDER BY id DESC
+"""
+_ALL: Final = "SELECT body FROM outbox WHERE kind = 'submission' AND sender = ?"
+_HOLDING: Final = """
+    SELECT body FROM outbox WHERE kind = 'submission' AND sender = ?
+    AND EXISTS (SELECT 1 FROM json_each(?) WHERE instr(body, CAST(value AS BLOB))) ORDER BY id DESC
+"""
+
+
+def find_pending_by_name(
+    connection: sqlite3.Connection, sender: str, *names: str
+) -> Iterator[tuple[Message, ...]]:
+    """Yield the messages of each pending submission that contains one of `names`, newest first.
+
+    A name is a message's or fund's own reference, a reference that it cites, or the value of a link.
+    """
+    if isinstance(connection, StoreConnection) and connection.is_writer:
+        _keep_names(connection, sender)
+        rows = fetch_all(connection, _NAMED, sender, json.dumps(names))
+    else:
+        texts = [json.dumps(name.partition("\n")[0], ensure_ascii=False) for name in names]
+        rows = fetch_all(connection, _HOLDING, sender, json.dumps(texts))
+    found = (SUBMISSION.validate_json(body) for (body,) in rows)
+    return (one.messages for one in found if not _names_in(one).isdisjoint(names))
+
+
+def iter_pending_submissions(connection: sqlite3.Connection, sender: str) -> Iterator[tuple[Message, ...]]:
+    """Yield the messages of each of an institution's submissions that wait for the ledger."""
+    return (SUBMISSION.validate_json(body).messages for (body,) in fetch_all(connection, _ALL, sender))
+
+
+def has_pending_cancellation(connection: sqlite3.Connection, sender: str) -> bool:
+    """Return whether an institution has a cancellation waiting in the outbox."""
+    return any(find_pending_by_name(connection, sender, _ANY_CANCELLATION))
+
+
+def find_similar_notices(connection: sqlite3.Connection, notice: ExecutionNotice) -> Iterator[Message]:
+    """Yield the broker's pending stand-alone execution notices for the same trade and quantity."""
+    return (
+        one for (one,) in find_pending_by_name(connection, notice.broker.lei or "", _what_is_traded(notice))
+    )
+
+
+def list_fund_lines(message: Message) -> tuple[Allocation | FundFigures, ...]:
+    """Return a message's allocations and per-fund figures."""
+    return (*getattr(message, "allocations", ()), *getattr(message, "funds", ()))
+
+
+def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
+    """Note those of what has come since the last question. The table ends with a transaction that fails."""
+    for statement in _TABLE:
+        connection.execute(statement)
+    rows = [
+        (sender, name, row)
+        for row, body in fetch_all(connection, _NEW, sender)
+        for name in _names_in(SUBMISSION.validate_json(body))
+    ]
+    connection.executemany("INSERT INTO waiting_name VALUES (?, ?, ?)", rows)
+
+
+def _names_in(submission: Submission) -> set[str]:
+    """Names that nobody gives have several lines, of which the first stands in the submission."""
+    names: set[str | None] = set()
+    for message in submission.messages:
+        names.update(getattr(message, field, None) for field in _NAMING)
+        names.update(fund.reference for fund in list_fund_lines(message))
+        names.update(link.value for link in message.links)
+        if message.kind is Kind.CANCELLATION:
+            names.add(_ANY_CANCELLATION)
+        elif isinstance(message, ExecutionNotice) and len(submission.messages) == 1:
+            names.add(_what_is_traded(message))
+    return {name for name in names if name}
+
+
+def _what_is_traded(notice: ExecutionNotice) -> str:
+    terms, security = notice.terms, canonical_bytes(notice.terms.instrument).decode()
+    traded = (notice.investor.lei, terms.trade_date, terms.side, security, plain(notice.block.quantity))
+    return "\n".join(map(str, (notice.kind.value, *traded)))

@@ -1,0 +1,125 @@
+"""Add, change and remove clients while the node runs, without disturbing the others.
+
+A change is first prepared, and then either committed or aborted.
+
+A client's messages and queued deliveries are stored under its name. If the name passes to another
+institution, it starts empty: the former institution's data moves to a name that no client can have, until the
+name returns to that institution.
+"""
+
+import sqlite3
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from functools import partial
+
+import structlog
+
+from adapters.catalog import LINKS
+from adapters.link import Link, LinkSettings, Reconfigurable
+from node.consortium.setup.settings import NodeSettings
+from node.core.store import delivery_table, part_table, raw_table, set_aside
+from node.core.store.store import Store, read_setting, save_setting
+from node.pipeline.clients import rejection_log
+from node.pipeline.clients.client import Client
+from node.pipeline.history import message_state
+from node.pipeline.inbound.intake import MessageIntake
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.outbound.sender import DeliverySender
+
+Clients = dict[str, Client]
+
+
+@dataclass(frozen=True, slots=True)
+class ClientServices:
+    """The running components that serve clients, reconfigured together when clients change.
+
+    clients: by name, updated in place. links: by kind. doors: the links and servers of each kind.
+    """
+
+    clients: Clients
+    links: Mapping[str, Link]
+    doors: Mapping[str, Reconfigurable]
+    deliveries: DeliveryRouter
+    inbound: MessageIntake
+    outbound: DeliverySender
+    store: Store
+
+    def with_current_clients(self, settings: NodeSettings) -> NodeSettings:
+        """Return the node's settings with the clients that are served now."""
+        clients = tuple(client.settings for client in self.clients.values())
+        return settings.model_copy(update={"clients": clients})
+
+    async def prepare(self, wanted: Clients) -> list[str]:
+        """Prepare to serve these clients, and return the errors that would prevent it."""
+        faults = list(_without_door(wanted, self.doors))
+        for kind, door in self.doors.items():
+            faults += await door.prepare(_settings_of(kind, wanted))
+        return faults
+
+    async def abort_change(self) -> None:
+        """Undo `prepare`, and keep serving the current clients."""
+        for kind, door in self.doors.items():
+            await door.prepare(_settings_of(kind, self.clients))
+
+    async def commit_change(self, wanted: Clients, leaving: Collection[str]) -> None:
+        """Switch to serving these clients.
+
+        leaving: clients whose link stops or restarts. Their stored messages are parsed with the old settings.
+        """
+        await self.outbound.release(leaving)
+        for door in self.doors.values():
+            await door.release(leaving)
+        await self.inbound.drain(leaving)
+        async with self.inbound.pause():
+            self.clients.update(wanted)
+            for name in self.clients.keys() - wanted.keys():
+                del self.clients[name]
+            await self.store.write(partial(self._serve, wanted=wanted))
+        for kind, door in self.doors.items():
+            await door.change(_settings_of(kind, wanted))
+        self.outbound.set_links(links_by_client(wanted, self.links))
+
+    def _serve(self, connection: sqlite3.Connection, wanted: Clients) -> None:
+        separate_client_data(connection, wanted)
+        self.deliveries.serve(wanted)
+
+
+def links_by_client(clients: Mapping[str, Client], links: Mapping[str, Link]) -> dict[str, Link]:
+    """Return the link of each client that is pushed its deliveries; the others poll for them."""
+    kinds = {name: client.settings.link.kind for name, client in clients.items()}
+    return {name: links[kind] for name, kind in kinds.items() if LINKS[kind].make is not None}
+
+
+def _without_door(clients: Clients, doors: Mapping[str, Reconfigurable]) -> Iterator[str]:
+    for name, client in clients.items():
+        link = client.settings.link
+        if link.answers and link.kind not in doors:
+            yield f"client {name}: the node serves no clients with link {link.kind} yet: restart it"
+
+
+def _settings_of(kind: str, clients: Clients) -> dict[str, LinkSettings]:
+    links = {name: client.settings.link for name, client in clients.items()}
+    return {name: link for name, link in links.items() if link.kind == kind}
+
+
+_WHOSE = "client/"
+
+log = structlog.get_logger(__name__)
+
+
+def separate_client_data(connection: sqlite3.Connection, clients: Mapping[str, Client]) -> None:
+    """Record each client's institution, moving stored data aside if a name has changed hands."""
+    for name, client in clients.items():
+        own, before = client.institution.lei, read_setting(connection, f"{_WHOSE}{name}")
+        if before == own:
+            continue
+        if before is not None:
+            log.warning("client speaks for another institution: it begins anew", client=name)
+            _rename(connection, name, f"{name} of {before}")
+            _rename(connection, f"{name} of {own}", name)
+        save_setting(connection, f"{_WHOSE}{name}", own)
+
+
+def _rename(connection: sqlite3.Connection, old: str, new: str) -> None:
+    for owner in (raw_table, part_table, message_state, delivery_table, rejection_log, set_aside):
+        owner.rename_client(connection, old, new)

@@ -1,0 +1,177 @@
+"""Set aside client messages that hit an internal error, and reprocess them later."""
+
+import sqlite3
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import MappingResult
+from adapters.mapping.multipart import own_reference
+from canonical.problems import Problem, Rule
+from canonical.submission import Submission
+from node.core.store import decrypted_table, raw_table
+from node.core.store.raw_table import StoredArrival
+from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_queued, mark_queued, remove
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_rejection
+from node.pipeline.clients.parsing import (
+    Item,
+    MessageParser,
+    ParsedSubmission,
+    UnresolvedMessage,
+    decode_with_sources,
+    reject_valid_message,
+)
+from node.pipeline.history.message_state import is_processed
+from node.pipeline.inbound.fast_path import UnchangedSubmission
+
+INTERNAL_ERROR: Final = Problem(
+    field="message",
+    rule=Rule.UNAVAILABLE,
+    text=(
+        "this message could not be processed because of an internal error at the service provider, which "
+        "has kept it and will process it once the error is fixed. If you send it again, keep its reference"
+    ),
+)
+SUPERSEDED: Final = Problem(
+    field="reference",
+    rule=Rule.DUPLICATE,
+    text=(
+        "this message was kept after an internal error, and is not processed now: you have sent its "
+        "reference again, or have corrected or cancelled it since"
+    ),
+)
+_WHOLE_ARRIVAL: Final = "all"
+
+_NAMING: Final = ("reference", "replaces", "cancels")
+
+
+class FailedMessage(NamedTuple):
+    """A native message that could not be processed, with the rejection for its client.
+
+    is_whole: the received bytes could not even be split into messages.
+    """
+
+    source: str
+    error: Exception
+    reply: DirectReply
+    is_whole: bool = False
+
+
+def read_one_by_one(
+    parser: MessageParser, client: Client, raw: StoredArrival
+) -> Iterator[Item | FailedMessage]:
+    """Parse received bytes message by message, so that an exception affects only its own message."""
+    try:
+        messages = decode_with_sources(client, raw.digest, raw.raw)
+    except Exception as error:  # noqa: BLE001 - the caller sets it aside with an alarm
+        yield build_unparsed_failure(client, raw.digest, error)._replace(is_whole=True)
+        return
+    for decoded, source in messages:
+        try:
+            yield from parser.items_of_message(client, decoded, source)
+        except Exception as error:  # noqa: BLE001 - as above
+            name = client.mapping_name(decoded.message) or ""
+            yield build_failure(client, UnresolvedMessage(name, decoded, source), source, error)
+
+
+def build_failure(client: Client, item: object, source: str, error: Exception) -> FailedMessage:
+    """Build the failure record of a message, with a rejection that identifies it as well as possible."""
+    with suppress(Exception):  # the same bug may be in the way of the reply
+        match item:
+            case UnchangedSubmission():
+                return build_failure(client, item.parse(), source, error)
+            case ParsedSubmission():
+                return FailedMessage(source, error, reject_valid_message(client, item, INTERNAL_ERROR))
+            case UnresolvedMessage(name=name, decoded=decoded) if not client.format.unmapped:
+                said = MappingResult((), (), own_reference(client.mapping(name), decoded), None, ())
+                reply = build_rejection(
+                    client, name, said, source, client.echo(name, decoded), (INTERNAL_ERROR,)
+                )
+                return FailedMessage(source, error, reply)
+    return build_unparsed_failure(client, source, error)
+
+
+def build_unparsed_failure(client: Client, source: str, error: Exception) -> FailedMessage:
+    """Build the failure record of a message that could not be parsed at all."""
+    name, said = next(iter(client.settings.reads.values()), ""), MappingResult((), (), "", None, ())
+    return FailedMessage(
+        source, error, build_rejection(client, name, said, source, {}, (INTERNAL_ERROR,), unread=True)
+    )
+
+
+def build_retry_item(client: Client, raw: int, failed: FailedMessage) -> WorkItem:
+    """Build the work item for retrying a failed message of the raw message `raw`."""
+    return WorkItem(
+        WorkKind.MESSAGE,
+        key=f"{raw}/{failed.source}",
+        subject=f"processing a message in raw:{raw} of client {client.name}",
+        institution=client.institution.lei,
+        client=client.name,
+        source=failed.source,
+        detail=_WHOLE_ARRIVAL if failed.is_whole else "",
+    )
+
+
+def queue_retry(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Have a message that was set aside read again, unless the same bytes have been processed since."""
+    if is_processed(connection, item.source, item.client):
+        remove(connection, item)
+        return
+    raw_table.read_again(connection, _arrival_of(item))
+    mark_queued(connection, item)
+
+
+def take_retries(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str] | None]:
+    """Remove the queued retries of some arrivals, and return the sources to process; None stands for all."""
+    found: dict[int, set[str] | None] = {}
+    for item in list_queued(connection):
+        if (raw := _arrival_of(item)) in raws:
+            remove(connection, item)
+            sources = found.setdefault(raw, None if item.detail == _WHOLE_ARRIVAL else set())
+            if sources is not None:
+                sources.add(item.source)
+    return found
+
+
+def is_superseded(
+    connection: sqlite3.Connection,
+    client: Client,
+    raw: int,
+    submission: Submission,
+    retried: Collection[str] | None,
+) -> bool:
+    """Return whether a message that came after a retried one has repeated, corrected or cancelled it.
+
+    retried: the sources of arrival `raw` that are retried with it; None stands for all.
+    """
+    reference, is_later = submission.messages[0].reference, False
+    if decrypted_table.has_reference_after(connection, reference, submission.sender, raw):
+        return True
+    for number, digest, content in raw_table.find_containing(
+        connection, client.name, reference.encode(), raw
+    ):
+        for decoded, source in decode_with_sources(client, digest, content):
+            if number == raw and (retried is None or source in retried or not is_later):
+                is_later = is_later or source == submission.source
+            elif reference in _references_in(client, decoded, source):
+                if not find_state(connection, WorkItem(WorkKind.MESSAGE, f"{number}/{source}", "")):
+                    return True
+    return False
+
+
+def _references_in(client: Client, decoded: NativeMessage, source: str) -> list[object]:
+    """List what a native message calls itself, and what it replaces or cancels."""
+    name = client.mapping_name(decoded.message)
+    if name is None:
+        return []
+    if client.format.unmapped:
+        messages = client.read(name, (decoded,), client.given(None, source)).messages
+        return [getattr(message, field, None) for message in messages for field in _NAMING]
+    rules = (rule for rule in client.mapping(name).field if rule.reads and rule.to[0] in _NAMING)
+    return [rule.look_up(decoded.fields) for rule in rules]
+
+
+def _arrival_of(item: WorkItem) -> int:
+    return int(item.key.partition("/")[0])

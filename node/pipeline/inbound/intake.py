@@ -1,0 +1,237 @@
+"""Take a client's bytes to the outbox, or to a rejection in the client's own format.
+
+    stored -> ordered    in the outbox, for the ledger
+           -> held       a part whose other parts are still missing
+           -> answered   rejected, or it has nothing for the ledger
+
+Parsing runs outside the writer's thread. Its result is stored in one transaction with the new state, so after
+a crash the raw message is simply parsed again.
+"""
+
+import asyncio
+import hashlib
+import sqlite3
+import time
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
+from functools import partial
+
+import structlog
+
+from adapters.link import Arrival, LargeFile, OversizedInput
+from canonical.problems import Problem, Rule, shortened
+from node.core.base.lockstep import Steps, run_in_lockstep
+from node.core.store import delivery_table, raw_table
+from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.core.store.raw_table import StoredArrival, count_unserved, is_unread, last_raw, next_unread
+from node.core.store.set_aside import list_queued
+from node.core.store.store import Store
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.parsing import (
+    MessageParser,
+    ParsedSubmission,
+    get_reference,
+)
+from node.pipeline.history.message_state import MessageState
+from node.pipeline.inbound.failed_messages import (
+    read_one_by_one,
+)
+from node.pipeline.inbound.large_files import LargeFileLoader
+from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
+from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
+from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.outbox import OwnSubmissionCache
+
+LOOK_SECONDS = 0.5  # between looks at messages that wait for others
+WORKED_OFF_LOOK_SECONDS = 0.05
+
+
+log = structlog.get_logger(__name__)
+
+
+class MessageIntake:
+    """Stores clients' raw messages and processes them in order. Sets `changed` when it queues anything.
+
+    parser: gives the current parser. accepts: whether there is capacity; if not, messages are rejected so
+    that senders can fail over. own: caches what goes into the outbox. beside: the parser process, if any.
+    """
+
+    def __init__(
+        self,
+        parser: Callable[[], MessageParser],
+        clients: Mapping[str, Client],
+        store: Store,
+        deliveries: DeliveryRouter,
+        *,
+        changed: asyncio.Event,
+        accepts: Callable[[], bool] = lambda: True,
+        own: OwnSubmissionCache | None = None,
+        beside: ParseWorkerProxy | None = None,
+    ) -> None:
+        self._clients = clients
+        self._store = store
+        self._parser = parser
+        self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
+        self._arrived = asyncio.Event()
+        self._reading = asyncio.Lock()
+        self._changed = changed
+        self._beside = beside or ParseWorkerProxy(None, parser, deliveries)
+        self._large = LargeFileLoader(store, accepts, self._arrived.set)
+
+    async def receive(self, arrival: Arrival) -> None:
+        """Store a received message durably before returning. A repeated origin is stored once."""
+        digest = hashlib.sha256(arrival.raw).hexdigest()
+        now = time.time_ns() // 1000
+        values = (arrival.client, arrival.origin or f"{now}:{digest}", now, digest, arrival.raw)
+        await self._store.write(raw_table.receive_job(*values))
+        self._arrived.set()
+
+    async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
+        """Store a message that a link's engine rejected, and the reject: a later one may correct it."""
+        digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
+        arrival = StoredArrival(0, client, digest, raw)
+        [items] = (
+            await asyncio.to_thread(run_in_lockstep, [self._items(arrival)])
+            if client in self._clients
+            else [[]]
+        )
+
+        def job(connection: sqlite3.Connection) -> None:
+            origin = f"engine:{now}:{digest}"
+            number = raw_table.insert(connection, client, origin, now, digest, raw, state="answered")
+            assert number is not None, "the origin is new: it has the time in it"
+            reply = (f"engine-{number}", client, "refusal", "", "refused", digest, reject, now, now)
+            delivery_table.insert(connection, reply)
+            kept = replace(arrival, id=number)
+            for item in items:
+                if isinstance(item, ParsedSubmission | DirectReply):
+                    record_item(connection, kept, item, MessageState.ANSWERED, get_reference(item))
+
+        await self._store.write(job)
+
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
+        """Reject a file that is too large to read; it stays in the client's error folder."""
+        text = f"{oversized.name} has {oversized.size} bytes, but the limit is {oversized.size_max}: split it"
+        if oversized.kept_as:
+            text += f"; it is kept as {oversized.kept_as}"
+        problem = Problem(field="file", value=shortened(oversized.name), rule=Rule.TOO_LARGE, text=text[:512])
+        raw = f"{oversized.origin}\n".encode()
+        await self._answer_unread(oversized.client, oversized.origin, raw, problem)
+
+    async def ingest_in_sections(self, large: LargeFile) -> bool:
+        """Store a large file in sections, or reject it whole; return False if it must be read whole."""
+        client = self._clients[large.client]
+        try:
+            survey = await asyncio.to_thread(client.survey, large.file)
+        except OSError:
+            raise
+        except Exception as error:  # noqa: BLE001 - an alarm is raised
+            subject = f"splitting a large file of client {client.name}"
+            alarm = partial(raise_error_alarm, subject=subject, consequence="It is read whole", error=error)
+            await self._store.write(alarm)
+            return False
+        large.check()
+        if survey.sections:
+            await self._large.take(client, large, survey)
+        elif survey.problems:
+            await self._answer_unread(
+                large.client, large.origin, f"{large.origin}\n".encode(), *survey.problems
+            )
+        return bool(survey.sections or survey.problems)
+
+    async def _answer_unread(self, client: str, origin: str, raw: bytes, *problems: Problem) -> None:
+        digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
+        item = self._parser().reject_unread(self._clients[client], digest, *problems)
+
+        def job(connection: sqlite3.Connection) -> None:
+            number = raw_table.insert(
+                connection, client, f"unread:{origin}", now, digest, raw, state="answered"
+            )
+            if number is not None:
+                self._processor.process_item(connection, StoredArrival(number, client, digest, raw), 0, item)
+
+        await self._store.write(job)
+        self._changed.set()
+
+    async def run(self) -> None:
+        """Process stored messages until cancelled."""
+        await self._large.clear_progress()  # links hand over again what was being read
+        for client, count in await self._store.write(partial(count_unserved, clients=list(self._clients))):
+            log.warning(
+                "stored messages wait for a client that is not served now", client=client, count=count
+            )
+        while True:
+            self._arrived.clear()
+            async with self._reading:
+                is_done = not await self._work_off()
+            if is_done:
+                await self._arrived.wait()
+
+    def wake(self) -> None:
+        """Wake the processing loop to check for stored messages."""
+        self._arrived.set()
+
+    async def watch_parts(self) -> None:
+        """Report missing parts of multi-message trades to their clients, until cancelled."""
+        while True:
+            await asyncio.sleep(LOOK_SECONDS)
+            async with self._reading:
+                if await self._store.write(self._processor.process_overdue_parts):
+                    self._changed.set()
+
+    async def finish_retries(self) -> None:
+        """Process the messages queued for a retry, and have waiting parts checked again."""
+        async with self._reading:
+            self._processor.reset_overdue()
+            while any(item.client in self._clients for item in self._store.read(list_queued)):
+                if not await self._work_off():
+                    return
+
+    async def drain(self, clients: Collection[str]) -> None:
+        """Wait until everything that these clients have sent so far is processed."""
+        last = self._store.read(last_raw)
+        for client in clients:
+            while self._store.read(partial(is_unread, client=client, last=last)):  # noqa: ASYNC110 - only the store knows
+                await asyncio.sleep(WORKED_OFF_LOOK_SECONDS)
+            await self._large.clear_progress(client)
+
+    @asynccontextmanager
+    async def pause(self) -> AsyncIterator[None]:
+        """Pause processing within the context, so that clients can be changed."""
+        async with self._reading:
+            yield
+        self._arrived.set()
+
+    async def _work_off(self) -> bool:
+        """Read some of what is stored; whether there was any."""
+        batch = await self._store.write(partial(next_unread, clients=list(self._clients)))
+        if batch:
+            sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
+            read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
+            try:
+                await self._store.write(partial(self._processor.process_batch, read=read))
+            except Exception as error:  # noqa: BLE001 - it recurs below, for the message that causes it
+                raise_if_fatal(error)
+                await self._store.write(partial(self._processor.process_batch, read=read, isolate=True))
+            self._changed.set()
+        return bool(batch)
+
+    def _read(
+        self, batch: list[StoredArrival], beside: Sequence[ParsedItems | None]
+    ) -> list[tuple[StoredArrival, Sequence[ReadItem]]]:
+        """What messages say. beside: what is read already."""
+        unread = (raw for raw, items in zip(batch, beside, strict=True) if items is None)
+        here = iter(run_in_lockstep(map(self._items, unread)))
+        return [
+            (raw, next(here) if items is None else items) for raw, items in zip(batch, beside, strict=True)
+        ]
+
+    def _items(self, raw: StoredArrival) -> Steps[Sequence[ReadItem]]:
+        """Read the messages of an arrival. An exception affects only the message that causes it."""
+        client = self._clients[raw.client]
+        with suppress(Exception):  # it recurs below
+            return (yield from self._parser().steps(client, raw.digest, raw.raw))
+        return list(read_one_by_one(self._parser(), client, raw))

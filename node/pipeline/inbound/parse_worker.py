@@ -1,0 +1,108 @@
+"""A worker process that parses client messages, which needs none of the writer's state.
+
+python -m node.pipeline.inbound.parse_worker
+"""
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import cache, partial
+from pathlib import Path
+from typing import NamedTuple, TypeAlias
+
+from adapters.errors import YakujoError
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.replay import replay_acts
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.lockstep import Steps, run_in_lockstep
+from node.core.base.worker_process import run_worker
+from node.core.store.connections import connect
+from node.core.store.store import STORE_FILE
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.parsing import Item, UnresolvedMessage, make_parser_factory
+from node.pipeline.clients.served_clients import ServedSettings
+from node.pipeline.inbound.fast_path import UnavailableStore, UnchangedSubmission, try_fast_path
+from node.pipeline.settlement.ssi import has_ssis
+
+ParsedItems: TypeAlias = Sequence[Item | UnchangedSubmission]
+"""The parsed messages of one raw message, in order."""
+
+
+class ParseWorkerSetup(NamedTuple):
+    """Start-up parameters of the parser process. network: the network file, as JSON."""
+
+    sp: str
+    store: Path
+    network: str
+    provider_bic: str | None
+
+
+class ReceivedBytes(NamedTuple):
+    """The raw bytes that a client sent, with their digest."""
+
+    client: str
+    digest: str
+    raw: bytes
+
+
+class ParseRequest(NamedTuple):
+    """Raw messages for the parser process. contract: matching version. served: clients, if changed."""
+
+    sent: Sequence[ReceivedBytes]
+    contract: str | None
+    served: ServedSettings | None
+
+
+class ParseWorker:
+    """Parses client messages in a worker process, using the stored master data. Single-threaded."""
+
+    def __init__(self, setup: ParseWorkerSetup) -> None:
+        self._setup = setup
+        self._connection = connect(setup.store, "ro")
+        self._no_store = UnavailableStore()
+        self._register = NetworkState(Network.model_validate_json(setup.network))
+        self._learned = -1
+        self._clients: dict[str, Client] = {}
+        self._contract: str | None = None
+        self._parser = make_parser_factory(
+            lambda: self._register.now,
+            lambda lei: lei in self._register.served_by(setup.sp),
+            lambda: self._contract,
+        )
+
+    def read(self, asked: ParseRequest) -> list[ParsedItems | None]:
+        """Parse each raw message; None for those that the main process must parse itself."""
+        self._learned = replay_acts(self._register, self._connection, self._learned)
+        self._contract = asked.contract
+        if asked.served is not None:
+            self._clients = {}
+            with suppress(YakujoError, OSError):  # a client's files have changed since the node has read them
+                self._clients, _ = asked.served.build_clients(self._register.now, self._setup.provider_bic)
+        books = cache(partial(has_ssis, self._connection))
+        return run_in_lockstep(self._said(sent, books) for sent in asked.sent)
+
+    def close(self) -> None:
+        """Close the connections to the store."""
+        self._connection.close()
+        self._no_store.close()
+
+    def _said(self, sent: ReceivedBytes, books: Callable[[str], bool]) -> Steps[ParsedItems | None]:
+        with suppress(Exception):  # the node comes to the same, and tells of it
+            if sent.client in self._clients:
+                client, parser = self._clients[sent.client], self._parser()
+                found = yield from parser.steps(client, sent.digest, sent.raw)
+                # What is wrong with these is worked out where it is asked for, and does not travel.
+                if not any(isinstance(one, UnresolvedMessage) for one in found):
+                    yield
+                    return [try_fast_path(one, client, parser, self._no_store, books) for one in found]
+        return None
+
+
+def build_parser_setup(settings: NodeSettings, network: Network) -> ParseWorkerSetup:
+    """Build the start-up parameters of a node's parser process."""
+    store = settings.data_folder.absolute() / STORE_FILE
+    return ParseWorkerSetup(settings.sp, store, network.model_dump_json(), settings.provider_bic)
+
+
+if __name__ == "__main__":
+    run_worker(lambda setup: ParseWorker(setup).read)

@@ -1,0 +1,35 @@
+"""Send batches of raw messages to the parser process: see node.pipeline.inbound.parse_worker."""
+
+from collections.abc import Callable, Sequence
+
+from node.core.base.worker_process import Worker
+from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.served_clients import ServedClients
+from node.pipeline.inbound.parse_worker import ParsedItems, ParseRequest, ReceivedBytes
+from node.pipeline.outbound.deliveries import DeliveryRouter
+
+WORTH_ASKING = 4  # messages: fewer are read sooner here
+
+
+class ParseWorkerProxy:
+    """Sends raw messages to the parser process, if there is one (`reader`). Event loop only."""
+
+    def __init__(
+        self, reader: Worker | None, parser: Callable[[], MessageParser], deliveries: DeliveryRouter
+    ) -> None:
+        self._reader = reader
+        self._parser = parser
+        self._deliveries = deliveries
+        self._told: tuple[int, ServedClients | None] = (0, None)
+
+    async def read(self, batch: Sequence[ReceivedBytes]) -> Sequence[ParsedItems | None]:
+        """Parse a batch in the worker; None for each message that the caller must parse itself."""
+        if self._reader is None or len(batch) < WORTH_ASKING:
+            return [None] * len(batch)
+        told = self._reader.start_count, self._deliveries.served
+        news = told[1].settings if told != self._told else None
+        self._told = told
+        found: list[ParsedItems | None] | None = await self._reader.ask(
+            ParseRequest(batch, self._parser().contract, news)
+        )
+        return found or [None] * len(batch)

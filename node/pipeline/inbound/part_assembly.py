@@ -1,0 +1,501 @@
+"""Assemble trades that arrive as several messages. Each part waits for the others and is answered singly.
+
+    arrival    holds an arriving part, or parses all parts together once complete
+    review     after a batch: rejects a faulty waiting part, or sends its receipt
+    overdue    after a delay: accepts funds without a block message; reports what is missing
+    cancel     cancels a part before the others have arrived
+
+A faulty part is rejected by its own reference while the others keep waiting. Parts that came in one file are
+answered as one message once complete.
+"""
+
+import sqlite3
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+
+from adapters.mapping.mapping import MappingResult
+from adapters.mapping.multipart import attribute_to_part, own_problems, own_reference
+from adapters.mapping.rules import PartsRule
+from canonical.answer import Answer, AnswerStatus
+from canonical.message import Cancellation, Kind, Message, Role
+from canonical.problems import Problem, Rule
+from canonical.result import Source
+from canonical.submission import Submission
+from node.core.store.part_table import (
+    HeldPart,
+    PartGroup,
+    awaits_head,
+    drop,
+    find_groups,
+    find_held,
+    hold,
+    is_complete,
+    list_held,
+    list_incomplete,
+    reject_head,
+)
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.parsing import (
+    CheckedMessage,
+    Item,
+    MessageParser,
+    ParsedSubmission,
+    UnresolvedMessage,
+)
+from node.pipeline.history.by_reference import find_submissions, has_block, has_funds, with_unused_reference
+from node.pipeline.history.earlier_fund_messages import find_corrected_fund
+from node.pipeline.history.message_state import link_parts
+from node.pipeline.inbound.multipart import (
+    DecodedPartCache,
+    describe_missing_parts,
+    digest_parts,
+    list_missing_parts,
+    locate_flagged_part,
+    locate_numbered_part,
+    locate_uncounted_part,
+)
+from node.pipeline.inbound.steps.block_names import adds_missing_funds
+from node.pipeline.inbound.steps.block_totals import with_summed_block
+from node.pipeline.publishing.outbox import serialize_submission
+
+HEAD_SECONDS = 2.0  # that funds wait for a message about their block, which most clients send with them
+
+
+@dataclass(frozen=True, slots=True)
+class PartOutcome:
+    """The submission or reply that results from message `number` of the raw message `raw`."""
+
+    raw: int
+    number: int
+    item: Item
+
+
+@dataclass(frozen=True, slots=True)
+class CancellationRequest:
+    """A client's cancellation: its own `source`, the reference it `cancels`, and data for the reply."""
+
+    mapping: str
+    echo: dict[str, str]
+    source: Source
+    cancels: str
+
+
+class PartAssembler:
+    """Assembles multi-message trades. parser: gives the current parser. Writer thread only."""
+
+    def __init__(self, parser: Callable[[], MessageParser]) -> None:
+        self._parser = parser
+        self._decoded = DecodedPartCache()
+        # While a batch is worked off: what parts say by themselves, by client and source; of those that came
+        # apart and are together, by raw message and number, the name of the whole and what they say in it.
+        self._alone: dict[tuple[str, str], CheckedMessage] = {}
+        self._joined: dict[tuple[int, int], tuple[str, MappingResult]] = {}
+        # What is overdue and was looked at, as it was then.
+        self._seen: dict[tuple[PartGroup, bool], int] = {}
+
+    def take(
+        self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: UnresolvedMessage
+    ) -> list[PartOutcome]:
+        """Hold a part, and return the resulting submissions or replies; empty if it has to wait."""
+        rule = _parts_rule(client, item.name)
+        if rule.last:
+            place = locate_flagged_part(connection, client.name, item.name, rule, item.decoded, raw)
+        else:
+            place = locate_numbered_part(client.name, item.name, rule, item.decoded)
+            place = place or locate_uncounted_part(connection, client.name, item.name, rule, item.decoded)
+        if place is None:
+            alone = self._items_alone(client, item)
+            return [PartOutcome(raw, number, _with_block_so_far(connection, client, one)) for one in alone]
+        if rule.head_lacks and place.number and not list_held(connection, place.group):
+            by_itself = list(self._items_alone(client, item))
+            if any(
+                isinstance(one, ParsedSubmission) and adds_missing_funds(connection, one.submission)
+                for one in by_itself
+            ):
+                return [
+                    PartOutcome(raw, number, _with_block_so_far(connection, client, o)) for o in by_itself
+                ]
+            for one in by_itself:
+                found = (
+                    find_corrected_fund(connection, one.submission)
+                    if isinstance(one, ParsedSubmission)
+                    else None
+                )
+                if found is not None:
+                    refused = _already_said(client, item, self._read_alone(client, item).said, *found)
+                    return [PartOutcome(raw, number, refused)]
+        if not rule.last and list_held(connection, place.group, place.number):
+            said, problems = self._own_faults(connection, client, place.group, place.number, item)
+            if problems:  # what it was to correct stays
+                return [PartOutcome(raw, number, _refusal_of_part(client, item, said, problems))]
+        hold(connection, place, raw, number, own_reference(client.mapping(item.name), item.decoded))
+        self._decoded.add(connection, client, raw, number, item)
+        if not is_complete(connection, place.group):
+            return []
+        return list(self._whole_trade(connection, client, place.group, PartOutcome(raw, number, item)))
+
+    def review(
+        self, connection: sqlite3.Connection, client: Client, arrived: Sequence[PartOutcome]
+    ) -> Iterator[PartOutcome]:
+        """Yield replies to parts that arrived singly: rejections first, then what the others wait for.
+
+        arrived: all items of one raw message. Parts that are answered through others get no reply.
+        """
+        waiting: list[tuple[PartOutcome, UnresolvedMessage, MappingResult, PartGroup]] = []
+        for one in arrived:
+            item = one.item
+            if not isinstance(item, UnresolvedMessage) or not client.is_part(item.name, item.decoded):
+                continue
+            if (joined := self._joined.get((one.raw, one.number))) is not None:
+                key, said = joined
+                said = said if said.reference else self._read_alone(client, item).said
+                yield replace(one, item=_status_reply(client, item, said, f"received; {key} is complete"))
+            elif (place := find_held(connection, one.raw, one.number)) and not _parts_rule(
+                client, item.name
+            ).last:
+                group, number = place
+                said, problems = self._own_faults(connection, client, group, number, item)
+                if problems:
+                    self._drop_wrong_parts(connection, group, [number])
+                    yield replace(one, item=_refusal_of_part(client, item, said, problems))
+                elif self._standing_trade(connection, client, item, said):  # "overdue" tells how that stands
+                    yield replace(
+                        one, item=_status_reply(client, item, said, f"received; {group[2]} is complete")
+                    )
+                elif not number and self._is_late(connection, client, group[2], said):
+                    drop(connection, group, [number])
+                    text = f"received; {group[2]} is complete, and goes by that name"
+                    yield replace(one, item=_status_reply(client, item, said, text))
+                else:
+                    waiting.append((one, item, said, group))
+        left = {
+            group: describe_missing_parts(connection, group, _parts_rule(client, group[1]))
+            for group in {w[3] for w in waiting}
+        }
+        for one, item, said, group in waiting:
+            text = f"received; {group[2]} waits for {left[group]}"
+            yield replace(one, item=_status_reply(client, item, said, text))
+
+    def process_overdue(
+        self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int
+    ) -> Iterator[tuple[Client, Iterator[PartOutcome]]]:
+        """Yield the outcomes of waiting message parts, trade by trade. now: in microseconds since 1970."""
+        waiting = list_incomplete(connection)
+        self._seen = {key: since for key, since in self._seen.items() if (key[0], since) in waiting}
+        for group, since in waiting:
+            client, seconds = clients.get(group[0]), (now - since) / 1_000_000
+            if client is None:
+                continue
+            if self._is_due((group, False), since, seconds, HEAD_SECONDS):
+                steps = (self._repeated_trade, self._trade_of_what_is_there)
+                yield client, chain.from_iterable([step(connection, client, group) for step in steps])
+            if self._is_due((group, True), since, seconds, client.settings.missing_after_seconds):
+                yield client, self._reminder(connection, client, group)
+
+    def reset_overdue(self) -> None:
+        """Have all waiting parts checked again for being overdue."""
+        self._seen = {}
+
+    def cancel_parts(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        raw: int,
+        number: int,
+        asked: CancellationRequest,
+    ) -> Iterator[PartOutcome]:
+        """Cancel the waiting parts that a cancellation names, and yield the replies; none if no match.
+
+        Naming the block message, or the key that all parts share, cancels all of them.
+        """
+        for group in find_groups(connection, client.name, asked.cancels):
+            rule, held = _parts_rule(client, group[1]), list_held(connection, group)
+            named = [part for part in held if part.reference == asked.cancels]
+            if group[2] == asked.cancels or rule.last or (rule.head_lacks and not named[0].number):
+                named = held
+            parts = [self._decoded.open(connection, client, group[1], part) for part in named]
+            drop(connection, group, [part.number for part in named])
+            left = describe_missing_parts(connection, group, rule) if len(named) < len(held) else ""
+            text = f"{asked.cancels} is taken back" + (f"; {group[2]} waits for {left}" if left else "")
+            answer = _status_answer(asked.source, AnswerStatus.CANCELLED, text)
+            yield PartOutcome(raw, number, DirectReply(asked.mapping, asked.echo, answer))
+            for place, part in zip(named, parts, strict=True):
+                said = self._read_alone(client, part).said
+                text = f"taken back by {asked.source.reference}"
+                told = _status_reply(client, part, said, text, AnswerStatus.CANCELLED)
+                yield PartOutcome(place.raw, place.item, told)
+
+    def unaddressed_cancellation(self, client: Client, item: UnresolvedMessage) -> CancellationRequest | None:
+        """Parse a message with an unknown counterparty as a cancellation; None if it is not one."""
+        said = self._read_alone(client, item).said
+        cancels = said.document.get("cancels")
+        if said.kinds != (Kind.CANCELLATION,) or not isinstance(cancels, str):
+            return None
+        echo = client.echo(item.name, item.decoded)
+        return CancellationRequest(item.name, echo, build_answer_source(client, said, item.source), cancels)
+
+    def close(self) -> None:
+        """Clear the per-batch caches."""
+        self._decoded.shrink()
+        self._alone.clear()
+        self._joined.clear()
+
+    def _read_alone(self, client: Client, item: UnresolvedMessage) -> CheckedMessage:
+        """What a part says by itself, and all that is wrong with it as if it were alone."""
+        key = client.name, item.source
+        if key not in self._alone:
+            self._alone[key] = self._parser().check(client, item.name, (item.decoded,), item.source)
+        return self._alone[key]
+
+    def _items_alone(self, client: Client, item: UnresolvedMessage) -> Iterator[Item]:
+        """What follows from a part alone."""
+        checked = self._read_alone(client, item)
+        return self._parser().build_item(client, item.name, (item.decoded,), item.source, checked)
+
+    def _standing_trade(
+        self, connection: sqlite3.Connection, client: Client, item: UnresolvedMessage, said: MappingResult
+    ) -> tuple[Message, ...]:
+        """The trade of which a part says again what stands; nothing for one that is new."""
+        if not said.reference:
+            return ()
+        for messages in find_submissions(connection, said.reference, client.institution.lei):
+            alone = self._items_alone(client, item)
+            fund = next((one.submission.messages for one in alone if isinstance(one, ParsedSubmission)), None)
+            if has_funds(messages, fund) if fund else has_block(messages, said.document):
+                return messages
+        return ()
+
+    def _is_late(self, connection: sqlite3.Connection, client: Client, key: str, said: MappingResult) -> bool:
+        """Whether a message about the block says what its funds have said without it."""
+        return any(
+            messages[0].reference == key and has_block(messages, said.document)
+            for messages in find_submissions(connection, key, client.institution.lei)
+        )
+
+    def _repeated_trade(
+        self, connection: sqlite3.Connection, client: Client, group: PartGroup
+    ) -> Iterator[PartOutcome]:
+        """The whole trade once more where single parts repeat it: the client hears how it stands."""
+        found: list[PartOutcome] = []
+        for part in list_held(connection, group) if not _parts_rule(client, group[1]).last else ():
+            item = self._decoded.open(connection, client, group[1], part)
+            said = self._read_alone(client, item).said
+            if messages := self._standing_trade(connection, client, item, said):
+                drop(connection, group, [part.number])
+                sender, echo = client.institution.lei, client.echo(item.name, item.decoded)
+                submission = Submission(sender=sender, source=item.source, messages=messages)
+                ready = ParsedSubmission(
+                    item.name, item.source, echo, submission, *serialize_submission(submission)
+                )
+                found.append(PartOutcome(part.raw, part.item, ready))
+                first = found[0].item
+                assert isinstance(first, ParsedSubmission)
+                self._note_what_parts_became(connection, client, group, [part], first.source)
+        yield from found[:1]
+
+    def _is_due(self, key: tuple[PartGroup, bool], since: int, seconds: float, after: float) -> bool:
+        """Whether it has waited for so long, and nobody has looked since the last part came."""
+        if seconds < after or self._seen.get(key) == since:
+            return False
+        self._seen[key] = since
+        return True
+
+    def _trade_of_what_is_there(
+        self, connection: sqlite3.Connection, client: Client, group: PartGroup
+    ) -> Iterator[PartOutcome]:
+        """What is there as the whole of a trade, if it adds up; else it goes on waiting.
+
+        That is all funds without a message about their block; or the block and its funds, however counted.
+        """
+        held = list_held(connection, group)
+        is_headless = bool(held and held[0].number)
+        if not held or not _parts_rule(client, group[1]).head_lacks:
+            return
+        if is_headless and (list_missing_parts(held) != (0,) or awaits_head(connection, group)):
+            return
+        decoded = [self._decoded.open(connection, client, group[1], part).decoded for part in held]
+        for item in self._parser().read(client, group[1], decoded, digest_parts(held), None):
+            if isinstance(item, ParsedSubmission):
+                drop(connection, group, [part.number for part in held])
+                self._note_what_parts_became(connection, client, group, held, item.source)
+                named = (
+                    with_unused_reference(connection, item.submission) if held[0].number else item.submission
+                )
+                yield PartOutcome(held[-1].raw, held[-1].item, item.saying(named))
+
+    def _note_what_parts_became(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        group: PartGroup,
+        held: Sequence[HeldPart],
+        whole: str,
+    ) -> None:
+        sources = [self._decoded.open(connection, client, group[1], part).source for part in held]
+        named = ((source, client.name, part.raw) for source, part in zip(sources, held, strict=True))
+        link_parts(connection, group[1], named, whole)
+
+    def _reminder(
+        self, connection: sqlite3.Connection, client: Client, group: PartGroup
+    ) -> Iterator[PartOutcome]:
+        """What is still missing, told once of the first part that is there."""
+        held = list_held(connection, group)
+        if not held:  # complete by now
+            return
+        part = self._decoded.open(connection, client, group[1], held[0])
+        said = self._read_alone(client, part).said
+        text = f"{group[2]} still waits for {describe_missing_parts(connection, group, _parts_rule(client, group[1]))}"
+        told = _status_reply(client, part, said, text, AnswerStatus.PENDING)
+        answer = told.answer.model_copy(update={"id": f"{digest_parts(held)[:40]}-missing"})
+        yield PartOutcome(held[0].raw, held[0].item, replace(told, answer=answer))
+
+    def _whole_trade(
+        self, connection: sqlite3.Connection, client: Client, group: PartGroup, last: PartOutcome
+    ) -> Iterator[PartOutcome]:
+        """All parts as one message; or the refusals of those that are wrong, while the others wait."""
+        held = list_held(connection, group)
+        parts = [self._decoded.open(connection, client, group[1], part) for part in held]
+        decoded = [part.decoded for part in parts]
+        checked = self._parser().check(client, group[1], decoded, digest_parts(held))
+        whole = list(self._parser().build_item(client, group[1], decoded, digest_parts(held), checked))
+        refused = next((item for item in whole if isinstance(item, DirectReply)), None)
+        if refused is None or _parts_rule(client, group[1]).last:
+            drop(connection, group, [part.number for part in held])
+            by_itself = not _parts_rule(client, group[1]).head_lacks  # there is no head that speaks for all
+            if by_itself or len({part.raw for part in held}) > 1:  # the ledger's receipt is the head's
+                self._joined |= {
+                    (part.raw, part.item): (group[2], replace(checked.said, reference=part.reference))
+                    for part in held
+                    if part.number and refused is None
+                }
+                self._note_what_parts_became(connection, client, group, held, digest_parts(held))
+            self._decoded.forget(held)
+            yield from (replace(last, item=item) for item in whole)
+            return
+        wrong = self._wrong_parts(connection, client, group, parts, refused.answer.problems)
+        self._drop_wrong_parts(connection, group, [held[at].number for at in wrong])
+        for at, problems in wrong.items():
+            said = self._read_alone(client, parts[at]).said
+            yield PartOutcome(
+                held[at].raw, held[at].item, _refusal_of_part(client, parts[at], said, problems)
+            )
+
+    def _wrong_parts(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        group: PartGroup,
+        parts: Sequence[UnresolvedMessage],
+        problems: Sequence[Problem],
+    ) -> dict[int, tuple[Problem, ...]]:
+        """Which parts are wrong, by their order, and why. problems: with all of them together."""
+        if any(problem.field == "message" for problem in problems):  # nothing that a single one could mend
+            return dict.fromkeys(range(len(parts)), tuple(problems))
+        alone = {
+            at: self._own_faults(connection, client, group, at, part)[1] for at, part in enumerate(parts)
+        }
+        if wrong := {at: found for at, found in alone.items() if found}:
+            return wrong
+        found: dict[int, tuple[Problem, ...]] = {}
+        for problem in problems:
+            number, own = attribute_to_part(problem)
+            found[number - 1] = (*found.get(number - 1, ()), own)
+        disagree = {at for at, told in found.items() if at and all(p.rule is Rule.STRUCTURE for p in told)}
+        if 1 < len(disagree) == len(parts) - 1:  # with the first one alone
+            return {0: tuple(_disagreement_with_all(problem) for problem in found[1])}
+        return found
+
+    def _drop_wrong_parts(
+        self, connection: sqlite3.Connection, group: PartGroup, numbers: Sequence[int]
+    ) -> None:
+        """Hold wrong parts no longer. Where one of them is about the block, the others wait for it."""
+        drop(connection, group, numbers)
+        if 0 in numbers:
+            reject_head(connection, group)
+
+    def _own_faults(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        group: PartGroup,
+        number: int,
+        item: UnresolvedMessage,
+    ) -> tuple[MappingResult, tuple[Problem, ...]]:
+        """What a part says, and what is wrong with it whatever the others say. number: 0 for the head."""
+        heads = list_held(connection, group, 0) if number else []
+        head = self._decoded.open(connection, client, item.name, heads[0]).decoded if heads else None
+        checked = (
+            self._read_alone(client, item)
+            if head is None
+            else self._parser().check(client, item.name, (item.decoded,), item.source, head=head)
+        )
+        rule = _parts_rule(client, item.name)
+        problems = own_problems(rule, checked.problems, is_head=not number, knows_head=head is not None)
+        return checked.said, problems
+
+
+def _with_block_so_far(connection: sqlite3.Connection, client: Client, item: Item) -> Item:
+    """What a part that nobody has counted says of its block."""
+    if not isinstance(item, ParsedSubmission) or not _parts_rule(client, item.name).head_lacks:
+        return item
+    return item.saying(with_summed_block(connection, item.submission))
+
+
+def extract_cancellation(ready: ParsedSubmission, role: Role) -> CancellationRequest | None:
+    """Return the cancellation in a submission by `role`; None if it is not a cancellation."""
+    first = ready.submission.messages[0]
+    if not isinstance(first, Cancellation):
+        return None
+    source = Source(author=role, kind=first.kind, reference=first.reference, raw=ready.source)
+    return CancellationRequest(ready.name, ready.echo, source, first.cancels)
+
+
+def _parts_rule(client: Client, name: str) -> PartsRule:
+    rule = client.mapping(name).parts
+    assert rule is not None
+    return rule
+
+
+def _refusal_of_part(
+    client: Client, item: UnresolvedMessage, said: MappingResult, problems: tuple[Problem, ...]
+) -> DirectReply:
+    echo = client.echo(item.name, item.decoded)
+    return build_rejection(client, item.name, said, item.source, echo, problems)
+
+
+def _already_said(
+    client: Client, item: UnresolvedMessage, said: MappingResult, account: str, earlier: str
+) -> DirectReply:
+    """What a part hears that comes alone for a trade that has its fund already."""
+    text = f"this fund stands in {earlier} already: to correct that, cancel it first, and send this again"
+    place = "allocations" if client.institution.role is Role.INVESTOR else "funds"
+    path = f"{place}.0.account.code"
+    problem = Problem(field=path, value=account, rule=Rule.NOT_ALLOWED, text=text, path=path)
+    problems = client.locate_problems(item.name, (item.decoded,), client.given(None, item.source), (problem,))
+    return _refusal_of_part(client, item, said, problems)
+
+
+def _status_reply(
+    client: Client,
+    item: UnresolvedMessage,
+    said: MappingResult,
+    text: str,
+    status: AnswerStatus = AnswerStatus.RECEIVED,
+) -> DirectReply:
+    """What a part hears that is not refused."""
+    answer = _status_answer(build_answer_source(client, said, item.source), status, text)
+    answer = answer.model_copy(update={"trade_date": said.trade_date})
+    return DirectReply(item.name, client.echo(item.name, item.decoded), answer)
+
+
+def _status_answer(to: Source, status: AnswerStatus, text: str) -> Answer:
+    name = f"{to.raw[:40]}-{status.value}"
+    return Answer(id=name, outcome="", to=(to,), status=status, text=text, summary=text)
+
+
+def _disagreement_with_all(problem: Problem) -> Problem:
+    """A disagreement with the first part, as the first one hears it where all others agree."""
+    text = f"all others have {problem.value or 'nothing'}: all parts of a trade must have the same value"
+    return problem.model_copy(update={"value": "", "text": text})

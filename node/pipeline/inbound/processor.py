@@ -1,0 +1,364 @@
+"""Store parsed client messages: submissions in the outbox, replies in the queue, parts on hold."""
+
+import sqlite3
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, nullcontext
+from dataclasses import replace
+from functools import partial
+from typing import TypeAlias
+
+from adapters.mapping.mapping import MappingResult
+from canonical.problems import Problem, Rule
+from node.core.store import raw_table
+from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.core.store.part_table import drop_arrival, find_held, is_held
+from node.core.store.raw_table import StoredArrival
+from node.core.store.set_aside import savepoint, set_aside
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_rejection
+from node.pipeline.clients.parsing import (
+    Item,
+    MessageParser,
+    ParsedCustodianResponse,
+    ParsedSubmission,
+    UnresolvedMessage,
+    get_reference,
+    reject_custodian_response,
+    reject_valid_message,
+)
+from node.pipeline.history.message_state import MessageState, find_processed_sources, record_message
+from node.pipeline.inbound.failed_messages import (
+    SUPERSEDED,
+    FailedMessage,
+    build_failure,
+    build_retry_item,
+    build_unparsed_failure,
+    is_superseded,
+    take_retries,
+)
+from node.pipeline.inbound.fast_path import UnchangedSubmission
+from node.pipeline.inbound.multipart import ANSWERED, HELD
+from node.pipeline.inbound.part_assembly import CancellationRequest, PartAssembler, PartOutcome
+from node.pipeline.inbound.steps.correction import cancel_recorded
+from node.pipeline.inbound.steps.counterparty import (
+    blame_unknown_reference,
+    build_reference_problem,
+    find_counterparty,
+)
+from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.outbound.retryable import queue_reply
+from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
+from node.pipeline.settlement.custodian_responses import queue_custodian_response
+from node.pipeline.settlement.ssi import has_ssis
+
+ReadItem: TypeAlias = Item | UnchangedSubmission | FailedMessage
+"""One native message as it was read."""
+
+_NO_ROOM = Problem(
+    field="message",
+    rule=Rule.UNAVAILABLE,
+    text="the service provider has no room now: send it again later, or through another service provider",
+)
+
+
+class MessageProcessor:
+    """Stores parsed client messages as submissions, replies or held parts. Writer thread only."""
+
+    def __init__(
+        self,
+        parser: Callable[[], MessageParser],
+        clients: Mapping[str, Client],
+        deliveries: DeliveryRouter,
+        accepts: Callable[[], bool],
+        own: OwnSubmissionCache,
+    ) -> None:
+        self._parser = parser
+        self._clients = clients
+        self._deliveries = deliveries
+        self._accepts = accepts
+        self._own = own
+        self._gathering = PartAssembler(parser)
+        self._retried: dict[int, set[str] | None] = {}  # of the batch: see take_retries
+
+    def process_batch(
+        self,
+        connection: sqlite3.Connection,
+        read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]],
+        *,
+        isolate: bool = False,
+    ) -> None:
+        """Store a batch of parsed messages. isolate: set aside each one that raises; this is slower."""
+        with closing(self._gathering):
+            ids = [raw.id for raw, _ in read]
+            known, self._retried = find_processed_sources(connection, ids), take_retries(connection, ids)
+            unknown = {raw.id: self._select(raw, items, known.get(raw.id, ())) for raw, items in read}
+            for raw, items in read:
+                new, states = unknown[raw.id], set[str]()
+                for number, item in new:
+                    with self._isolated(connection, raw, {number: item}) if isolate else nullcontext():
+                        states.add(self.process_item(connection, raw, number, item))
+                if len(new) < len(items):
+                    states.add("ordered")  # as it was before a part of it was lost
+                state = (
+                    "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
+                )
+                raw_table.set_state(connection, raw.id, state)
+            for raw, _ in read:
+                self._review(connection, raw, unknown[raw.id], isolate=isolate)
+            raw_table.release_held(connection, ANSWERED)
+            self._retried = {}
+
+    def process_overdue_parts(self, connection: sqlite3.Connection) -> bool:
+        """Assemble or send reminders for overdue parts; return whether anything was queued."""
+        found, now = False, time.time_ns() // 1000
+        with closing(self._gathering):
+            for client, outcomes in self._gathering.process_overdue(connection, self._clients, now):
+                try:
+                    with savepoint(connection):
+                        for taken in list(outcomes):
+                            self._keep_taken(
+                                connection, StoredArrival(taken.raw, client.name, "", b""), [taken]
+                            )
+                            found = True
+                except Exception as error:  # noqa: BLE001 - an alarm is raised
+                    subject = f"joining the messages of one trade of client {client.name}"
+                    raise_error_alarm(connection, subject, "They are kept, and wait for a retry", error)
+        return found
+
+    def reset_overdue(self) -> None:
+        """Have all waiting parts checked again for being overdue."""
+        self._gathering.reset_overdue()
+
+    def _select(
+        self, raw: StoredArrival, items: Sequence[ReadItem], known: Collection[str]
+    ) -> list[tuple[int, ReadItem]]:
+        """Number an arrival's items, without those that were dealt with before a retry or a restore."""
+        if raw.id not in self._retried:
+            return [(n, item) for n, item in enumerate(items) if not known or _source(item) not in known]
+        wanted = self._retried[raw.id]
+        if wanted is None:
+            return list(enumerate(items))
+        found = [(n, item) for n, item in enumerate(items) if _source(item) in wanted]
+        errors = [item.error for item in items if isinstance(item, FailedMessage) and item.is_whole]
+        if errors:  # the others in it must not be processed again with the next retry
+            client = self._clients[raw.client]
+            return [(0, build_unparsed_failure(client, source, errors[0])) for source in sorted(wanted)]
+        return found
+
+    def _review(
+        self,
+        connection: sqlite3.Connection,
+        raw: StoredArrival,
+        new: Sequence[tuple[int, ReadItem]],
+        *,
+        isolate: bool,
+    ) -> None:
+        """Answer the parts in an arrival that wait for others."""
+        parts = {number: item for number, item in new if isinstance(item, UnresolvedMessage)}
+        arrived = [PartOutcome(raw.id, number, item) for number, item in parts.items()]
+        held = {n: item for n, item in parts.items() if isolate and find_held(connection, raw.id, n)}
+        with self._isolated(connection, raw, held) if isolate else nullcontext():
+            if told := list(self._gathering.review(connection, self._clients[raw.client], arrived)):
+                self._keep_taken(connection, raw, told)
+
+    @contextmanager
+    def _isolated(
+        self, connection: sqlite3.Connection, raw: StoredArrival, items: Mapping[int, ReadItem]
+    ) -> Iterator[None]:
+        """Roll the block back if it raises, and set aside these items of an arrival, by their numbers."""
+        try:
+            with savepoint(connection):
+                yield
+        except Exception as error:  # noqa: BLE001 - they are set aside with an alarm
+            raise_if_fatal(error)
+            if not items:
+                subject = f"acknowledging raw:{raw.id} of client {raw.client}"
+                raise_error_alarm(connection, subject, "Its trade goes on, without this receipt", error)
+            drop_arrival(connection, raw.id, items)
+            for number, item in items.items():
+                failed = build_failure(self._clients[raw.client], item, _source(item), error)
+                self.process_item(connection, raw, number, failed)
+
+    def process_item(
+        self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem
+    ) -> str:
+        """Store one parsed message, and return the resulting state of its raw message."""
+        client = self._clients[raw.client]
+        match item:
+            case FailedMessage():
+                set_aside(connection, build_retry_item(client, raw.id, item), item.error)
+                # Its own id: the retry may end in another rejection.
+                answer = item.reply.answer.model_copy(update={"id": f"{item.source[:32]}-error-refused"})
+                return self.process_item(connection, raw, number, replace(item.reply, answer=answer))
+            case UnchangedSubmission() if raw.id in self._retried or not self._accepts():
+                return self.process_item(connection, raw, number, item.parse())
+            case UnchangedSubmission():
+                queue_submission(connection, item.plaintext, item.sender, *item.parties)
+                record_item(connection, raw, item, MessageState.UNDER_WAY)
+                return "ordered"
+            case ParsedSubmission() if not self._accepts():
+                return self.process_item(
+                    connection, raw, number, reject_valid_message(client, item, _NO_ROOM)
+                )
+            case ParsedSubmission():
+                return self._submit(connection, raw, client, item)
+            case DirectReply():
+                record_item(connection, raw, item, item.fate, get_reference(item))
+                # The same bytes sent again are another arrival, and are answered again.
+                answer = item.answer.model_copy(update={"id": f"{item.answer.id}-{raw.id}-{number}"})
+                queue_reply(connection, self._deliveries, client, item.name, answer, item.echo)
+                return "answered"
+            case UnresolvedMessage():
+                return self._resolve(connection, client, raw, number, item)
+            case ParsedCustodianResponse():
+                problem = queue_custodian_response(connection, self._deliveries, client, item)
+                if problem is not None:
+                    return self.process_item(
+                        connection, raw, number, reject_custodian_response(client, item, problem)
+                    )
+                record_item(connection, raw, item, MessageState.RECORDED, item.answer.reference)
+                return ANSWERED
+
+    def _submit(
+        self, connection: sqlite3.Connection, raw: StoredArrival, client: Client, ready: ParsedSubmission
+    ) -> str:
+        """Put a submission into the outbox, unless it says nothing new; the state that this gives."""
+        if self._is_superseded(connection, client, raw, ready):
+            return self.process_item(connection, raw, 0, reject_valid_message(client, ready, SUPERSEDED))
+        take_back = partial(self._take_back, connection, client, raw, 0)
+        meant = apply_rewrites(
+            RewriteContext(
+                connection, client, ready, self._parser(), take_back, partial(has_ssis, connection)
+            )
+        )
+        match meant:
+            case None:
+                return ANSWERED
+            case DirectReply():
+                return self.process_item(connection, raw, 0, meant)
+            case Problem():
+                return self.process_item(connection, raw, 0, reject_valid_message(client, ready, meant))
+        if meant is not ready.submission:
+            ready = ready.saying(meant)
+        queue_submission(connection, ready.plaintext, ready.submission.sender, *ready.parties)
+        self._own.add(ready.plaintext, ready.submission, ready.digests)
+        record_item(connection, raw, ready, MessageState.UNDER_WAY)
+        return "ordered"
+
+    def _is_superseded(
+        self, connection: sqlite3.Connection, client: Client, raw: StoredArrival, ready: ParsedSubmission
+    ) -> bool:
+        retried = self._retried.get(raw.id, ())
+        is_retried = retried is None or ready.source in retried
+        return is_retried and is_superseded(connection, client, raw.id, ready.submission, retried)
+
+    def _resolve(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        raw: StoredArrival,
+        number: int,
+        item: UnresolvedMessage,
+    ) -> str:
+        """Read what had to wait for the store, now or when its last part has come."""
+        mapping = client.mapping(item.name)
+        if mapping.looks_up or mapping.looks_up_own:
+            partners = self._parser().partners(client.institution)
+            found = find_counterparty(connection, client.institution, mapping, item.decoded, partners)
+            if found is None:
+                asked = self._gathering.unaddressed_cancellation(client, item)
+                if asked and self._take_back(connection, client, raw, number, asked):
+                    return ANSWERED
+                if asked and (reply := cancel_recorded(connection, client, asked, self._parser())):
+                    return self.process_item(connection, raw, number, reply)
+                return self.process_item(connection, raw, number, _refusal_of_unknown_reference(client, item))
+            read = self._parser().read(client, item.name, (found.decoded,), item.source, found.lei)
+            return self._keep_all(connection, raw, list(read))
+        if client.is_part(item.name, item.decoded):
+            return self._collect(connection, client, raw, number, item)
+        found = find_counterparty(connection, client.institution, mapping, item.decoded)
+        lei, parts = found.lei if found is not None else None, (item.decoded,)
+        checked = self._parser().check(client, item.name, parts, item.source, counterparty=lei)
+        if found is None:
+            problems = blame_unknown_reference(mapping, item.decoded, client.institution, checked.problems)
+            checked = replace(checked, problems=problems)
+        read = self._parser().build_item(client, item.name, parts, item.source, checked)
+        return self._keep_all(connection, raw, list(read))
+
+    def _keep_all(self, connection: sqlite3.Connection, raw: StoredArrival, items: list[Item]) -> str:
+        states = [self.process_item(connection, raw, number, item) for number, item in enumerate(items)]
+        return states[0] if states else "answered"
+
+    def _collect(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        raw: StoredArrival,
+        number: int,
+        item: UnresolvedMessage,
+    ) -> str:
+        """Hold a part; read the whole when it was the last one missing."""
+        return self._keep_taken(
+            connection, raw, self._gathering.take(connection, client, raw.id, number, item)
+        )
+
+    def _take_back(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        raw: StoredArrival,
+        number: int,
+        asked: CancellationRequest,
+    ) -> bool:
+        """Take back what waits for others and is named by a cancellation; whether there is any."""
+        taken = list(self._gathering.cancel_parts(connection, client, raw.id, number, asked))
+        self._keep_taken(connection, raw, taken)
+        return bool(taken)
+
+    def _keep_taken(
+        self, connection: sqlite3.Connection, raw: StoredArrival, taken: list[PartOutcome]
+    ) -> str:
+        """Store what has become of parts; `raw` brought the last of them, and the client is the same."""
+        states = [
+            self.process_item(connection, replace(raw, id=one.raw), one.number, one.item) for one in taken
+        ]
+        state = "ordered" if "ordered" in states else ANSWERED
+        raw_table.release_held(connection, state)
+        return state if taken else HELD
+
+
+def _source(item: ReadItem) -> str:
+    return item.answer.to[0].raw if isinstance(item, DirectReply) else item.source
+
+
+def record_item(
+    connection: sqlite3.Connection,
+    raw: StoredArrival,
+    item: ParsedSubmission | UnchangedSubmission | DirectReply | ParsedCustodianResponse,
+    fate: MessageState,
+    reference: str = "",
+) -> None:
+    """Record a parsed message's client, mapping and processing state."""
+    record_message(
+        connection,
+        _source(item),
+        raw.client,
+        fate,
+        mapping=item.name,
+        echo=item.echo,
+        raw=raw.id,
+        reference=reference,
+    )
+
+
+def _refusal_of_unknown_reference(client: Client, item: UnresolvedMessage) -> DirectReply:
+    """The refusal of a message that names none. It goes by its own reference, if it has one."""
+    problem = build_reference_problem(client.mapping(item.name), item.decoded)
+    own = client.read(item.name, (item.decoded,), client.given(None, item.source))
+    reference = problem.value if own.reference in ("", item.source) else own.reference
+    said = MappingResult((), (problem,), reference, None, own.kinds)
+    return build_rejection(
+        client, item.name, said, item.source, client.echo(item.name, item.decoded), (problem,)
+    )

@@ -1,0 +1,159 @@
+"""Restate the sender's block along with its consent to a change of an agreed trade.
+
+On the ledger the consent replaces all of its sender's earlier messages.
+"""
+
+import sqlite3
+from collections.abc import Mapping, Sequence
+from decimal import Decimal
+
+from canonical.amounts import plain, total
+from canonical.contracts.facade import OWN_BLOCK, Change, Half, block_of, link_in, links_of, relationship
+from canonical.identifiers import FundAccount
+from canonical.message import (
+    Affirmation,
+    AllocationInstruction,
+    AllocationResponse,
+    BlockResponse,
+    ChangeResponse,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Role,
+)
+from canonical.submission import Submission
+from canonical.trade import Allocation, FundFigures, Terms
+from node.pipeline.history.by_reference import find_ledger_submissions
+from node.pipeline.history.sides import (
+    find_message_records,
+    find_pending_change,
+    find_sides_by_reference,
+    load_side,
+)
+from node.pipeline.inbound.steps.consent import find_confirmation, is_about_change, is_consent
+
+_Responding = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
+_Calculating = Confirmation | InvestorCalculation
+_Stating = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
+
+
+def with_own_block(connection: sqlite3.Connection, said: Submission) -> Submission:
+    """Add the investor's restated allocation to its consent, if the broker confirms fund by fund.
+
+    Only the investor states the block then, and the consent replaces its earlier messages.
+    """
+    word = said.messages[0]
+    if not isinstance(word, Affirmation | ChangeResponse) or said.sender != word.investor.lei:
+        return said
+    if len(said.messages) > 1 or not is_consent(word) or not is_about_change(connection, word):
+        return said
+    between = relationship(word.broker.lei or "", word.investor.lei or "")
+    theirs = next(find_sides_by_reference(connection, between, Role.BROKER, word.answers), None)
+    own = load_side(connection, theirs.other) if theirs is not None else None
+    if theirs is None or own is None or block_of(theirs) is not None:
+        return said
+    change = find_pending_change(connection, theirs, own)
+    if change is None or change.cancels:
+        return said  # nothing is left of the trade
+    asking = find_confirmation(connection, word, word.answers)
+    quantities = {fund.account: fund.quantity for fund in asking.funds} if asking is not None else {}
+    for statement in reversed(own.statements):
+        for messages in find_ledger_submissions(connection, statement.source.reference, said.sender, word):
+            for split in messages:
+                if isinstance(split, AllocationInstruction):
+                    terms = _with_changes(split.terms, theirs, change) or split.terms
+                    again = _restated(split, quantities, word.reference, terms)
+                    return said.model_copy(update={"messages": (word, again)})
+    return said
+
+
+def with_new_terms(connection: sqlite3.Connection, said: Submission) -> Submission:
+    """Add the updated block to a consent to new terms, such as another settlement date.
+
+    Otherwise the ledger would adopt the counterparty's figures but keep the sender's old terms.
+    """
+    word = said.messages[0]
+    if len(said.messages) > 1 or not isinstance(word, _Responding) or not is_consent(word):
+        return said
+    author = Role.BROKER if said.sender == word.investor.lei else Role.INVESTOR
+    between = relationship(word.broker.lei or "", word.investor.lei or "")
+    if not any(known.asks for known in find_message_records(connection, between, author, word.answers)):
+        return said
+    theirs = next(find_sides_by_reference(connection, between, author, word.answers), None)
+    own = load_side(connection, theirs.other) if theirs is not None else None
+    change = find_pending_change(connection, theirs, own) if theirs is not None and own is not None else None
+    if theirs is None or own is None or change is None or change.cancels or change.by is not author:
+        return said
+    terms = _with_changes(own.terms, theirs, change)
+    block = next((one.block for one in change.messages if isinstance(one, _Stating) and one.block), None)
+    funds = [fund for one in change.messages if isinstance(one, _Calculating) for fund in one.funds]
+    names = tuple(link for link in map(link_in, links_of(own)) if link.kind is OWN_BLOCK[own.role])
+    if terms is None or block is None or total(fund.quantity for fund in funds) != block.quantity:
+        return said
+    notice = ExecutionNotice(
+        reference=word.reference,
+        broker=word.broker,
+        investor=word.investor,
+        links=names[:1],
+        terms=terms,
+        block=block,
+    )
+    again = notice if author is Role.INVESTOR else _split(notice, funds)
+    return said.model_copy(update={"messages": (_as_consent(word), again)})
+
+
+def _as_consent(word: _Responding) -> Affirmation | ChangeResponse:
+    """The same word as one beside which a block may stand that the other side does not hear again."""
+    if isinstance(word, Affirmation | ChangeResponse):
+        return word
+    return ChangeResponse(
+        reference=word.reference,
+        broker=word.broker,
+        investor=word.investor,
+        answers=word.answers,
+        agreed=word.agreed,
+        remarks=word.remarks,
+    )
+
+
+def _split(notice: ExecutionNotice, funds: Sequence[FundFigures]) -> AllocationInstruction:
+    """The same block as an investor states it."""
+    quantities = dict[FundAccount, Decimal]()
+    for fund in funds:
+        quantities[fund.account] = total((quantities.get(fund.account, Decimal(0)), fund.quantity))
+    return AllocationInstruction(
+        reference=notice.reference,
+        broker=notice.broker,
+        investor=notice.investor,
+        links=notice.links,
+        terms=notice.terms,
+        block=notice.block,
+        allocations=tuple(Allocation(account=one, quantity=part) for one, part in quantities.items()),
+    )
+
+
+def _with_changes(own: Terms, theirs: Half, change: Change) -> Terms | None:
+    """One's own terms with what the other side states anew; None where that is nothing."""
+    asked = next((one.terms for one in reversed(change.messages) if isinstance(one, _Stating)), theirs.terms)
+    new = {
+        name: getattr(asked, name)
+        for name in Terms.model_fields
+        if name != "matching_model" and getattr(asked, name) not in (None, getattr(theirs.terms, name))
+    }
+    return own.model_copy(update=new) if new else None
+
+
+def _restated(
+    split: AllocationInstruction, quantities: Mapping[FundAccount, Decimal], reference: str, terms: Terms
+) -> AllocationInstruction:
+    """A split with the terms and the quantities that some funds have from now on."""
+    allocations = tuple(
+        one.model_copy(update={"quantity": quantities.get(one.account, one.quantity)})
+        for one in split.allocations
+    )
+    whole = Decimal(plain(total([one.quantity for one in allocations])))
+    block = split.block
+    if whole != block.quantity:
+        block = block.model_copy(update={"quantity": whole, "gross": None})
+    update = {"reference": reference, "replaces": None, "block": block, "allocations": allocations}
+    return split.model_copy(update={**update, "terms": terms})

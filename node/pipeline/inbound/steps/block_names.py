@@ -1,0 +1,104 @@
+"""Link blocks that both parties name alike, as in SWIFT MT: the second sender means the first one's block.
+
+An MT names a block by :20C::MAST, whoever assigned that name. A ledger link states whose name it is.
+"""
+
+import sqlite3
+from collections.abc import Iterator
+
+from canonical.contracts.facade import Half, account_key, link_in, links_of, relationship
+from canonical.identifiers import Link, LinkKind
+from canonical.message import Kind, Message, Role, whole_reference
+from canonical.submission import Submission
+from node.pipeline.history.sides import find_linked_sides, find_message_records, iter_fund_lines, load_side
+
+_OF = {LinkKind.BROKER_BLOCK: Role.BROKER, LinkKind.INVESTOR_BLOCK: Role.INVESTOR}
+_OTHER = {LinkKind.BROKER_BLOCK: LinkKind.INVESTOR_BLOCK, LinkKind.INVESTOR_BLOCK: LinkKind.BROKER_BLOCK}
+
+
+def with_block_names(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Return the submission with links to the counterparty's blocks of the same name."""
+    messages = tuple(_with_links_of_both(connection, message) for message in submission.messages)
+    return submission.model_copy(update={"messages": messages})
+
+
+def _with_links_of_both(connection: sqlite3.Connection, message: Message) -> Message:
+    between = relationship(message.broker.lei or "", message.investor.lei or "")
+    links = {each: None for link in message.links for each in _blocks_meant(connection, between, link)}
+    # Some name the message itself as the one that it replaces.
+    replaces = message.replaces if message.replaces != message.reference else None
+    return message.model_copy(update={"links": tuple(links), "replaces": replaces})
+
+
+def _blocks_meant(connection: sqlite3.Connection, between: str, link: Link) -> Iterator[Link]:
+    """A link, and what is called alike: the other side's block, and what that belongs with already."""
+    if link.kind not in _OTHER:
+        yield link
+        return
+    whole, part = whole_reference(link.value)
+    if part is not None and not _is_block(connection, between, link.value):
+        if _is_block(connection, between, whole):
+            link = link.model_copy(update={"value": whole})
+    yield link
+    theirs = Link(kind=_OTHER[link.kind], value=link.value)
+    for half in find_sides_by_block(connection, between, theirs):
+        yield theirs
+        paired = load_side(connection, half.other)
+        names = (link_in(text) for text in (links_of(paired) if paired is not None else ()))
+        yield from (name for name in names if name.kind is link.kind)
+
+
+def _is_block(connection: sqlite3.Connection, between: str, name: str) -> bool:
+    """Whether either side has said something of a block that it calls so."""
+    return any(find_sides_by_block(connection, between, Link(kind=kind, value=name)) for kind in _OTHER)
+
+
+def find_sides_by_block(connection: sqlite3.Connection, between: str, link: Link) -> list[Half]:
+    """Return the trade sides with this block link that belong to the party that assigned the name."""
+    halves = find_linked_sides(connection, between, link.kind, link.value)
+    return [half for half in halves if half.role is _OF[link.kind]]
+
+
+def adds_missing_funds(connection: sqlite3.Connection, submission: Submission) -> bool:
+    """Return whether a submission adds funds to an existing trade from which a fund was cancelled.
+
+    The message may still be numbered as one of several parts, although the others arrived long ago.
+    """
+    first = submission.messages[0]
+    between = relationship(first.broker.lei or "", first.investor.lei or "")
+    parts = [
+        part
+        for m in submission.messages
+        for part in (*getattr(m, "allocations", ()), *getattr(m, "funds", ()))
+    ]
+    accounts = {account_key(part.account) for part in parts}
+    halves = (
+        half
+        for link in first.links
+        if link.kind in _OF and submission.sender == _sender(first, _OF[link.kind])
+        for half in find_sides_by_block(connection, between, link)
+    )
+    return bool(accounts) and any(
+        accounts.isdisjoint(_accounts_of_side(connection, half))
+        and _has_taken_back(connection, between, half)
+        for half in halves
+    )
+
+
+def _sender(message: Message, role: Role) -> str | None:
+    return message.broker.lei if role is Role.BROKER else message.investor.lei
+
+
+def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:
+    """The accounts of which a side speaks."""
+    sources = (statement.source for statement in half.statements)
+    return {line.account for source in sources for line in iter_fund_lines(connection, half, source)}
+
+
+def _has_taken_back(connection: sqlite3.Connection, between: str, half: Half) -> bool:
+    said = (place.partition("/") for place in half.mentions)
+    names = (name for role, _, name in said if role == half.role)
+    found = (
+        record for name in names for record in find_message_records(connection, between, half.role, name)
+    )
+    return any(record.source.kind is Kind.CANCELLATION for record in found)

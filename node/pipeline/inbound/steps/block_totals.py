@@ -1,0 +1,142 @@
+"""Derive the block total when a broker confirms funds one by one without stating a count.
+
+The first confirmation could be a one-fund trade or the first of several, so it states its own figures as the
+block. The next one for that block states the sum of both, and so on. A cancellation of one fund states the
+remainder.
+"""
+
+import sqlite3
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import NamedTuple
+
+from canonical.amounts import plain, total
+from canonical.contracts.facade import Half, account_key, relationship
+from canonical.identifiers import Link, LinkKind
+from canonical.message import Cancellation, Confirmation, ExecutionNotice, Message
+from canonical.submission import Submission
+from canonical.trade import BlockFigures
+from node.pipeline.history.by_reference import find_submissions, has_funds, has_same_parties
+from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.history.sides import iter_fund_lines
+from node.pipeline.inbound.steps.block_names import find_sides_by_block
+
+
+class ConfirmedFund(NamedTuple):
+    """A fund's confirmed quantity and gross amount; None if not given or in another currency."""
+
+    reference: str
+    account: str
+    quantity: Decimal
+    gross: Decimal | None
+
+
+def with_summed_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Return a broker's one-fund confirmation with the block summed over all confirmed funds.
+
+    If the other funds are already agreed, it becomes a trade of its own. A resend keeps its first block.
+    """
+    notice, *others = submission.messages
+    block = next((link for link in notice.links if link.kind is LinkKind.BROKER_BLOCK), None)
+    if not isinstance(notice, ExecutionNotice) or block is None or not others:
+        return submission
+    for messages in find_submissions(connection, notice.reference, submission.sender, notice):
+        if has_funds(messages, submission.messages):
+            return submission.model_copy(update={"messages": messages})
+    halves = find_sides_by_block(connection, _between(notice), block)
+    known = [
+        fund for half in halves for fund in _on_ledger(connection, half) if fund.reference != notice.replaces
+    ]
+    own = list(_confirmed(submission.messages))
+    links = notice.links
+    if {fund.account for fund in own}.isdisjoint(fund.account for fund in known):
+        if notice.replaces is None and any(half.agreed for half in halves):
+            known, links = [], tuple(link for link in links if link != block)
+        else:
+            known = _with_those_on_the_way(connection, notice, block, known)
+    else:  # the ledger says that it stands already
+        known = []
+    whole = _sum(notice.block, [*known, *own])
+    told: list[Message] = [notice.model_copy(update={"block": whole, "links": links})]
+    # A confirmation with a block would speak for all of its funds: whoever affirms it, would affirm them all.
+    told += [message.model_copy(update={"block": None, "links": links}) for message in others]
+    return submission.model_copy(update={"messages": tuple(told)})
+
+
+def with_remaining_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Add to the cancellation of one singly confirmed fund the block that the other funds sum to."""
+    first = submission.messages[0]
+    if not isinstance(first, Cancellation) or first.account is not None or len(submission.messages) > 1:
+        return submission
+    notice, *others = next(find_submissions(connection, first.cancels, submission.sender, first), (first,))
+    block = next((link for link in notice.links if link.kind is LinkKind.BROKER_BLOCK), None)
+    is_one_of_several = (
+        isinstance(notice, ExecutionNotice) and others and others[0].reference == first.cancels
+    )
+    if not is_one_of_several or block is None or getattr(others[0], "block", None) is not None:
+        return submission
+    assert isinstance(notice, ExecutionNotice), "as asked for"
+    halves = find_sides_by_block(connection, _between(notice), block)
+    known = [fund for half in halves for fund in _on_ledger(connection, half)]
+    known = _with_those_on_the_way(connection, notice, block, known)
+    left = [fund for fund in known if fund.reference != first.cancels]
+    if not left or any(half.agreed for half in halves):
+        return submission
+    whole = notice.model_copy(
+        update={"reference": first.reference, "block": _sum(notice.block, left), "replaces": None}
+    )
+    return submission.model_copy(update={"messages": (first, whole)})
+
+
+def _between(message: Message) -> str:
+    return relationship(message.broker.lei or "", message.investor.lei or "")
+
+
+def _sum(block: BlockFigures, funds: list[ConfirmedFund]) -> BlockFigures:
+    """The block of these funds. block: of one of them."""
+    gross, amounts = block.gross, [fund.gross for fund in funds if fund.gross is not None]
+    if gross is not None:
+        is_given = len(amounts) == len(funds)
+        gross = gross.model_copy(update={"amount": _total(amounts)}) if is_given else None
+    quantity = _total([fund.quantity for fund in funds])
+    return block.model_copy(update={"quantity": quantity, "gross": gross})
+
+
+def _total(values: list[Decimal]) -> Decimal:
+    return Decimal(plain(total(values)))
+
+
+def _confirmed(messages: tuple[Message, ...]) -> Iterator[ConfirmedFund]:
+    for message in messages:
+        for fund in message.funds if isinstance(message, Confirmation) else ():
+            gross = fund.gross.amount if fund.gross is not None else None
+            yield ConfirmedFund(message.reference, account_key(fund.account), fund.quantity, gross)
+
+
+def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[ConfirmedFund]:
+    """The funds of which a side has spoken."""
+    for statement in half.statements:
+        for line in iter_fund_lines(connection, half, statement.source):
+            gross = line.figures.values.get("gross", "")
+            amount = Decimal(gross) if gross and " " not in gross else None
+            yield ConfirmedFund(
+                statement.source.reference, line.account, Decimal(line.figures.quantity), amount
+            )
+
+
+def _with_those_on_the_way(
+    connection: sqlite3.Connection, notice: ExecutionNotice, block: Link, known: list[ConfirmedFund]
+) -> list[ConfirmedFund]:
+    """What is confirmed of a block once the ledger has all that waits for its place there."""
+    broker = notice.broker.lei or ""
+    of_block = (
+        said for messages in find_pending_by_name(connection, broker, block.value) for said in messages
+    )
+    names = {*(fund.reference for fund in known), *(said.reference for said in of_block)}
+    for messages in reversed([*find_pending_by_name(connection, broker, block.value, *names)]):
+        for said in messages if has_same_parties(notice, messages[0]) else ():
+            if isinstance(said, Cancellation):
+                known = [fund for fund in known if fund.reference != said.cancels]
+            elif block in said.links:
+                known += _confirmed((said,))
+    return known

@@ -1,0 +1,190 @@
+"""Combine fund-by-fund responses to a change of an agreed trade into one consent or rejection.
+
+FIX confirms (AK) and affirms each fund separately; ISO 20022 lists the funds. The ledger would take one such
+response as consent to the whole change, so it waits here until all affected funds are affirmed. A rejection
+is passed on at once and applies to the whole change. One message about several funds counts as one response.
+
+The consent then replaces all of its sender's messages about the trade.
+"""
+
+import sqlite3
+from collections.abc import Sequence
+
+from canonical.answer import Answer, AnswerStatus
+from canonical.answer_text import shortened_text
+from canonical.contracts.facade import account_of, relationship
+from canonical.identifiers import REMARK_CHARACTERS_MAX, FundAccount
+from canonical.message import (
+    Affirmation,
+    AllocationResponse,
+    BlockResponse,
+    Cancellation,
+    ChangeResponse,
+    Confirmation,
+    Role,
+    part_reference,
+)
+from canonical.problems import Problem, Rule, shortened
+from canonical.result import Source
+from canonical.submission import Submission
+from canonical.trade import FundFigures
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.parsing import ParsedSubmission
+from node.pipeline.history.by_reference import find_ledger_submissions
+from node.pipeline.history.message_state import MessageState, build_consent_echo, find_consented_funds
+from node.pipeline.history.sides import find_message_records, find_sides_by_reference, iter_fund_lines
+
+
+def combine_consent(
+    connection: sqlite3.Connection, client: Client, ready: ParsedSubmission, said: Submission
+) -> Submission | DirectReply | Problem:
+    """Merge per-fund responses to a change into one, or return a receipt while funds are missing.
+
+    Naming a fund outside the change, or one of several when only the block changes, is not consent.
+    """
+    words = [word for word in said.messages if isinstance(word, Affirmation | AllocationResponse)]
+    if not words or len(words) < len(said.messages) or len({word.answers for word in words}) > 1:
+        return said
+    if any(not is_consent(word) for word in words):
+        return _as_one_refusal(connection, said, words)
+    taken = [word for word in words if isinstance(word, Affirmation)]
+    funds = _funds_to_be_changed(connection, taken[0]) if taken else []
+    accounts = [word.account or funds[0] for word in taken if word.account is not None or len(funds) == 1]
+    if not funds or len(accounts) < len(words) or not set(accounts) <= set(funds):
+        return _of_no_such_fund(connection, taken, funds) or said
+    given = {*map(_text_of, accounts), *find_consented_funds(connection, client.name, taken[0].answers)}
+    changed = _changed_by(connection, taken[0]) or funds
+    if missing := [fund.code for fund in funds if fund in changed and _text_of(fund) not in given]:
+        return _waiting_for(missing, ready, said, funds)
+    return said.model_copy(update={"messages": (taken[0].model_copy(update={"account": None}),)})
+
+
+def _of_no_such_fund(
+    connection: sqlite3.Connection, words: Sequence[Affirmation], funds: Sequence[FundAccount]
+) -> Problem | None:
+    """What is wrong with words on funds that a change is not about. funds: those that it names."""
+    named = [word.account for word in words if word.account is not None]
+    if not named or not is_about_change(connection, words[0]):
+        return None
+    known = list(funds) or _funds_of_trade(connection, words[0])
+    if set(named) == set(known) or (funds and set(named) <= set(funds)):
+        return None
+    unknown = next((account for account in named if account not in known), None)
+    text = "this change is about the whole block trade: answer it without naming a fund"
+    if unknown is not None:
+        text = f"{words[0].answers} changes no such fund: check the account"
+    value = shortened((unknown or named[0]).code)
+    return Problem(
+        field="account.code", value=value, rule=Rule.UNKNOWN_ACCOUNT, text=text, path="account.code"
+    )
+
+
+def _funds_of_trade(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
+    """The funds of which the broker speaks in the trade that it asks to change."""
+    between = relationship(word.broker.lei or "", word.investor.lei or "")
+    return [
+        account_of(line.account)
+        for half in find_sides_by_reference(connection, between, Role.BROKER, word.answers)
+        for statement in half.statements
+        for line in iter_fund_lines(connection, half, statement.source)
+    ]
+
+
+def _text_of(fund: FundAccount) -> str:
+    return fund.model_dump_json(exclude_none=True)
+
+
+def _waiting_for(
+    missing: list[str], ready: ParsedSubmission, said: Submission, funds: list[FundAccount]
+) -> DirectReply:
+    """What a word hears that consents for some funds only.
+
+    Where its format gives it no reference, it goes by the name of the fund's confirmation.
+    """
+    words = [word for word in said.messages if isinstance(word, Affirmation)]
+    first, accounts = words[0], [word.account for word in words if word.account is not None]
+    reference = first.reference
+    if reference == said.source:
+        reference = part_reference(first.answers, funds.index(accounts[0]) + 1, len(funds))
+    text = f"the change waits until its other funds are affirmed, too: {', '.join(missing)}"
+    answer = Answer(
+        id=f"{said.source[:40]}-{AnswerStatus.RECEIVED.value}",
+        outcome="",
+        to=(Source(author=Role.INVESTOR, kind=first.kind, reference=reference, raw=said.source),),
+        status=AnswerStatus.RECEIVED,
+        text=shortened_text(text),
+    )
+    noted = build_consent_echo(first.answers, map(_text_of, accounts))
+    return DirectReply(ready.name, {**ready.echo, **noted}, answer, MessageState.RECORDED)
+
+
+def _as_one_refusal(
+    connection: sqlite3.Connection, said: Submission, words: Sequence[Affirmation | AllocationResponse]
+) -> Submission:
+    """A submission that refuses several funds of a change, as one refusal of the change."""
+    if len(words) == 1 or not is_about_change(connection, words[0]):
+        return said
+    refused = [word for word in words if not is_consent(word)]
+    reasons = dict.fromkeys(f"{_fund_of(word)}: {word.remarks}" for word in refused if word.remarks)
+    remarks = shortened_text("; ".join(reasons), REMARK_CHARACTERS_MAX) if reasons else None
+    of_all = {"account": None} if isinstance(refused[0], Affirmation) else {"refused_accounts": ()}
+    one = refused[0].model_copy(update={**of_all, "remarks": remarks})
+    return said.model_copy(update={"messages": (one,)})
+
+
+def is_consent(word: Affirmation | AllocationResponse | BlockResponse | ChangeResponse) -> bool:
+    """Return whether a response accepts the message that it refers to."""
+    return word.affirmed if isinstance(word, Affirmation) else word.agreed
+
+
+def _fund_of(word: Affirmation | AllocationResponse) -> str:
+    accounts = (word.account,) if isinstance(word, Affirmation) else word.refused_accounts
+    return ", ".join(account.code for account in accounts if account is not None)
+
+
+def is_about_change(
+    connection: sqlite3.Connection, word: Affirmation | AllocationResponse | ChangeResponse
+) -> bool:
+    """Return whether a response refers to a request to change an agreed trade.
+
+    A ChangeResponse is assumed to come from the investor.
+    """
+    between = relationship(word.broker.lei or "", word.investor.lei or "")
+    author = Role.INVESTOR if isinstance(word, AllocationResponse) else Role.BROKER
+    return any(known.asks for known in find_message_records(connection, between, author, word.answers))
+
+
+def _funds_to_be_changed(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
+    """The funds of a message that asks for a change of an agreed trade; none of another message."""
+    if not is_about_change(connection, word):
+        return []
+    said = next(find_ledger_submissions(connection, word.answers, word.broker.lei or "", word), ())
+    taken_back = next((one for one in said if isinstance(one, Cancellation)), None)
+    if taken_back is not None and taken_back.account is not None:
+        return [taken_back.account]
+    name = taken_back.cancels if taken_back is not None else word.answers
+    asking = find_confirmation(connection, word, name)
+    return [fund.account for fund in asking.funds] if asking is not None else []
+
+
+def _changed_by(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
+    """The funds that have other figures than before; none where what all funds share has changed."""
+    asking = find_confirmation(connection, word, word.answers)
+    before = find_confirmation(connection, word, asking.replaces) if asking and asking.replaces else None
+    if asking is None or before is None or (before.terms, before.block) != (asking.terms, asking.block):
+        return []
+    known = [_figures(fund) for fund in before.funds]
+    return [fund.account for fund in asking.funds if _figures(fund) not in known]
+
+
+def _figures(fund: FundFigures) -> FundFigures:
+    return fund.model_copy(update={"reference": None})
+
+
+def find_confirmation(
+    connection: sqlite3.Connection, word: Affirmation | ChangeResponse, reference: str
+) -> Confirmation | None:
+    """Return the broker's latest confirmation on the ledger with this reference, or None."""
+    said = next(find_ledger_submissions(connection, reference, word.broker.lei or "", word), ())
+    return next((one for one in said if isinstance(one, Confirmation) and one.reference == reference), None)

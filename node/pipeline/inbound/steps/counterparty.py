@@ -1,0 +1,247 @@
+"""Find the counterparty of a message that names none, from the message that it refers to.
+
+An affirmation should cite the broker's message, and a cancellation the client's own. Citing the order, the
+block or the client's own message also works if that identifies exactly one message.
+"""
+
+import sqlite3
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from typing import NamedTuple
+
+from adapters.format import Fields, NativeMessage
+from adapters.mapping.file import MappingFile
+from adapters.mapping.mapping import MEANT
+from adapters.mapping.paths import parse_path, replace_text
+from canonical.contracts.facade import Half, relationship
+from canonical.identifiers import SHORT_CHARACTERS
+from canonical.message import Affirmation, Confirmation, Kind, Message, Role, whole_reference
+from canonical.problems import Problem, Rule, shortened
+from canonical.submission import Submission
+from node.consortium.network.network_file import Institution
+from node.core.store import decrypted_table
+from node.core.store.store import fetch_all
+from node.pipeline.clients.parsing import text_at
+from node.pipeline.history.by_reference import find_ledger_submissions, find_pending_messages
+from node.pipeline.history.short_references import resolve_alias
+from node.pipeline.history.sides import find_linked_sides, find_sides_by_reference, load_side
+from node.pipeline.inbound.steps.own_fund import resolve_affirmed_fund, with_own_fund
+
+_SENT_TO = "SELECT DISTINCT sender FROM reference WHERE reference = ? AND counterparty = ?"
+_SENT_BY = "SELECT DISTINCT counterparty FROM reference WHERE reference = ? AND sender = ?"
+_IN_SHORT_TO = "SELECT DISTINCT reference, sender FROM reference WHERE short = ? AND counterparty = ?"
+_IN_SHORT_BY = "SELECT DISTINCT reference, counterparty FROM reference WHERE short = ? AND sender = ?"
+_BY_ALIAS_TO = "sender FROM reference WHERE counterparty = ? AND"
+_BY_ALIAS_BY = "counterparty FROM reference WHERE sender = ? AND"
+_ANSWERED = (Kind.CONFIRMATION, Kind.ALLOCATION_INSTRUCTION)
+_OTHER = {Role.BROKER: "investor", Role.INVESTOR: "broker"}
+
+
+class FoundCounterparty(NamedTuple):
+    """A counterparty's LEI, and the decoded message with its cited reference expanded in full.
+
+    If it cites a counterparty message and names a fund by the sender's own reference, the account is added.
+    """
+
+    lei: str
+    decoded: NativeMessage
+
+
+def find_counterparty(
+    connection: sqlite3.Connection,
+    own: Institution,
+    mapping: MappingFile,
+    decoded: NativeMessage,
+    partners: Iterable[str] = (),
+) -> FoundCounterparty | None:
+    """Find the counterparty from the message that `decoded` cites; None if unknown or ambiguous.
+
+    Messages sent to the institution are searched first, then its own. partners: the LEIs of its
+    counterparties, for messages that cite only a trade.
+    """
+    meant = _counterparty_by_trade(connection, own, partners, mapping, decoded) if partners else None
+    if meant is not None:
+        lei, whole = meant
+        ours = text_at(decoded, mapping.looks_up_own) if mapping.looks_up else ""
+        return FoundCounterparty(
+            lei, with_own_fund(connection, own, lei, (text_at(whole, MEANT), ours), whole)
+        )
+    places = (
+        (mapping.looks_up, _sent_to, (_IN_SHORT_TO, _BY_ALIAS_TO)),
+        (mapping.looks_up_own or mapping.party_of, _sent_by, (_IN_SHORT_BY, _BY_ALIAS_BY)),
+    )
+    for at, whose, shorter in places:
+        reference = text_at(decoded, at) if at else ""
+        found = _messages_meant(connection, own, reference, whose, shorter) if reference else set()
+        if len(found) == 1:
+            ((full, lei),) = found
+            fields = decoded.fields if full == reference else _in_full(decoded, at, full)
+            whole = replace(decoded, fields=fields)
+            if at == mapping.looks_up and mapping.looks_up_own:
+                ours = text_at(decoded, mapping.looks_up_own)
+                whole = with_own_fund(connection, own, lei, (full, ours), whole)
+            return FoundCounterparty(lei, whole)
+        if found:
+            return None
+    return None
+
+
+def _counterparty_by_trade(
+    connection: sqlite3.Connection,
+    own: Institution,
+    partners: Iterable[str],
+    mapping: MappingFile,
+    decoded: NativeMessage,
+) -> tuple[str, NativeMessage] | None:
+    """The LEI of the other side, and the message with the reference that it lacks; None where unclear.
+
+    partners: the LEIs of those that the client's institution trades with.
+    """
+    wanted = mapping.looks_up or mapping.looks_up_own
+    if text_at(decoded, wanted):
+        return None
+    found: dict[str, tuple[str, Half]] = {}
+    for partner in partners:
+        sides = (own.lei, partner) if own.role is Role.BROKER else (partner, own.lei)
+        between = relationship(*sides)
+        for half in _sides_named(connection, own, between, mapping, decoded):
+            pair = (half, load_side(connection, half.other))
+            is_ours = not mapping.looks_up
+            found |= {h.id: (partner, h) for h in pair if h is not None and (h.role is own.role) is is_ours}
+    if len(found) != 1:
+        return None
+    ((partner, half),) = found.values()
+    references = dict.fromkeys(
+        s.source.reference for s in half.statements if not mapping.looks_up or s.source.kind in _ANSWERED
+    )
+    if len(references) != 1:
+        return None
+    return partner, replace(decoded, fields={**decoded.fields, MEANT: next(iter(references))})
+
+
+def _sides_named(
+    connection: sqlite3.Connection,
+    own: Institution,
+    between: str,
+    mapping: MappingFile,
+    decoded: NativeMessage,
+) -> Iterator[Half]:
+    """The halves of a relationship that a message names: by the sender's own message, else by links."""
+    ours = text_at(decoded, mapping.looks_up_own) if mapping.looks_up_own else ""
+    if ours:
+        for messages in find_ledger_submissions(connection, ours, own.lei):
+            for message in messages:
+                yield from find_sides_by_reference(connection, between, own.role, message.reference)
+        return
+    for at, kind in mapping.looks_up_links.items():
+        if value := text_at(decoded, at):
+            yield from find_linked_sides(connection, between, kind, value)
+
+
+def _sent_to(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
+    """The LEIs of those that have sent an institution something with a reference."""
+    return [lei for (lei,) in fetch_all(connection, _SENT_TO, reference, own.lei)]
+
+
+def _sent_by(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
+    """Those to whom it has. Also by what waits: a file may take back what stands before it in that file."""
+    waiting = find_pending_messages(connection, reference, own.lei)
+    others = [(said.investor if own.role is Role.BROKER else said.broker).lei or "" for said in waiting]
+    return [*others, *(lei for (lei,) in fetch_all(connection, _SENT_BY, reference, own.lei))]
+
+
+def _messages_meant(
+    connection: sqlite3.Connection,
+    own: Institution,
+    reference: str,
+    whose: Callable[[sqlite3.Connection, Institution, str], list[str]],
+    shorter: tuple[str, str],
+) -> set[tuple[str, str]]:
+    """What a reference may mean, in full, and whose it is: as it stands, in short, and as an alias."""
+    in_short, by_alias = shorter
+    found: set[tuple[str, str]] = set()
+    for name in dict.fromkeys((reference, whole_reference(reference)[0])):
+        if not found:
+            found = {(reference, lei) for lei in whose(connection, own, name)}
+    if len(reference) == SHORT_CHARACTERS:
+        found |= {(full, lei) for full, lei in fetch_all(connection, in_short, reference, own.lei)}
+    return found | set(resolve_alias(connection, reference, by_alias, own.lei))
+
+
+def _in_full(decoded: NativeMessage, at: str, full: str) -> Fields:
+    """The fields of a message with the reference that its author could not write."""
+    return replace_text(decoded.fields, parse_path(at), text_at(decoded, at), full)
+
+
+def with_affirmed_accounts(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Return the submission with the account added to affirmations that cite a part by its number.
+
+    The number would change if the counterparty later confirmed that account separately.
+    """
+    messages = tuple(_with_affirmed_account(connection, message) for message in submission.messages)
+    return (
+        submission
+        if messages == submission.messages
+        else submission.model_copy(update={"messages": messages})
+    )
+
+
+def _with_affirmed_account(connection: sqlite3.Connection, message: Message) -> Message:
+    if not isinstance(message, Affirmation):
+        return message
+    if message.account is not None:
+        return resolve_affirmed_fund(connection, message)
+    if (meant := _fund_called_by_broker(connection, message)) is not None:
+        return meant
+    whole, number = whole_reference(message.answers)
+    if number is None or any(
+        decrypted_table.confirmations_with(connection, message.answers, message.broker.lei)
+    ):
+        return message
+    for submission in decrypted_table.confirmations_with(connection, whole, message.broker.lei):
+        for said in submission.messages:
+            accounts = [fund.account for fund in said.funds] if isinstance(said, Confirmation) else []
+            if (
+                said.reference == whole
+                and number <= len(accounts)
+                and accounts.count(accounts[number - 1]) == 1
+            ):
+                return message.model_copy(update={"answers": whole, "account": accounts[number - 1]})
+    return message
+
+
+def _fund_called_by_broker(connection: sqlite3.Connection, message: Affirmation) -> Affirmation | None:
+    """An affirmation of the fund that the broker calls so, as a part of a message; None if of another."""
+    for said in find_ledger_submissions(connection, message.answers, message.broker.lei or "", message):
+        if any(one.reference == message.answers for one in said):
+            return None
+        for one in said:
+            funds = one.funds if isinstance(one, Confirmation) else ()
+            accounts = [fund.account for fund in funds if fund.reference == message.answers]
+            if len(accounts) == 1 and [fund.account for fund in funds].count(accounts[0]) == 1:
+                return message.model_copy(update={"answers": one.reference, "account": accounts[0]})
+    return None
+
+
+def build_reference_problem(mapping: MappingFile, decoded: NativeMessage) -> Problem:
+    """Build the problem for a message whose cited reference is missing, unknown or ambiguous."""
+    places = [at for at in (mapping.looks_up, mapping.looks_up_own, mapping.party_of) if at]
+    at = next((at for at in places if text_at(decoded, at)), places[0])
+    whose = "was sent to you" if at == mapping.looks_up else "you have sent"
+    if not text_at(decoded, at):
+        return Problem(field=at, rule=Rule.REQUIRED, text=f"missing: name the message that {whose}")
+    text = f"this reference does not identify exactly one message that {whose}: check it"
+    return Problem(field=at, value=shortened(text_at(decoded, at)), rule=Rule.UNKNOWN_REFERENCE, text=text)
+
+
+def blame_unknown_reference(
+    mapping: MappingFile, decoded: NativeMessage, own: Institution, problems: Iterable[Problem]
+) -> tuple[Problem, ...]:
+    """Replace "counterparty missing" problems by one about the cited reference that was not found.
+
+    A message that cites an earlier one may omit the counterparty, so the reference is what must be fixed.
+    """
+    other = _OTHER[own.role]
+    cause = build_reference_problem(mapping, decoded)
+    told = (cause if p.rule is Rule.REQUIRED and p.path.partition(".")[0] == other else p for p in problems)
+    return tuple(dict.fromkeys(told))

@@ -1,0 +1,46 @@
+"""Keep a replacement in its trade when the counterparty knows only the replaced message's reference."""
+
+import sqlite3
+from collections.abc import Iterator
+
+from canonical.contracts.facade import OWN_BLOCK, link_text, links_of, relationship
+from canonical.identifiers import LINKS_MAX, Link, LinkKind
+from canonical.message import Message, Role
+from canonical.submission import Submission
+from node.pipeline.history.by_reference import find_ledger_submissions
+from node.pipeline.history.sides import find_linked_sides
+
+
+def with_earlier_names(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Return the submission with links to the old references that the counterparty still uses."""
+    if all(message.replaces is None for message in submission.messages):
+        return submission
+    messages = tuple(_named(connection, message, submission.sender) for message in submission.messages)
+    return submission.model_copy(update={"messages": messages})
+
+
+def _named(connection: sqlite3.Connection, message: Message, sender: str) -> Message:
+    if message.replaces is None or getattr(message, "terms", None) is None:
+        return message
+    role = Role.BROKER if sender == message.broker.lei else Role.INVESTOR
+    between = relationship(message.broker.lei or "", message.investor.lei or "")
+    given = {link_text(link.kind, link.value) for link in message.links}
+    found = list[Link]()
+    for name in dict.fromkeys(_names_before(connection, message, sender, OWN_BLOCK[role])):
+        for half in find_linked_sides(connection, between, OWN_BLOCK[role], name):
+            if half.role is not role:
+                if given.intersection(links_of(half)):
+                    return message
+                found.append(Link(kind=OWN_BLOCK[role], value=name))
+    links = tuple(dict.fromkeys((*message.links, *found)))[:LINKS_MAX]
+    return message.model_copy(update={"links": links})
+
+
+def _names_before(
+    connection: sqlite3.Connection, message: Message, sender: str, own: LinkKind
+) -> Iterator[str]:
+    """What the message was called that another replaces, and what that had replaced."""
+    replaced = message.replaces or ""
+    yield replaced
+    for before in next(find_ledger_submissions(connection, replaced, sender, message), ()):
+        yield from (link.value for link in before.links if link.kind is own)

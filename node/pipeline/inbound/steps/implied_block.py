@@ -1,0 +1,98 @@
+"""Derive the block of a broker that confirms each fund separately and sends or cites no execution notice.
+
+Without a block, confirmations pair only by a shared reference, which parties on different formats rarely
+have. So each message states the running total of the block's confirmations.
+"""
+
+import sqlite3
+
+from canonical.contracts.facade import Half, block_of, link_in, links_of, relationship
+from canonical.identifiers import Link, LinkKind
+from canonical.message import Confirmation, ExecutionNotice, Kind, Message, Role
+from canonical.submission import Submission
+from canonical.trade import BlockFigures
+from node.pipeline.history.by_reference import (
+    find_ledger_submissions,
+    find_pending_submissions,
+    find_submissions,
+)
+from node.pipeline.history.pending_submissions import find_similar_notices
+from node.pipeline.history.sides import find_linked_sides, find_similar_sides
+from node.pipeline.inbound.steps.block_names import find_sides_by_block
+from node.pipeline.inbound.steps.block_totals import with_summed_block
+
+
+def with_implied_block(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Add the implied block to a one-fund confirmation for which the broker sent no execution notice."""
+    said = submission.messages[0]
+    is_fund = isinstance(said, Confirmation) and said.block is None and len(said.funds) == 1
+    if not isinstance(said, Confirmation) or not is_fund or len(submission.messages) > 1:
+        return submission
+    block = next((link for link in said.links if link.kind is LinkKind.BROKER_BLOCK), None)
+    if said.funds[0].price is None or not _needs_block(connection, said, block):
+        return submission
+    [fund] = said.funds
+    notice = ExecutionNotice(
+        reference=said.reference,
+        broker=said.broker,
+        investor=said.investor,
+        links=said.links,
+        replaces=said.replaces if _had_notice(connection, said) else None,
+        terms=said.terms,
+        block=BlockFigures(quantity=fund.quantity, price=fund.price, gross=fund.gross),
+    )
+    if not said.links and (names := _names_in_notice(connection, notice)):
+        named = said.model_copy(update={"links": names})
+        return submission.model_copy(update={"messages": (named,)})
+    return with_summed_block(connection, submission.model_copy(update={"messages": (notice, said)}))
+
+
+def _names_in_notice(connection: sqlite3.Connection, block: ExecutionNotice) -> tuple[Link, ...]:
+    """What the broker's own notice of a block names, if there is just one and no fund of it is confirmed."""
+    found = [
+        tuple(map(link_in, links_of(half)))
+        for half in find_similar_sides(connection, block)
+        if half.role is Role.BROKER
+        and not half.agreed
+        and all(said.source.kind is Kind.EXECUTION_NOTICE for said in half.statements)
+    ]
+    found += [one.links for one in find_similar_notices(connection, block)]
+    return found[0] if len(found) == 1 else ()
+
+
+def _needs_block(connection: sqlite3.Connection, said: Confirmation, block: Link | None) -> bool:
+    """Whether nothing but the block's quantity can pair it. Once one fund has said that, the next ones do."""
+    if block is None:
+        return not said.links and (not said.replaces or _had_notice(connection, said))
+    between = relationship(said.broker.lei or "", said.investor.lei or "")
+    halves = find_sides_by_block(connection, between, block)
+    if any(block_of(half) is not None for half in halves):
+        return all(_is_told_by_funds(connection, half, said) for half in halves)
+    waiting = find_pending_submissions(connection, block.value, said.broker.lei or "", said)
+    if any(_is_notice(messages, block) for messages in waiting):
+        return False
+    linked = (find_linked_sides(connection, between, link.kind, link.value) for link in said.links)
+    return all(half.role is Role.BROKER for found in linked for half in found)
+
+
+def _is_told_by_funds(connection: sqlite3.Connection, half: Half, said: Confirmation) -> bool:
+    """Whether a broker has stated a block beside what it says of single funds, and never by itself."""
+    names = [each.source.reference for each in half.statements if each.block is not None]
+    messages = (
+        next(find_ledger_submissions(connection, name, said.broker.lei or "", said), ()) for name in names
+    )
+    return all(len(one) > 1 for one in messages)
+
+
+def _had_notice(connection: sqlite3.Connection, said: Confirmation) -> bool:
+    """Whether the message that this one replaces has said a block, too."""
+    before = find_submissions(connection, said.replaces, said.broker.lei or "", said) if said.replaces else ()
+    return any(
+        isinstance(one, ExecutionNotice) and one.reference == said.replaces for one in next(iter(before), ())
+    )
+
+
+def _is_notice(messages: tuple[Message, ...], block: Link) -> bool:
+    first = messages[0]
+    is_named = block in first.links or first.reference == block.value
+    return isinstance(first, ExecutionNotice) and len(messages) == 1 and is_named

@@ -1,0 +1,166 @@
+"""The ordered list of rewrites applied to a message between parsing and submission."""
+
+import sqlite3
+from collections.abc import Callable
+from typing import Final, NamedTuple, TypeAlias
+
+from canonical.problems import Problem
+from canonical.submission import Submission
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.trust_bank import check_funds_held
+from node.pipeline.history.short_references import expand_aliases
+from node.pipeline.inbound.part_assembly import CancellationRequest, extract_cancellation
+from node.pipeline.inbound.steps.agreed_block import with_new_terms, with_own_block
+from node.pipeline.inbound.steps.block_names import with_block_names
+from node.pipeline.inbound.steps.block_totals import with_remaining_block
+from node.pipeline.inbound.steps.consent import combine_consent
+from node.pipeline.inbound.steps.correction import (
+    cancel_recorded,
+    is_reference_known,
+    rewrite_fund_correction,
+    without_rejected_references,
+)
+from node.pipeline.inbound.steps.correction_blockers import find_correction_blocker
+from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
+from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
+from node.pipeline.inbound.steps.earlier_names import with_earlier_names
+from node.pipeline.inbound.steps.implied_block import with_implied_block
+from node.pipeline.inbound.steps.reuploads import rewrite_reupload
+from node.pipeline.inbound.steps.ssi_defaults import apply_ssis
+
+
+class RewriteContext(NamedTuple):
+    """The inputs of a rewrite step. ready: the message as parsed.
+
+    take_back: cancels waiting parts. has_book: whether an institution has SSIs.
+    """
+
+    connection: sqlite3.Connection
+    client: Client
+    ready: ParsedSubmission
+    parser: MessageParser
+    take_back: Callable[[CancellationRequest], bool]
+    has_book: Callable[[str], bool]
+
+
+RewriteResult: TypeAlias = Submission | Problem | DirectReply | None
+"""The rewritten submission, a reason to reject it, a local reply, or None if it adds nothing."""
+
+Step: TypeAlias = Callable[[RewriteContext, Submission], RewriteResult]
+
+
+def _names_in_full(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return expand_aliases(sent.connection, said)
+
+
+def _accounts_affirmed(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_affirmed_accounts(sent.connection, said)
+
+
+def _shared_block_names(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_block_names(sent.connection, said) if sent.client.format.names_blocks_alike else said
+
+
+def _only_funds_held(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return check_funds_held(sent.connection, sent.client, said) or said
+
+
+def _consenting_for_all_funds(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return combine_consent(sent.connection, sent.client, sent.ready, said)
+
+
+def _keeping_own_block(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_own_block(sent.connection, said)
+
+
+def _taking_new_terms(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_new_terms(sent.connection, said)
+
+
+def _with_nothing_in_the_way(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return find_correction_blocker(sent.connection, said) or said
+
+
+def _cancelling_what_waits(sent: RewriteContext, said: Submission) -> RewriteResult:
+    """A cancellation of something that is not on the ledger: of parts that wait, or of what was recorded."""
+    asked = extract_cancellation(sent.ready, sent.client.institution.role)
+    if asked is None or is_reference_known(sent.connection, asked.cancels, said.sender):
+        return said
+    if sent.take_back(asked):
+        return None
+    return cancel_recorded(sent.connection, sent.client, asked, sent.parser) or said
+
+
+def _one_fund_of_a_block(sent: RewriteContext, said: Submission) -> RewriteResult:
+    each_alone = sent.client.sends_funds_alone(sent.ready.name)
+    return rewrite_fund_correction(
+        sent.connection, said, each_alone=each_alone, is_known=sent.parser.all_fields_known
+    )
+
+
+def _what_other_funds_come_to(sent: RewriteContext, said: Submission) -> RewriteResult:
+    may_be_one = sent.client.may_confirm_singly or sent.client.format.names_blocks_alike
+    return with_remaining_block(sent.connection, said) if may_be_one else said
+
+
+def _stating_the_block(sent: RewriteContext, said: Submission) -> RewriteResult:
+    # Others name their orders, or belong to a notice; without any name only the quantity can pair them.
+    may_lack_one = sent.client.format.names_blocks_alike or not getattr(said.messages[0], "links", ())
+    is_known = sent.parser.all_fields_known and may_lack_one
+    return with_implied_block(sent.connection, said) if is_known else said
+
+
+def _correcting_what_was_rejected(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return without_rejected_references(sent.connection, sent.client, said, sent.parser)
+
+
+def _under_earlier_names(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_earlier_names(sent.connection, said)
+
+
+def _settling_by_the_book(sent: RewriteContext, said: Submission) -> RewriteResult:
+    if not sent.parser.all_fields_known or not sent.has_book(said.sender):
+        return said
+    return apply_ssis(sent.connection, said, sent.client.institution.role)
+
+
+def _succeeding_earlier_reports(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return link_earlier_report(sent.connection, said) if sent.client.is_cumulative(sent.ready.name) else said
+
+
+def _restating_a_list(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return rewrite_reupload(sent.connection, said) if sent.client.restates(sent.ready.name) else said
+
+
+REWRITES: Final[tuple[Step, ...]] = (
+    _names_in_full,
+    _accounts_affirmed,
+    _shared_block_names,
+    _only_funds_held,
+    _consenting_for_all_funds,
+    _keeping_own_block,
+    _taking_new_terms,
+    _with_nothing_in_the_way,
+    _cancelling_what_waits,
+    _one_fund_of_a_block,
+    _what_other_funds_come_to,
+    _stating_the_block,
+    _correcting_what_was_rejected,
+    _under_earlier_names,
+    _settling_by_the_book,
+    _succeeding_earlier_reports,
+    _restating_a_list,
+)
+
+
+def apply_rewrites(sent: RewriteContext) -> RewriteResult:
+    """Apply all rewrites in order, stopping at the first result that is not a submission."""
+    said = sent.ready.submission
+    for rewrite in REWRITES:
+        meant = rewrite(sent, said)
+        if not isinstance(meant, Submission):
+            return meant
+        said = meant
+    return said

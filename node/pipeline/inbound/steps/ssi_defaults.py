@@ -1,0 +1,68 @@
+"""Fill in the settlement details that a message omits from its sender's SSIs.
+
+So each party sees on the trade date what the other will instruct. Details that a client states are kept.
+"""
+
+import sqlite3
+from collections.abc import Callable
+from typing import TypeVar
+
+from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message, Role
+from canonical.problems import Problem, Rule
+from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
+from canonical.submission import Submission
+from canonical.trade import Allocation, FundFigures, Settlement, Terms
+from node.pipeline.settlement.ssi import find_ssis
+
+_Choose = Callable[[Traded], StandingDetail | None]
+_Part = TypeVar("_Part", Allocation, FundFigures)
+
+
+def apply_ssis(connection: sqlite3.Connection, submission: Submission, role: Role) -> Submission | Problem:
+    """Add the sender's SSIs to each fund; return a problem if two SSIs fit one fund equally well.
+
+    role: of the sender.
+    """
+
+    def choose(traded: Traded) -> StandingDetail | None:
+        return chosen(find_ssis(connection, submission.sender, traded.account), traded)
+
+    try:
+        messages = tuple(_with_details(one, role, choose) for one in submission.messages)
+    except TwoFitError as error:
+        text = f"two standing details fit this fund equally well: correct one of them, or state {error}"
+        return Problem(field="settlement", rule=Rule.DUPLICATE, text=text[:512], path="settlement")
+    if messages == submission.messages:
+        return submission
+    return submission.model_copy(update={"messages": messages})
+
+
+def _with_details(message: Message, role: Role, choose: _Choose) -> Message:
+    if message.author is not role:
+        return message
+    match message:
+        case AllocationInstruction():
+            paid = message.block.price.currency
+            parts = tuple(_filled(one, paid, message.terms, role, choose) for one in message.allocations)
+            return message.model_copy(update={"allocations": parts})
+        case Confirmation() | InvestorCalculation():
+            funds = tuple(
+                _filled(one, one.net.currency, message.terms, role, choose) for one in message.funds
+            )
+            return message.model_copy(update={"funds": funds})
+    return message
+
+
+def _filled(part: _Part, currency: str, terms: Terms, role: Role, choose: _Choose) -> _Part:
+    """A fund's part with its sender's details, where the sender has stated none, nor where to find them."""
+    said = part.settlement or Settlement()
+    if getattr(said, role.value) is not None or said.standing is not None:
+        return part
+    traded = Traded(
+        part.account.code, currency, terms.instrument.isin, said.place, settles=terms.settlement_date
+    )
+    found = choose(traded)
+    if found is None or (said.place and found.place and not is_same_place(said.place, found.place)):
+        return part
+    details = {"place": said.place or found.place, role.value: found.own}
+    return part.model_copy(update={"settlement": said.model_copy(update=details)})

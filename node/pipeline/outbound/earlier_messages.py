@@ -1,0 +1,254 @@
+"""Complete answers and copies with data from earlier messages.
+
+FIX 5.0 SP2 reports differences to an investor in the Confirmation (AK), so the confirmations that an answer
+cites are loaded. Several desks may share a session (FIX 115 and 116): a copy is routed to the desk whose
+message the counterparty cites.
+
+Matching reports a cancellation for the whole trade. Clients know each fund by its own reference, so the funds
+are recovered from the messages that named them.
+
+SWIFT MT and FIX can end an allocation or figures, or drop a fund in a replacement, only by cancelling. A
+client that got a copy therefore gets a copy that cancels it.
+"""
+
+import sqlite3
+from collections.abc import Callable, Iterator, Sequence
+from decimal import Decimal
+from functools import partial
+from typing import NamedTuple
+
+from adapters.mapping.replaced_allocations import match_replaced_allocations
+from canonical.amounts import Charge, Money, Price, plain
+from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
+from canonical.contracts.facade import OfAccount, account_key
+from canonical.encoding import digest
+from canonical.identifiers import FundAccount, LinkKind
+from canonical.message import (
+    AllocationInstruction,
+    Cancellation,
+    Confirmation,
+    InvestorCalculation,
+    Message,
+    part_reference,
+)
+from canonical.result import Source, Status
+from canonical.trade import FundFigures
+from node.core.store import decrypted_table
+from node.pipeline.clients.client import Client, dump_accounts, get_fund_lines
+from node.pipeline.history.by_reference import find_ledger_submissions, has_same_parties
+
+_ENDED = (AnswerStatus.CANCELLED, AnswerStatus.UNMATCHED)
+_NAMES_FUNDS = (AllocationInstruction, Confirmation, InvestorCalculation)
+_OWN = (LinkKind.INVESTOR_BLOCK, LinkKind.BROKER_BLOCK)
+
+
+def add_ended_funds(connection: sqlite3.Connection, lei: str, answer: Answer) -> Answer:
+    """Add to an answer about a cancelled or unmatched trade the funds that its recipient had named."""
+    if not answer.trade or answer.status not in _ENDED:
+        return answer
+    if answer.funds:
+        said = (message for source in answer.to for message in _said(connection, lei, source))
+        names = (message.cancels for message in said if isinstance(message, Cancellation))
+        return answer.model_copy(update={"cancels": next(names, None)})
+    found: dict[str, FundAnswer] = {}
+    answered = {source.reference for source in answer.to}
+    cancels = None
+    for message, account in _messages(connection, lei, answer):
+        cancels = cancels or (message.reference if message.reference not in answered else None)
+        for fund in _funds(message):
+            if account in (None, fund.account):
+                found.setdefault(fund.account.model_dump_json(), fund)
+    return answer.model_copy(update={"funds": tuple(found.values()), "cancels": cancels})
+
+
+def _messages(
+    connection: sqlite3.Connection, lei: str, answer: Answer
+) -> Iterator[tuple[Message, FundAccount | None]]:
+    """The messages that are answered, and those that they take back, with the one fund that is meant."""
+    for source in answer.to:
+        for message in _said(connection, lei, source):
+            if isinstance(message, Cancellation):
+                for taken in _taken_back(connection, lei, message, answer):
+                    yield taken, message.account
+            else:
+                yield message, None
+
+
+def _said(connection: sqlite3.Connection, lei: str, source: Source) -> Iterator[Message]:
+    for submission in decrypted_table.submissions_of(connection, source.raw):
+        for message in submission.messages if submission.sender == lei else ():
+            if (message.kind, message.reference) == (source.kind, source.reference):
+                yield message
+
+
+def _taken_back(
+    connection: sqlite3.Connection, lei: str, by: Cancellation, answer: Answer
+) -> Iterator[Message]:
+    """The messages that one takes back; none where the same outcome answers them by themselves."""
+    for submission in decrypted_table.submissions_not_in(connection, by.cancels, lei, answer.outcome):
+        for message in submission.messages:
+            if message.reference == by.cancels and has_same_parties(message, by):
+                yield message
+
+
+def _funds(message: Message) -> Iterator[FundAnswer]:
+    if isinstance(message, _NAMES_FUNDS):
+        named = message.allocations if isinstance(message, AllocationInstruction) else message.funds
+        for fund in named:
+            yield FundAnswer(account=fund.account, reference=fund.reference, status=Status.UNMATCHED)
+
+
+WithheldCheck = Callable[[Message], OfAccount]
+"""A function that tells for which accounts a message's amounts were withheld from the counterparty."""
+
+
+def nothing_withheld(message: Message) -> OfAccount:  # noqa: ARG001 - as Waited has it
+    """Return a predicate saying that no account's amounts were withheld: the default check."""
+    return lambda _: False
+
+
+class CancellationCopy(NamedTuple):
+    """A copy that cancels an earlier copy. name: unique per client. write: encodes it."""
+
+    name: str
+    write: Callable[[], list[bytes]]
+
+
+def find_replaced_message(connection: sqlite3.Connection, message: Message, sender: str) -> Message | None:
+    """Return the earlier message that `message` replaces, or None if none is known."""
+    if message.replaces is None:
+        return None
+    return next(
+        (one for one in _earlier(connection, message.replaces, sender, message) if one.kind is message.kind),
+        None,
+    )
+
+
+def build_cancellation_copies(
+    connection: sqlite3.Connection,
+    client: Client,
+    message: Message,
+    sender: str,
+    waited: WithheldCheck = nothing_withheld,
+) -> Iterator[CancellationCopy]:
+    """Yield copies that cancel the funds a message withdraws, for a client that got a copy per fund.
+
+    waited: the figures withheld from earlier copies.
+    """
+    if isinstance(message, Cancellation):
+        told: dict[str, CancellationCopy] = {}  # by the mapping that writes it, which several kinds may share
+        for earlier in _earlier(connection, message.cancels, sender, message):
+            if client.can_copy_cancellation(earlier):
+                every, heard = dump_accounts(earlier), _heard(earlier, waited)
+                gone = [
+                    n for n in heard if message.account is None or every[n] == message.account.model_dump()
+                ]
+                if gone or not every:
+                    told.setdefault(
+                        client.settings.copies[earlier.kind], _told(client, earlier, message, gone)
+                    )
+        yield from told.values()
+        return
+    before = find_replaced_message(connection, message, sender)
+    if before is not None and client.can_copy_cancellation(before):
+        kept = match_replaced_allocations(get_fund_lines(message), get_fund_lines(before))
+        gone = [number for number in _heard(before, waited) if number not in kept]
+        if gone:
+            yield _told(client, before, message, gone)
+
+
+def _heard(message: Message, waited: WithheldCheck) -> list[int]:
+    """The numbers of the funds of a message of which its copy was told, from 0."""
+    accounts, waits = dump_accounts(message), waited(message)
+    return [number for number, a in enumerate(accounts) if not waits("{scheme}:{code}".format(**a))]
+
+
+def _told(client: Client, earlier: Message, by: Message, gone: list[int]) -> CancellationCopy:
+    name = f"{digest(by)[:32]}-{earlier.kind.value}-end"
+    return CancellationCopy(name, partial(client.copy_of_cancellation, earlier, by, gone))
+
+
+def _earlier(connection: sqlite3.Connection, reference: str, sender: str, like: Message) -> Iterator[Message]:
+    """What a side has said under a reference, each kind once. like: a message to the same other side."""
+    kinds = set()
+    for messages in find_ledger_submissions(connection, reference, sender, like):
+        for message in messages:
+            if message.reference == reference and message.kind not in kinds:
+                kinds.add(message.kind)
+                yield message
+
+
+def find_mismatched_confirmations(
+    connection: sqlite3.Connection, investor: str, answer: Answer, waited: WithheldCheck = nothing_withheld
+) -> Iterator[tuple[Confirmation, FundAnswer]]:
+    """Yield each differing fund of a final answer, with the investor's copy of its confirmation.
+
+    waited: the figures withheld from the investor.
+    """
+    if answer.finality is not Finality.FINAL:
+        return
+    for fund in answer.funds:
+        if fund.differences:
+            for reference in fund.theirs:
+                found = _confirmation(connection, (answer.outcome, investor), reference, fund, waited)
+                if found is not None:
+                    yield found, fund
+
+
+def _confirmation(
+    connection: sqlite3.Connection,
+    to: tuple[str, str],
+    reference: str,
+    fund: FundAnswer,
+    waited: WithheldCheck,
+) -> Confirmation | None:
+    """to: the outcome, and the investor."""
+    outcome, investor = to
+    found = decrypted_table.broker_submissions_with(connection, reference, outcome)
+    said = (message for submission in found for message in submission.messages)
+    for message in said:
+        if not isinstance(message, Confirmation):
+            continue
+        if (message.reference, message.investor.lei) == (reference, investor):
+            if waited(message)(account_key(fund.account)):
+                return None
+            number = _meant(message.funds, fund)
+            if number is not None:
+                name = part_reference(reference, number + 1, len(message.funds))
+                update = {"reference": name, "funds": (message.funds[number],), "block": None}
+                return message.model_copy(update=update)
+    return None
+
+
+def _meant(funds: Sequence[FundFigures], fund: FundAnswer) -> int | None:
+    """The number of the figures that an answer about a fund is about, from 0; None where there are none.
+
+    A fund may stand at several prices (FIX 366): then those count that have what the broker is said to have.
+    """
+    said = {each.field: each.broker for each in fund.differences}
+    found = [number for number, one in enumerate(funds) if one.account == fund.account]
+    with_values = (n for n in found if all(_value(funds[n], name) in (None, said[name]) for name in said))
+    return next(with_values, found[0] if found else None)
+
+
+def _value(figures: FundFigures, name: str) -> str | None:
+    """One of the figures as a difference has it; None where it is no number of their own."""
+    value = getattr(figures, name, None)
+    if isinstance(value, Charge | Money):
+        value = value.amount
+    elif isinstance(value, Price):
+        value = value.value
+    return plain(value) if isinstance(value, Decimal) else None
+
+
+def find_echo_fields(
+    connection: sqlite3.Connection, client: str, lei: str, message: Message
+) -> dict[str, str]:
+    """Return the fields to echo from the client's message that `message` links to; empty if none."""
+    other = message.investor.lei if message.broker.lei == lei else message.broker.lei
+    for link in message.links:
+        if link.kind in _OWN:
+            echo = decrypted_table.last_echo(connection, link.value, lei, client, other)
+            if echo is not None:
+                return echo
+    return {}

@@ -1,0 +1,146 @@
+"""Restate a rejection's problems in terms of the fields of the client's own message."""
+
+import sqlite3
+from collections.abc import Iterator
+from itertools import islice
+
+from adapters.mapping.rules import MappingFile
+from canonical.answer import Answer, AnswerStatus
+from canonical.answer_text import problem_text
+from canonical.identifiers import FundAccount
+from canonical.message import Affirmation, AllocationResponse, Kind, Message
+from canonical.problems import Problem, Rule
+from canonical.submission import Submission
+from node.core.store import decrypted_table, raw_table
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.native_fields import find_native_field, strip_selectors
+from node.pipeline.clients.parsing import decode_with_sources
+from node.pipeline.history.by_reference import find_ledger_submissions
+from node.pipeline.history.earlier_fund_messages import find_earlier_fund_message
+
+_ANSWERS = "answers"  # the canonical field that names a message of the other side
+_UNDECIDED = "or no such fund in it"
+_ACCOUNT = "account"  # that names one of several funds
+_ELSEWHERE = "stands in another message of yours"
+_REPLACES = "replaces"  # that names the message that another one corrects
+_OF_TRADES = frozenset(
+    (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION, Kind.EXECUTION_NOTICE, Kind.CONFIRMATION)
+)
+
+
+def locate_in_native_fields(
+    connection: sqlite3.Connection, client: Client, mapping: str, answer: Answer
+) -> Answer:
+    """Return a rejection with each problem pointing at a field of the client's native message.
+
+    mapping: the one that read it. A message in a multi-message file is located by the mapping alone.
+    """
+    if answer.status is not AnswerStatus.REFUSED or client.format.unmapped:
+        return answer
+    if not client.format.carried_alone:
+        rules = client.mapping(mapping)
+        told = tuple(
+            _by_mapping(rules, _naming_the_other(connection, rules, answer.to[0].raw, problem))
+            for problem in answer.problems
+        )
+        return answer.model_copy(update={"problems": told, "text": problem_text(told)})
+    source = answer.to[0].raw
+    for raw_digest, raw in raw_table.read_contents(connection, source, client.name):
+        for decoded, name in decode_with_sources(client, raw_digest, raw):
+            if name == source:
+                given = client.given(None, source)
+                found = _precise(connection, source, answer.problems)
+                located = [
+                    (one, *client.locate_problems(mapping, (decoded,), given, (one,))) for one in found
+                ]
+                told = tuple(one if own.field == decoded.message else own for one, own in located)
+                return answer.model_copy(update={"problems": told, "text": problem_text(told)})
+    return answer
+
+
+def _naming_the_other(
+    connection: sqlite3.Connection, mapping: MappingFile, source: str, problem: Problem
+) -> Problem:
+    """A problem with a fund that another message of the client's speaks of, with the name of that message."""
+    if problem.path != _ACCOUNT or _ELSEWHERE not in problem.text:
+        return problem
+    for said in islice(decrypted_table.submissions_of(connection, source), 1):
+        earlier = find_earlier_fund_message(connection, said, problem.value)
+        if earlier is not None and (advice := _how_to_correct(mapping, earlier)):
+            text = f"this fund stands in {earlier} already. {advice}"
+            return problem.model_copy(update={"text": text, "path": "account.code"})
+    return problem
+
+
+def _by_mapping(mapping: MappingFile, problem: Problem) -> Problem:
+    """A problem at the native field from which the mapping reads what is wrong, if there is just one."""
+    told = {"field": find_native_field(mapping, problem.path.replace(".", "/")) or problem.field}
+    if problem.rule is Rule.REUSED_REFERENCE and (advice := _how_to_correct(mapping, problem.value)):
+        told["text"] = f"{problem.text.partition(':')[0]}: give this message its own. {advice}"
+    return problem.model_copy(update=told)
+
+
+def _how_to_correct(mapping: MappingFile, reference: str) -> str:
+    """What its sender has to do to correct a message; empty for one that says nothing of a trade itself."""
+    for rule in mapping.field:
+        if rule.reads and rule.to[0] == _REPLACES:
+            steps = [f"name that in {strip_selectors(rule.at[0])}"]
+            for at, (code, *_) in rule.when.items():
+                if code not in mapping.says[0].when.get(at, ())[:1]:
+                    steps.append(f"write {code} in {at}")
+            return f"To correct {reference}, {' and '.join(steps)}"
+    return f"To correct {reference}, cancel it first" if mapping.says[0].kind in _OF_TRADES else ""
+
+
+def _precise(connection: sqlite3.Connection, source: str, problems: tuple[Problem, ...]) -> Iterator[Problem]:
+    """Problems, of which one with an answered message says if that is unknown, or funds of it are."""
+    for problem in problems:
+        told: dict[str, str] = {}
+        if problem.path == _ANSWERS and _UNDECIDED in problem.text:
+            told["text"] = "no message of the other side with this reference is in force: check it"
+        elif problem.path == _ACCOUNT:
+            told["path"] = _place_of(connection, source, problem)
+        unknown = list(_unknown_funds(connection, source)) if told else []
+        yield from unknown or [problem.model_copy(update=told)]
+
+
+def _place_of(connection: sqlite3.Connection, source: str, problem: Problem) -> str:
+    """Where the fund stands in the message that a problem names by its code."""
+    for said in islice(decrypted_table.submissions_of(connection, source), 1):
+        for name in ("allocations", "funds"):
+            for number, part in enumerate(getattr(said.messages[0], name, ())):
+                if part.account.code == problem.value:
+                    return f"{name}.{number}.account.code"
+    return problem.path
+
+
+def _unknown_funds(connection: sqlite3.Connection, source: str) -> Iterator[Problem]:
+    """The funds that a message speaks of, and that the message which it answers does not have."""
+    for said in islice(decrypted_table.submissions_of(connection, source), 1):
+        for number, message in enumerate(said.messages):
+            place, account = _meant(message)
+            if account is None or not isinstance(message, AllocationResponse | Affirmation):
+                continue
+            known = _funds_of(connection, message.answers, said)
+            if known and account not in known:
+                path, advice = (
+                    f"refusals.{number}.{place}",
+                    f"no such fund in {message.answers}: check the code",
+                )
+                yield Problem(field=path, path=path, rule=Rule.UNKNOWN_ACCOUNT, text=advice)
+
+
+def _meant(message: Message) -> tuple[str, FundAccount | None]:
+    """The fund that an answer is about, and where it stands; None where it is about all."""
+    if isinstance(message, AllocationResponse) and message.refused_accounts:
+        return "refused_accounts.0.code", message.refused_accounts[0]
+    return "account.code", message.account if isinstance(message, Affirmation) else None
+
+
+def _funds_of(connection: sqlite3.Connection, reference: str, said: Submission) -> set[FundAccount]:
+    """The funds of the last message of the other side with this reference."""
+    first = said.messages[0]
+    other = next(one.lei or "" for one in (first.broker, first.investor) if one.lei != said.sender)
+    messages = next(find_ledger_submissions(connection, reference, other, first), ())
+    parts = [p for m in messages for p in (*getattr(m, "allocations", ()), *getattr(m, "funds", ()))]
+    return {part.account for part in parts}

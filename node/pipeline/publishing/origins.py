@@ -1,0 +1,66 @@
+"""Record in each block which clients sent its messages, so that this node can recover a lost store."""
+
+import datetime
+import sqlite3
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from node.consortium.encryption.self_encryption import SUITE, SelfCipher
+from node.core.ledger.block import Block
+from node.core.ledger.entry import EntryInvalidError, EntryKind, OriginEntry, decode_entry, encode_entry
+from node.pipeline.history.message_state import encode_origins, store_origins
+
+BYTES_MAX = 256 * 1024  # beside the largest message there is room for it in a block
+
+
+class CarriedSubmission(NamedTuple):
+    """A submission in a block, with its parties. day: of the secret that encrypts it."""
+
+    sender: str
+    broker: str
+    investor: str
+    day: datetime.date
+    body: bytes
+
+
+class OriginRecorder:
+    """Writes and reads the encrypted entries that name a block's sending clients. Writer thread only."""
+
+    def __init__(self, boxes: SelfCipher) -> None:
+        self._boxes = boxes
+
+    def build_entries(
+        self, connection: sqlite3.Connection, carried: Iterable[CarriedSubmission]
+    ) -> list[bytes]:
+        """Return entries naming the clients behind these submissions: one per day, none if no client.
+
+        There is one encrypted box per secret in use, so they reveal no more about senders than the secrets
+        do.
+        """
+        alike: dict[tuple[str, str, str, datetime.date], list[bytes]] = {}
+        for one in carried:
+            alike.setdefault(one[:4], []).append(one.body)
+        for in_short in (False, True):
+            days: dict[datetime.date, list[bytes]] = {}
+            for (sender, _, _, day), bodies in alike.items():
+                content = encode_origins(connection, bodies, in_short=in_short)
+                box = self._boxes.closed(sender, day, content) if content is not None else None
+                if box is not None:
+                    days.setdefault(day, []).append(box)
+            if sum(len(box) for boxes in days.values() for box in boxes) <= BYTES_MAX:
+                return [encode_entry(OriginEntry(SUITE, day, tuple(boxes))) for day, boxes in days.items()]
+        return []
+
+    def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
+        """Store the senders recorded in one of this node's own blocks."""
+        for raw in block.entries:
+            if raw[1:2] != bytes([EntryKind.ORIGIN]):
+                continue
+            try:
+                entry = decode_entry(raw)
+            except EntryInvalidError:
+                continue
+            if isinstance(entry, OriginEntry) and entry.suite == SUITE:
+                for box in entry.boxes:
+                    if (content := self._boxes.opened(entry.day, box)) is not None:
+                        store_origins(connection, content, block.time)

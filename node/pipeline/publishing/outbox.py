@@ -1,0 +1,254 @@
+"""The queue of entries that wait for the ledger, encrypted with the current secret when a block is built.
+
+A relationship's first message of the day waits until its day secret is on the ledger; of two secrets, both
+sides use the first. Other senders carry on meanwhile. Attestations jump the queue, or at a peak no result
+would be released until all earlier messages were on the ledger.
+
+OwnSubmissionCache saves parsing this node's own submissions again when they come back from the ledger.
+"""
+
+import datetime
+import json
+import sqlite3
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from canonical.encoding import canonical_bytes, digest_of_bytes
+from canonical.submission import ReadSubmission, Submission
+from node.consortium.encryption.cipher import encrypt_entry
+from node.consortium.encryption.day_secrets import DaySecrets, PartyPair
+from node.core.ledger.block import count_fitting_entries
+from node.core.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
+from node.core.store.store import fetch_all
+from node.pipeline.publishing.origins import CarriedSubmission, OriginRecorder
+from node.pipeline.publishing.unconfirmed_blocks import detach_rows
+
+ENTRIES_PER_BLOCK_MAX = 200
+KEPT_MAX: Final = 1_000  # own submissions: what waits longer is read like that of others
+_BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED, "custodian": EntryKind.CUSTODIAN}
+_OF_ENTRIES = {"attestation": EntryKind.ATTESTATION, "standing": EntryKind.STANDING}
+_CHANGES_NOTHING = {bytes([kind]) for kind in (EntryKind.SEALED, EntryKind.CHECKPOINT, EntryKind.TIME)}
+"""Of public entries, the kinds after which all is sealed and signed as before."""
+_ROWS = "SELECT id, kind, body, sender, broker, investor, key_id FROM outbox"
+_AFTER = f"{_ROWS} WHERE id > ? ORDER BY id LIMIT ?"
+_ATTESTATIONS = f"{_ROWS} WHERE kind = 'attestation' ORDER BY id LIMIT ?"
+
+
+@dataclass(frozen=True, slots=True)
+class BlockContents:
+    """The entries selected for the next block.
+
+    ids: their outbox rows, in order. is_followed: another block may be built before this one is read back.
+    """
+
+    entries: tuple[bytes, ...]
+    ids: tuple[int, ...]
+    is_followed: bool = False
+
+
+class _Row(NamedTuple):
+    id: int
+    kind: str
+    body: bytes
+    sender: str
+    broker: str
+    investor: str
+    key_id: bytes
+
+
+class _Sealed(NamedTuple):
+    """An entry for a row. carried: the submission in it, where it is one. is_followed: see BlockContents."""
+
+    id: int
+    entry: bytes
+    carried: CarriedSubmission | None = None
+    is_followed: bool = True
+
+
+class Outbox:
+    """Turns queued rows into ledger entries. today: gives the business day. Writer thread only."""
+
+    def __init__(
+        self, sp: str, secrets: DaySecrets, today: Callable[[], datetime.date], origins: OriginRecorder
+    ) -> None:
+        self.sp = sp
+        self._secrets = secrets
+        self._today = today
+        self._origins = origins
+
+    def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
+        """Select the next block's entries; None if none is ready. but: rows already in a block."""
+        day, sealed = self._today(), list[_Sealed]()
+        missing, held = dict[PartyPair, None](), set[str]()
+        for row in _waiting(connection):
+            if row.id in but or row.sender in held:
+                continue
+            if row.sender and not self._secrets.acts_for(row.sender):
+                continue  # the delegation has ended, or is still to come: it waits, and holds up nobody
+            if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
+                if sealed:
+                    break
+                return BlockContents((row.body,), (row.id,))
+            found = self._sealed(row, day)
+            if found is None:
+                missing[row.broker, row.investor] = None
+                held.add(row.sender)  # an institution's messages do not overtake one another
+            else:
+                sealed.append(found)
+            if len(sealed) == ENTRIES_PER_BLOCK_MAX:
+                break
+        sealed = self._attestations_first(connection, day, sealed, but)
+        made = [self._secrets.create_entry(*relationship, day) for relationship in missing]
+        carried = (one.carried for one in sealed if one.carried is not None)
+        entries = [
+            *(encode_entry(entry) for entry in made if entry),
+            *self._origins.build_entries(connection, carried),  # also of some that the block has no room for
+            *(one.entry for one in sealed),
+        ]
+        count = count_fitting_entries(entries)
+        ids = tuple(one.id for one in sealed[: max(0, count - len(entries) + len(sealed))])
+        is_followed = bool(ids) and not missing and all(one.is_followed for one in sealed)
+        return BlockContents(tuple(entries[:count]), ids, is_followed) if entries else None
+
+    def _attestations_first(
+        self, connection: sqlite3.Connection, day: datetime.date, sealed: list[_Sealed], but: Collection[int]
+    ) -> list[_Sealed]:
+        """The same behind the attestations that wait, wherever they stand: a full block has room for them."""
+        others = {one.id: one for one in sealed}
+        rows = (_Row(*row) for row in fetch_all(connection, _ATTESTATIONS, ENTRIES_PER_BLOCK_MAX))
+        first = [others.pop(row.id, None) or self._sealed(row, day) for row in rows if row.id not in but]
+        return [*filter(None, first), *others.values()]
+
+    def _sealed(self, row: _Row, day: datetime.date) -> _Sealed | None:
+        """The entry for a row; None where there is no secret for it yet."""
+        if row.kind == "public":
+            return _Sealed(row.id, row.body, is_followed=row.body[1:2] in _CHANGES_NOTHING)
+        if row.kind in _OF_ENTRIES:
+            secret = self._secrets.by_id(row.key_id)
+            assert secret is not None, "what is attested was opened with a secret that is still there"
+            entry = encode_entry(encrypt_entry(secret, self.sp, row.body, _OF_ENTRIES[row.kind]))
+            return _Sealed(row.id, entry)
+        secret = self._secrets.current_secret(row.broker, row.investor, day)
+        if secret is None:
+            return None
+        if row.kind in _BESIDE:
+            return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body, _BESIDE[row.kind])))
+        carried = CarriedSubmission(row.sender, row.broker, row.investor, secret.day, row.body)
+        return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body)), carried)
+
+
+def _waiting(connection: sqlite3.Connection) -> Iterator[_Row]:
+    after = 0
+    while rows := fetch_all(connection, _AFTER, after, ENTRIES_PER_BLOCK_MAX):
+        yield from (_Row(*row) for row in rows)
+        after = rows[-1][0]
+
+
+def queue_public(connection: sqlite3.Connection, entry: Entry) -> None:
+    """Queue a ledger entry that is public or already encrypted."""
+    kind = "act" if isinstance(entry, ActEntry) else "public"
+    connection.execute(
+        "INSERT INTO outbox (kind, body, sender) VALUES (?, ?, '')", (kind, encode_entry(entry))
+    )
+
+
+def is_queued(connection: sqlite3.Connection, entry: Entry) -> bool:
+    """Return whether a public entry is already in the outbox."""
+    body = encode_entry(entry)
+    return bool(fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = '' AND body = ? LIMIT 1", body))
+
+
+def has_more_than(connection: sqlite3.Connection, sender: str, count: int) -> bool:
+    """Return whether an institution has more than `count` rows in the outbox."""
+    return bool(
+        fetch_all(connection, "SELECT 1 FROM outbox WHERE sender = ? LIMIT 1 OFFSET ?", sender, count)
+    )
+
+
+def queue_submission(
+    connection: sqlite3.Connection, plaintext: bytes, sender: str, broker: str, investor: str
+) -> None:
+    """Queue a submission, in canonical bytes, of `sender`, who is one of the two parties."""
+    connection.execute(
+        "INSERT INTO outbox (kind, body, sender, broker, investor) VALUES ('submission', ?, ?, ?, ?)",
+        (plaintext, sender, broker, investor),
+    )
+
+
+def queue_casework(
+    connection: sqlite3.Connection, kind: str, content: bytes, sender: str, broker: str, investor: str
+) -> None:
+    """Queue a trade note (kind "word") or a user action (kind "deed") of `sender` for the ledger.
+
+    broker, investor: who can read it; both are the sender if only its own providers may.
+    """
+    query = "INSERT INTO outbox (kind, body, sender, broker, investor) VALUES (?, ?, ?, ?, ?)"
+    connection.execute(query, (kind, content, sender, broker, investor))
+
+
+def queue_custodian(connection: sqlite3.Connection, sender: str, content: bytes) -> None:
+    """Queue a custodian's response to `sender`, readable only by that institution's providers."""
+    connection.execute(
+        "INSERT INTO outbox (kind, body, sender, broker, investor) VALUES ('custodian', ?1, ?2, ?2, ?2)",
+        (content, sender),
+    )
+
+
+def queue_attestation(
+    connection: sqlite3.Connection, plaintext: bytes, key_id: bytes, kind: str = "attestation"
+) -> None:
+    """Queue an attestation about what was sealed with the secret of `key_id`. kind: or "standing"."""
+    connection.execute(
+        "INSERT INTO outbox (kind, body, sender, key_id) VALUES (?, ?, '', ?)", (kind, plaintext, key_id)
+    )
+
+
+def serialize_submission(submission: Submission) -> tuple[bytes, tuple[str, ...]]:
+    """Return a submission's canonical bytes and the digests of its messages."""
+    messages = [canonical_bytes(message) for message in submission.messages]
+    rest = canonical_bytes(submission, "messages")
+    return b'{"messages":[%b],%b' % (b",".join(messages), rest[1:]), tuple(map(digest_of_bytes, messages))
+
+
+class OwnSubmissionCache:
+    """Cache of this node's parsed submissions, keyed by their exact bytes. Writer thread only."""
+
+    def __init__(self) -> None:
+        self._kept: dict[bytes, ReadSubmission] = {}
+
+    def add(self, plaintext: bytes, submission: Submission, digests: Sequence[str]) -> None:
+        """Cache a submission that was put into the outbox, evicting the oldest beyond KEPT_MAX."""
+        self._kept[plaintext] = ReadSubmission(submission, tuple(digests))
+        if len(self._kept) > KEPT_MAX:
+            del self._kept[next(iter(self._kept))]
+
+    def take(self, plaintext: bytes) -> ReadSubmission | None:
+        """Remove and return the cached submission with exactly these bytes, or None."""
+        return self._kept.pop(plaintext, None)
+
+
+def remove_rows(connection: sqlite3.Connection, rows: Collection[int]) -> list[bytes]:
+    """Remove rows that are on the ledger, and return the submissions among them."""
+    query = "DELETE FROM outbox WHERE id IN (SELECT value FROM json_each(?)) RETURNING kind, body"
+    return [
+        body for kind, body in fetch_all(connection, query, json.dumps(list(rows))) if kind == "submission"
+    ]
+
+
+def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
+    """Remove the submissions that a block of `sp` has already put on the ledger."""
+    query = """DELETE FROM outbox WHERE kind = 'submission'
+        AND CAST(body AS TEXT) IN (SELECT submission FROM said WHERE sp = ?)"""
+    connection.execute(query, (sp,))
+
+
+def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
+    """Remove the attestations queued under these day secrets, also from unconfirmed blocks' row lists."""
+    detach_rows(connection, key_ids)
+    connection.executemany("DELETE FROM outbox WHERE key_id = ?", [(key_id,) for key_id in key_ids])
+
+
+def remove_all(connection: sqlite3.Connection) -> None:
+    """Empty the outbox, for a benchmark that runs without a ledger."""
+    connection.execute("DELETE FROM outbox")

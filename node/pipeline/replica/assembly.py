@@ -1,0 +1,147 @@
+"""Wire together the components that apply the ledger to a store, for a running node and for audits."""
+
+import asyncio
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime, time
+from functools import partial
+from zoneinfo import ZoneInfo
+
+from node.consortium.encryption.day_secrets import DaySecrets
+from node.consortium.encryption.document_store import DocumentStore
+from node.consortium.encryption.self_encryption import SelfCipher
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.ledger_time import (
+    MicrosecondClock,
+    machine_clock,
+    to_local_time,
+    to_microseconds,
+)
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.worker_process import Worker
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.ledger import Ledger
+from node.core.store.set_aside import clear_other_alarms
+from node.core.store.store import Store
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import Client
+from node.pipeline.contracts.attester import Attester
+from node.pipeline.contracts.deferral import DeferralQueue
+from node.pipeline.contracts.finality import FinalityTracker
+from node.pipeline.contracts.records import MatchStateCache
+from node.pipeline.contracts.submissions import SubmissionProcessor
+from node.pipeline.contracts.versions import MatchingVersion, VersionSelector, installed_contracts
+from node.pipeline.inbound.client_changes import separate_client_data
+from node.pipeline.match_workers.pool import MatchWorkerPool
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.block_builder import BlockKey
+from node.pipeline.publishing.origins import OriginRecorder
+from node.pipeline.replica.checkpoints import CheckpointHandler
+from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
+from node.pipeline.replica.governance import GovernanceHandler
+from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
+from node.pipeline.replica.shredding import Shredding
+from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.trade_notes.recorder import CaseworkRecorder
+
+TAKEN_UP_MAX = 500  # of what has waited, in one transaction
+PASSED_OVER_MAX = 5_000  # blocks that are looked through in one
+
+
+MakeHandlers = Callable[[str, NetworkState, KeyRing, DeliveryRouter], EntryHandlers]
+
+
+async def build_replica(
+    settings: NodeSettings,
+    network: Network,
+    ring: KeyRing,
+    store: Store,
+    ledger: Ledger,
+    *,
+    changed: asyncio.Event,
+    watcher: Watcher = lambda _, __: None,
+    make_handlers: MakeHandlers | None = None,
+    judges: Sequence[Worker] = (),
+) -> tuple[dict[str, Client], DeliveryRouter, EntryHandlers, Replica]:
+    """Build the clients, delivery queue, entry handlers and replica, and apply deferred entries."""
+    register = NetworkState(network)
+    known = await store.write(lambda connection: load_network_state(connection, network).now)
+    clients = {c.name: build_client(c, known, settings.provider_bic) for c in settings.clients}
+    await store.write(partial(separate_client_data, clients=clients))
+    deliveries = DeliveryRouter(settings.sp, clients, register.id.hex())
+    handlers = (make_handlers or build_handlers)(settings.sp, register, ring, deliveries)
+    application = EntryApplier(handlers, looks_ahead=True)
+    await store.write(clear_other_alarms)
+    await store.write(application.load_stored)
+    while await store.write(partial(application.apply_deferred, count=TAKEN_UP_MAX)):
+        pass
+    while await store.write(partial(application.apply_skipped, count=PASSED_OVER_MAX)):
+        pass
+    replica = Replica(
+        sp=settings.sp,
+        register=register,
+        store=store,
+        ledger=ledger,
+        application=application,
+        changed=changed,
+        progress=CatchUpReporter(watcher),
+        judges=MatchWorkerPool(judges, register, deliveries) if judges else None,
+    )
+    today = make_business_date_clock(network, machine_clock)()
+    midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
+    origins = OriginRecorder(SelfCipher(register.id, settings.sp, ring))
+    replica.own.read_origins(origins, to_microseconds(midnight))
+    deliveries.begin(today, lambda: replica.own.is_restoring)
+    return clients, deliveries, handlers, replica
+
+
+def build_handlers(
+    sp: str,
+    register: NetworkState,
+    ring: KeyRing,
+    deliveries: DeliveryRouter,
+    contracts: Mapping[str, MatchingVersion] | None = None,
+) -> EntryHandlers:
+    """Build the handlers of ledger entries. contracts: by id; defaults to those of this release."""
+    keys = ring.keys
+    secrets = DaySecrets(sp, register, ring)
+    records = MatchStateCache()
+    deliveries.set_record_source(records.get)
+    instructing = SettlementInstructor(register, deliveries)
+    results = FinalityTracker(
+        sp=sp,
+        register=register,
+        secrets=secrets,
+        institutions=frozenset(keys.institutions),
+        deliveries=deliveries,
+        records=records,
+        instructing=instructing,
+    )
+    submissions = SubmissionProcessor(register, results, deliveries, records)
+    versions = VersionSelector(register.contracts, installed_contracts() if contracts is None else contracts)
+    deferral = DeferralQueue(register.contracts, versions)
+    documents = DocumentStore(register, ring)
+    casework = CaseworkRecorder(register, secrets.own)
+    custodians = CustodianResponseHandler(register, secrets.own, instructing)
+    shredding = Shredding(register, secrets, submissions, keys, (casework, custodians))
+    return EntryHandlers(
+        register=register,
+        secrets=secrets,
+        documents=documents,
+        deferral=deferral,
+        governance=GovernanceHandler(register, secrets, shredding, deferral),
+        checkpoints=CheckpointHandler(sp, register, BlockKey(sp, register, ring.signing)),
+        submissions=submissions,
+        results=results,
+        attesting=Attester(sp, register, secrets, keys),
+        casework=casework,
+        custodians=custodians,
+        instructing=instructing,
+    )
+
+
+def make_business_date_clock(network: Network, clock: MicrosecondClock) -> Callable[[], date]:
+    """Return a function that gives the current date in the network's time zone."""
+    return lambda: to_local_time(clock(), network.time_zone).date()

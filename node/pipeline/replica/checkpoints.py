@@ -1,0 +1,161 @@
+"""Sign checkpoints of this node's ledger state, and compare those that other members have signed.
+
+A node signs after new traffic. It picks a size that another member has signed if that covers all the traffic,
+so that one checkpoint gathers several signatures; otherwise its own size.
+"""
+
+import sqlite3
+import time
+
+import structlog
+
+from adapters.messages import CodedText
+from node.consortium.network_state.state import NetworkState
+from node.core.base.log_throttle import ThrottledLog
+from node.core.ledger.checkpoint import (
+    Checkpoint,
+    CheckpointInvalidError,
+    cosigner,
+    network_origin,
+    parse_checkpoint,
+    sign_checkpoint,
+    verify_member_cosignature,
+)
+from node.core.ledger.entry import CheckpointEntry
+from node.core.ledger.tree import root
+from node.core.store import archive_table
+from node.core.store.alarms import clear_alarm, is_alarm_active, raise_alarm
+from node.core.store.store import fetch_all, read_setting, save_setting
+from node.pipeline.publishing.block_builder import BlockKey
+from node.pipeline.publishing.outbox import queue_public
+
+ENTRIES_PER_CHECKPOINT = 1_000
+
+log = structlog.get_logger(__name__)
+_lines = ThrottledLog(log)
+
+
+class CheckpointHandler:
+    """Signs this node's ledger checkpoints and verifies other members'. Writer thread only."""
+
+    def __init__(self, sp: str, register: NetworkState, key: BlockKey) -> None:
+        self._sp = sp
+        self._register = register
+        self._key = key
+        self._origin = network_origin(register.genesis.name, register.id)
+        self._queued = 0
+        self._traffic = 0
+
+    def load_stored(self, connection: sqlite3.Connection) -> None:
+        """Load from the store the ledger size that the next checkpoint must cover."""
+        self._traffic = int(read_setting(connection, "traffic") or 0)
+
+    def seen(self, position: int) -> None:
+        """Note an entry other than a checkpoint, which the next checkpoint must cover."""
+        self._traffic = position + 1
+
+    def finish(self, connection: sqlite3.Connection) -> None:
+        """Store the size that the next checkpoint must cover, in the batch's transaction."""
+        save_setting(connection, "traffic", str(self._traffic))
+
+    def take(
+        self, connection: sqlite3.Connection, sp: str, position: int, block_first: int, entry: CheckpointEntry
+    ) -> None:
+        """Record a provider's checkpoint, and raise an alarm if it differs from this node's ledger."""
+        try:
+            said, signed = self._opened(entry.note, sp)
+        except CheckpointInvalidError as error:
+            _lines.warning("checkpoint passed over", position=position, sp=sp, fault=str(error))
+            if sp == self._sp:  # signed with a key that has been replaced since: it is signed anew
+                self._queued = 0
+            return
+        agrees = said.size <= block_first and said == self._own(connection, said.size)
+        connection.execute(
+            "INSERT INTO checkpoint VALUES (?, ?, ?, ?, ?)", (position, sp, said.size, signed, agrees)
+        )
+        if not agrees:
+            text = CodedText("alarm_diverged", sp=sp, size=said.size, position=position)
+            raise_alarm(connection, f"diverged/{sp}", text)
+        elif is_alarm_active(connection, f"diverged/{sp}") and self._covers_differences(
+            connection, sp, said.size
+        ):
+            clear_alarm(connection, f"diverged/{sp}")
+
+    def _covers_differences(self, connection: sqlite3.Connection, sp: str, size: int) -> bool:
+        """Whether an SP has signed another ledger before, and now the same as this node's beyond all of that.
+
+        One root stands for all entries below it: its node has been restored since.
+        """
+        row = connection.execute(
+            "SELECT MAX(size) FROM checkpoint WHERE sp = ? AND agrees = 0", (sp,)
+        ).fetchone()
+        return row[0] is not None and size > row[0]
+
+    def _opened(self, note: bytes, sp: str) -> tuple[Checkpoint, int]:
+        """The checkpoint that `sp` has signed, and when it says it did, in seconds since 1970."""
+        said, signatures = parse_checkpoint(note)
+        if said.origin != self._origin or len(signatures) != 1 or cosigner(said, signatures[0]) != sp:
+            raise CheckpointInvalidError(
+                "not one signature, of the SP whose block it is in, for this network"
+            )
+        key = self._register.signing_keys.get(sp)
+        if key is None:
+            raise CheckpointInvalidError("not of a member, since an act before it in the same block")
+        return said, verify_member_cosignature(said, signatures[0], sp, key)
+
+    def is_due(self, connection: sqlite3.Connection) -> bool:
+        """Whether there is traffic that this node has not signed, or a size that needs its signature.
+
+        Nodes that sign at the same moment sign different sizes: then all sign the largest.
+        """
+        own = max(self._queued, signed_size(connection, self._sp))
+        if self._traffic > own:
+            return True
+        sizes = fetch_all(
+            connection,
+            "SELECT size, COUNT(DISTINCT sp) FROM checkpoint WHERE agrees = 1 AND size >= ? GROUP BY size",
+            self._traffic,
+        )
+        largest = max((size for size, _ in sizes), default=0)
+        has_majority = any(2 * signed > len(self._register.now.members) for _, signed in sizes)
+        return largest > own and not has_majority
+
+    def is_overdue(self, connection: sqlite3.Connection) -> bool:
+        """Return whether so many entries are unsigned that a checkpoint is due at once."""
+        return self._traffic - max(self._queued, signed_size(connection, self._sp)) >= ENTRIES_PER_CHECKPOINT
+
+    def sign(self, connection: sqlite3.Connection) -> None:
+        """Queue a checkpoint if one is due."""
+        key = self._key.now()
+        if key is None or not self.is_due(connection):
+            return
+        size = self._others(connection) or archive_table.count_entries(connection)
+        checkpoint = self._own(connection, size)
+        assert checkpoint is not None, "the end of a block has a state"
+        queue_public(
+            connection, CheckpointEntry(sign_checkpoint(checkpoint, self._sp, key, int(time.time())))
+        )
+        self._queued = size
+
+    def _own(self, connection: sqlite3.Connection, size: int) -> Checkpoint | None:
+        """What this node says of a size; None where no block ends there."""
+        row = connection.execute(
+            "SELECT first + entries, state FROM archive WHERE first < ?"
+            " ORDER BY first DESC, entries DESC LIMIT 1",
+            (size,),
+        ).fetchone()
+        if row is None or row[0] != size:
+            return None
+        return Checkpoint(self._origin, size, root(connection, size), row[1])
+
+    def _others(self, connection: sqlite3.Connection) -> int | None:
+        """The largest size that another has signed rightly and that covers all traffic."""
+        row = connection.execute(
+            "SELECT MAX(size) FROM checkpoint WHERE agrees = 1 AND size >= ?", (self._traffic,)
+        ).fetchone()
+        return int(row[0]) if row[0] is not None else None
+
+
+def signed_size(connection: sqlite3.Connection, sp: str) -> int:
+    """Return the largest ledger size that an SP has signed; 0 if it has signed none."""
+    return int(connection.execute("SELECT MAX(size) FROM checkpoint WHERE sp = ?", (sp,)).fetchone()[0] or 0)

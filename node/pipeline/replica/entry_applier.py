@@ -1,0 +1,476 @@
+"""Apply ledger entries to the store by dispatching each kind to its handler.
+
+A node applies what its keys can decrypt and skips the rest. All nodes that can read an entry reach the same
+outcomes.
+"""
+
+import datetime
+import sqlite3
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+import structlog
+
+from node.consortium.encryption.cipher import FIRST, DaySecret, EncryptionError, decrypt_entry
+from node.consortium.encryption.day_secrets import DaySecrets, PartyPair, secret_parties
+from node.consortium.encryption.document import DocumentKind, PrivateDocument
+from node.consortium.encryption.document_store import DocumentStore, is_internal_document
+from node.consortium.network_state.ledger_time import to_local_time
+from node.consortium.network_state.rules_history import rules_alarm_key
+from node.consortium.network_state.state import NetworkState
+from node.core.base.log_throttle import ThrottledLog
+from node.core.ledger.block import Block
+from node.core.ledger.entry import (
+    ActEntry,
+    CheckpointEntry,
+    DayKeysEntry,
+    DocumentEntry,
+    EntryInvalidError,
+    EntryKind,
+    GrantEntry,
+    KeyEntry,
+    OriginEntry,
+    RetireEntry,
+    SealedEntry,
+    TimeEntry,
+    UnknownEntry,
+    decode_entry,
+)
+from node.core.store.alarms import clear_alarm, is_alarm_active
+from node.core.store.archive_table import count_entries
+from node.core.store.set_aside import WorkItem
+from node.core.store.store import read_setting
+from node.pipeline.contracts.attestation import AttestationInvalidError
+from node.pipeline.contracts.attester import Attester
+from node.pipeline.contracts.deferral import DeferralQueue, DeferredEntry
+from node.pipeline.contracts.finality import FinalityTracker
+from node.pipeline.contracts.matcher import DecryptedEntry
+from node.pipeline.contracts.submissions import SubmissionProcessor
+from node.pipeline.contracts.versions import MatchingVersion
+from node.pipeline.match_workers.batch import NOTHING, store_rows
+from node.pipeline.match_workers.recording_connection import LeftToWriterError, Statement
+from node.pipeline.publishing.publisher import RESTORING
+from node.pipeline.replica.checkpoints import CheckpointHandler
+from node.pipeline.replica.destroyed_days import DestroyedDayJudgements
+from node.pipeline.replica.failed_entries import apply_or_set_aside
+from node.pipeline.replica.governance import GovernanceHandler
+from node.pipeline.replica.skipped_entries import (
+    ArchivedSealedEntry,
+    RescanRange,
+    find_matched_end,
+    iter_rescan_blocks,
+    iter_sealed_entries,
+    list_granted_keys,
+    load_entry,
+    load_rescan_range,
+    store_rescan_range,
+)
+from node.pipeline.settlement import ssi
+from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.trade_notes.recorder import CaseworkRecorder
+
+EVERYTHING = 2**63 - 1
+_BESIDE = (EntryKind.WORD, EntryKind.DEED)
+_BY_WRITER = (EntryKind.STANDING, EntryKind.CUSTODIAN)
+
+log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class EntryHandlers:
+    """The components that handle the different kinds of ledger entry."""
+
+    register: NetworkState
+    secrets: DaySecrets
+    documents: DocumentStore
+    deferral: DeferralQueue
+    governance: GovernanceHandler
+    checkpoints: CheckpointHandler
+    submissions: SubmissionProcessor
+    results: FinalityTracker
+    attesting: Attester
+    casework: CaseworkRecorder
+    custodians: CustodianResponseHandler
+    instructing: SettlementInstructor
+
+
+@dataclass(frozen=True, slots=True)
+class EntryPlace:
+    """Location of a ledger entry: provider, position, and its block's first position and day.
+
+    time: ledger time (node.consortium.network_state.ledger_time), in microseconds.
+    """
+
+    sp: str
+    position: int
+    block_first: int
+    day: datetime.date
+    time: int
+
+
+class EntryApplier:
+    """Applies ledger entries to the store. Writer thread only.
+
+    is_live: it has caught up. judged: the match workers' rows for the current batch. looks_ahead: entries
+    that depend on an unreadable destroyed day wait until all other members' judgements are read.
+    """
+
+    def __init__(self, handlers: EntryHandlers, *, looks_ahead: bool = False) -> None:
+        self._handlers = handlers
+        self._looks_ahead = looks_ahead
+        self._destroyed_days = DestroyedDayJudgements(handlers.register, handlers.secrets)
+        self._has_gaps: dict[PartyPair, bool] = {}
+        self._zone = handlers.register.genesis.time_zone
+        self._lines = ThrottledLog(log)
+        self._size = 0
+        self.is_live = False
+        self.judged = NOTHING
+
+    @property
+    def register(self) -> NetworkState:
+        """The current network state."""
+        return self._handlers.register
+
+    def load_stored(self, connection: sqlite3.Connection) -> None:
+        """Load every handler's state from the store. Raises SecretsUnreadableError."""
+        self._handlers.governance.load_stored(connection)
+        self._handlers.secrets.load(connection)
+        self._handlers.documents.load(connection)
+        self._handlers.checkpoints.load_stored(connection)
+        self._handlers.deferral.load_stored(connection)
+        self._size = count_entries(connection)
+        self._handlers.deferral.update_alarms(connection, self._size)
+        self._judge_again(connection)
+
+    def apply_block(self, connection: sqlite3.Connection, first: int, block: Block, time: int) -> None:
+        """Apply the entries of a block, the first of which stands at `first`. time: of the ledger."""
+        day = get_block_day(block, self._zone)
+        judged, opened = list[Statement](), list[DecryptedEntry]()  # of entries that follow each other
+        for position, raw in enumerate(block.entries, first):
+            place = EntryPlace(block.sp, position, first, day, time)
+            if (rows := self.judged.of_entries.get(position)) is not None:
+                judged += rows
+            elif not self.judged.of_entries and (one := self._submission(place, raw)) is not None:
+                opened.append(one)
+            else:
+                self._keep(connection, judged, opened)
+                self._apply_or_pass(connection, place, raw)
+                continue
+            self._handlers.checkpoints.seen(position)
+        self._keep(connection, judged, opened)
+        self._size = first + len(block.entries)
+
+    def apply_deferred(self, connection: sqlite3.Connection, count: int = EVERYTHING) -> int:
+        """Apply up to `count` deferred entries that are now ready, and return how many."""
+        done = 0
+        for waiting, contract in self._handlers.deferral.pop_ready(connection, count):
+            if waiting.institution is not None and waiting.day is not None:
+                shredded = (waiting.position, waiting.institution, waiting.day)
+                self._handlers.governance.shred_now(connection, *shredded, contract)
+            else:
+                self._open_waiting(connection, waiting, contract)
+            done += 1
+        if done:
+            log.info("what has waited is decided", entries=done)
+            self._handlers.submissions.finish(connection)
+            self._handlers.deferral.update_alarms(connection, self._size)
+        return done
+
+    def retry_entry(self, connection: sqlite3.Connection, item: WorkItem) -> None:
+        """Apply an entry that was set aside."""
+        position = int(item.key)
+        block, time, raw = load_entry(connection, position)
+        entry, day = decode_entry(raw), get_block_day(block, self._zone)
+        assert isinstance(entry, SealedEntry), "no other entry is set aside"
+        self._take_sealed(connection, EntryPlace(block.sp, position, position, day, time), entry)
+
+    def apply_skipped(self, connection: sqlite3.Connection, count: int) -> bool:
+        """Apply entries that an older release skipped, in `count` blocks; return whether more remain.
+
+        Members upgrade one by one, so the archive may hold notes from those that upgraded first.
+        """
+        left = load_rescan_range(connection)
+        if left is None:
+            return False
+        upto = min(left.after + count, left.upto)
+        for block, first, time in iter_rescan_blocks(connection, left.after, upto):
+            day = get_block_day(block, self._zone)
+            for position, raw in enumerate(block.entries, first):
+                with suppress(EntryInvalidError, EncryptionError):
+                    entry = decode_entry(raw)
+                    if isinstance(entry, KeyEntry) and entry.kind is EntryKind.OWN_KEY:
+                        self._handlers.secrets.own.apply_key_entry(connection, entry, position, block.sp)
+                    elif isinstance(entry, DocumentEntry):
+                        own = self._handlers.documents.take(
+                            connection, position, block.sp, entry, is_internal_document
+                        )
+                        if own is not None:
+                            self._take_own(connection, position, own)
+                    elif isinstance(entry, SealedEntry) and entry.kind >= EntryKind.WORD:
+                        place = EntryPlace(block.sp, position, first, day, time)
+                        self._take_sealed(connection, place, entry)
+        store_rescan_range(connection, RescanRange(upto, left.upto))
+        return upto < left.upto
+
+    def select_for_worker(self, position: int, raw: bytes) -> tuple[SealedEntry, DaySecret] | None:
+        """Return an entry and its secret if a match worker can apply it, otherwise None.
+
+        Raises LeftToWriterError if the writer has to apply the entry's whole batch.
+        """
+        handlers = self._handlers
+        try:
+            entry = decode_entry(raw)
+        except EntryInvalidError:
+            return None
+        if isinstance(entry, CheckpointEntry | TimeEntry | OriginEntry | UnknownEntry):
+            return None
+        if not isinstance(entry, SealedEntry) or entry.kind in _BY_WRITER:
+            raise LeftToWriterError(type(entry).__name__)
+        secret = handlers.secrets.for_entry(entry)
+        if entry.kind in _BESIDE or secret is None:
+            return None
+        sides = (secret.broker, secret.investor)
+        if not self._is_readable(sides):
+            return None
+        waits = handlers.deferral.is_held(*sides) or handlers.deferral.contract(position) is None
+        if waits or handlers.secrets.has_gaps(*sides):
+            raise LeftToWriterError("it rests on what judges do not have")
+        return entry, secret
+
+    def state_token(self) -> object:
+        """Return a token that changes when the writer alters, off the ledger, state that workers use."""
+        return self._handlers.results.state_token
+
+    def begin_live(self, connection: sqlite3.Connection) -> None:
+        """Mark the node as caught up, and match the entries that had to wait for that."""
+        waited = self._looks_ahead and not self.is_live
+        self.is_live = True
+        if waited:
+            for sides in sorted(self._readable()):
+                if self._handlers.secrets.has_gaps(*sides):
+                    self._catch_up_on(connection, self._size, sides, were_read=True)
+            self._handlers.submissions.finish(connection)
+
+    def finish(self, connection: sqlite3.Connection) -> None:
+        """Write the state after a batch of entries, in the transaction that archives them."""
+        if self.judged.of_entries:
+            store_rows(connection, self.judged.state)
+            self._handlers.submissions.forget_records()
+            self.judged = NOTHING
+        self._handlers.submissions.finish(connection)
+        self._handlers.checkpoints.finish(connection)
+        self._handlers.deferral.update_alarms(connection, self._size)
+        if self.is_live:
+            self._handlers.attesting.attest(connection)
+            if self._handlers.checkpoints.is_overdue(connection):
+                self._handlers.checkpoints.sign(connection)
+
+    def state(self) -> bytes:
+        """Return the 32-byte digest of the network state."""
+        return self._handlers.register.digest()
+
+    def _submission(self, place: EntryPlace, raw: bytes) -> DecryptedEntry | None:
+        """The submission in an entry, if it can be decided now; all else is left to `_apply`."""
+        with suppress(EntryInvalidError, EncryptionError):
+            entry, contract = decode_entry(raw), self._handlers.deferral.contract(place.position)
+            if not isinstance(entry, SealedEntry) or entry.kind is not EntryKind.SEALED:
+                return None
+            secret = self._handlers.secrets.for_entry(entry)
+            if contract and secret and self._is_readable((secret.broker, secret.investor)):
+                at, plaintext = to_local_time(place.time, self._zone), decrypt_entry(entry, secret, place.sp)
+                return DecryptedEntry(place.sp, place.position, at, plaintext, secret, contract)
+        return None
+
+    def _keep(
+        self, connection: sqlite3.Connection, judged: list[Statement], opened: list[DecryptedEntry]
+    ) -> None:
+        """Keep what was gathered, and begin anew. A batch has either rows of judges or submissions."""
+        store_rows(connection, judged)
+        self._handlers.submissions.take(connection, self._handlers.deferral, opened)
+        judged.clear()
+        opened.clear()
+
+    def _apply_or_pass(self, connection: sqlite3.Connection, place: EntryPlace, raw: bytes) -> None:
+        try:
+            self._apply(connection, place, raw)
+        except (AttestationInvalidError, EntryInvalidError, EncryptionError) as error:
+            self._lines.warning("entry passed over", position=place.position, sp=place.sp, reason=str(error))
+
+    def _apply(self, connection: sqlite3.Connection, place: EntryPlace, raw: bytes) -> None:
+        handlers = self._handlers
+        entry = decode_entry(raw)
+        if isinstance(entry, CheckpointEntry):
+            handlers.checkpoints.take(connection, place.sp, place.position, place.block_first, entry)
+            return
+        handlers.checkpoints.seen(place.position)
+        match entry:
+            case SealedEntry():
+                take = partial(self._take_sealed, connection, place, entry)
+                apply_or_set_aside(connection, entry.kind, place.position, take)
+            case KeyEntry(kind=EntryKind.OWN_KEY):
+                handlers.secrets.own.apply_key_entry(connection, entry, place.position, place.sp)
+            case KeyEntry() | GrantEntry() | DocumentEntry():
+                self._learn(connection, place, entry)
+            case ActEntry():
+                handlers.governance.take(connection, place.sp, place.position, place.day, entry.act)
+                self._has_gaps.clear()
+                if handlers.deferral.is_waiting:
+                    self.apply_deferred(connection)
+            case DayKeysEntry():
+                handlers.governance.store_day_keys(connection, place.sp, entry)
+            case RetireEntry():
+                self._retire(connection, place.sp, entry.key_id)
+            case TimeEntry():
+                pass  # its block's time is counted already, and that there is something to sign
+
+    def _take_sealed(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
+        if entry.kind is EntryKind.DEED:
+            self._handlers.casework.store_action(connection, place.sp, place.position, entry)
+            return
+        if entry.kind is EntryKind.CUSTODIAN:
+            self._handlers.custodians.take(connection, place.position, place.sp, entry)
+            return
+        secret = self._handlers.secrets.for_entry(entry)
+        if secret is not None and self._is_readable((secret.broker, secret.investor)):
+            self._open(connection, place, entry, secret)
+
+    def _open(
+        self,
+        connection: sqlite3.Connection,
+        place: EntryPlace,
+        entry: SealedEntry,
+        secret: DaySecret,
+        *,
+        late: bool = False,
+    ) -> None:
+        plaintext = decrypt_entry(entry, secret, place.sp)
+        where = (place.sp, place.position)
+        if entry.kind is EntryKind.ATTESTATION:
+            self._handlers.results.record_attestation(connection, *where, plaintext, secret)
+            return
+        if entry.kind is EntryKind.WORD:
+            self._handlers.casework.store_note(connection, *where, plaintext, secret)
+            return
+        if entry.kind is EntryKind.STANDING:
+            self._destroyed_days.check(connection, *where, plaintext, secret)
+            return
+        contract = self._handlers.deferral.contract(place.position)
+        if contract is None:
+            self._handlers.deferral.defer(connection, place.position, secret.key_id, late=late)
+        else:
+            at = to_local_time(place.time, self._zone)
+            opened = DecryptedEntry(*where, at, plaintext, secret, contract)
+            self._handlers.submissions.take(connection, self._handlers.deferral, [opened], late=late)
+
+    def _open_waiting(
+        self, connection: sqlite3.Connection, waiting: DeferredEntry, contract: MatchingVersion
+    ) -> None:
+        """Take a submission that could be opened when it came."""
+        block, time, raw = load_entry(connection, waiting.position)
+        entry = decode_entry(raw)
+        assert isinstance(entry, SealedEntry), "nothing else waits to be opened"
+        secret = self._handlers.secrets.for_entry(entry)
+        assert secret is not None, "a day is forgotten only after what waits of it"
+        plaintext = decrypt_entry(entry, secret, block.sp)
+        where = (block.sp, waiting.position, to_local_time(time, self._zone))
+        opened = DecryptedEntry(*where, plaintext, secret, contract)
+        self._handlers.submissions.take(connection, self._handlers.deferral, [opened], late=waiting.late)
+
+    def _retire(self, connection: sqlite3.Connection, sp: str, key_id: bytes) -> None:
+        secret = self._handlers.secrets.by_id(key_id)
+        if secret is not None and self._handlers.register.served_by(sp) & {secret.broker, secret.investor}:
+            self._handlers.secrets.retire(connection, key_id)
+
+    def _learn(
+        self, connection: sqlite3.Connection, place: EntryPlace, entry: KeyEntry | GrantEntry | DocumentEntry
+    ) -> None:
+        """Learn what is needed to read; with the last of it, apply all that was sealed till now."""
+        before = self._readable()
+        self._has_gaps.clear()
+        where = (place.position, place.sp)
+        match entry:
+            case DocumentEntry():
+                document = self._handlers.documents.take(connection, *where, entry)
+                if document is not None and is_internal_document(document):
+                    self._take_own(connection, place.position, document)
+                    return
+                learned = (document.broker, document.investor) if document is not None else None
+            case KeyEntry():
+                secret = self._handlers.secrets.apply_key_entry(connection, entry, *where)
+                if secret is not None and secret.previous == FIRST:
+                    return  # nothing can have been sealed before
+                learned = secret_parties(secret)
+            case GrantEntry():
+                learned = secret_parties(self._handlers.secrets.apply_grant(connection, entry, *where))
+        if learned is not None and learned not in before and self._is_readable(learned):
+            self._catch_up_on(connection, place.position, learned)
+
+    def _take_own(self, connection: sqlite3.Connection, position: int, document: PrivateDocument) -> None:
+        """Take what an institution has written for itself."""
+        if document.about is DocumentKind.INSTRUCTING:
+            self._handlers.instructing.take(connection, document)
+        else:
+            ssi.apply_ssi_document(connection, position, document)
+            self._handlers.instructing.retry_incomplete(connection, document.broker)
+
+    def _is_readable(self, relationship: PartyPair) -> bool:
+        """Whether this node has been given all that it takes to judge a relationship."""
+        secrets, agreed = self._handlers.secrets, self._handlers.register.agreed
+        if self._looks_ahead and not self.is_live:
+            if relationship not in self._has_gaps:  # asked for each sealed entry
+                self._has_gaps[relationship] = secrets.has_gaps(*relationship)
+            if self._has_gaps[relationship]:
+                return False
+        return secrets.is_complete(*relationship) and not agreed.missing(*relationship)
+
+    def _readable(self) -> frozenset[PartyPair]:
+        return frozenset(filter(self._is_readable, self._handlers.secrets.complete()))
+
+    def _catch_up_on(
+        self, connection: sqlite3.Connection, position: int, sides: PartyPair, *, were_read: bool = False
+    ) -> None:
+        """Apply what was sealed between two institutions while this node could not judge it.
+
+        were_read: this node could read it when it came.
+        """
+        log.info("a relationship can be judged now", position=position)
+        held = self._handlers.secrets.key_ids(*sides)
+        since, granted = find_matched_end(connection, held), list_granted_keys(connection)
+        has_gaps = self._handlers.secrets.has_gaps(*sides)
+        is_first = not since or read_setting(connection, RESTORING) is not None
+        begin = 0 if is_first else since
+        said = self._destroyed_days.judgements(connection, begin, position, sides) if has_gaps else {}
+        self._handlers.submissions.adopt_judgements(connection, sides, said, since)
+        for one in iter_sealed_entries(connection, since, position):
+            if one.entry.key_id in held:
+                is_new = not since and not were_read
+                self._open_late(connection, one, late=is_new or one.entry.key_id in granted)
+        self._handlers.submissions.deciding.stood = {}
+        if has_gaps and is_first:
+            self._handlers.submissions.finish(connection)
+            self._destroyed_days.mark_unknown(connection, position, sides)
+        clear_alarm(connection, rules_alarm_key(*sides))
+        self._handlers.governance.shred_again(connection, *sides)
+        if self._handlers.deferral.is_waiting:
+            self.apply_deferred(connection)
+
+    def _judge_again(self, connection: sqlite3.Connection) -> None:
+        """Take up what this node could not judge when it ended, and can by its release of now."""
+        for sides in sorted(self._readable()):
+            if is_alarm_active(connection, rules_alarm_key(*sides)):
+                self._catch_up_on(connection, self._size, sides)
+
+    def _open_late(self, connection: sqlite3.Connection, one: ArchivedSealedEntry, *, late: bool) -> None:
+        secret = self._handlers.secrets.for_entry(one.entry)
+        assert secret is not None, "it is held"
+        day = to_local_time(one.time, self._zone).date()
+        then = EntryPlace(one.sp, one.position, one.block_first, day, one.time)
+        with suppress(EncryptionError, AttestationInvalidError):  # passed over then, and now
+            self._open(connection, then, one.entry, secret, late=late)
+
+
+def get_block_day(block: Block, time_zone: str) -> datetime.date:
+    """Return a block's date by its author's timestamp, capped at the calendar's last day."""
+    return to_local_time(block.time, time_zone).date()

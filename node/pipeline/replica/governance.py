@@ -1,0 +1,129 @@
+"""Apply governance acts and announced day keys from the ledger to the store and the network state."""
+
+import datetime
+import sqlite3
+
+import structlog
+
+from adapters.messages import CodedText
+from node.consortium.encryption.day_secrets import DaySecrets
+from node.consortium.network.act import (
+    ActInvalidError,
+    AgreeRules,
+    Delegate,
+    DestroyDay,
+    RemoveMember,
+    ReplaceIdentity,
+    Revoke,
+    decode_act,
+)
+from node.consortium.network_state.replay import load_announced_keys, replay_acts
+from node.consortium.network_state.rules_history import rules_alarm_key
+from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.core.base.log_throttle import ThrottledLog
+from node.core.ledger.entry import DayKeysEntry
+from node.core.store.alarms import clear_alarm, raise_alarm
+from node.pipeline.contracts.deferral import DeferralQueue
+from node.pipeline.contracts.versions import MatchingVersion
+from node.pipeline.replica.shredding import Shredding
+
+log = structlog.get_logger(__name__)
+_lines = ThrottledLog(log)
+
+
+class GovernanceHandler:
+    """Applies governance acts from the ledger. Writer thread only."""
+
+    def __init__(
+        self, register: NetworkState, secrets: DaySecrets, shredding: Shredding, deferral: DeferralQueue
+    ) -> None:
+        self._register = register
+        self._secrets = secrets
+        self._shredding = shredding
+        self._deferral = deferral
+
+    def load_stored(self, connection: sqlite3.Connection) -> None:
+        """Load the stored governance acts and announced keys into the network state."""
+        replay_acts(self._register, connection)
+        load_announced_keys(self._register, connection)
+
+    def take(
+        self, connection: sqlite3.Connection, sp: str, position: int, day: datetime.date, raw: bytes
+    ) -> None:
+        """Record and apply a governance act from a block that provider `sp` built on `day`."""
+        in_effect, fault, act = False, None, None
+        try:
+            act = decode_act(raw)
+            in_effect = self._register.apply(sp, act, position, day)
+        except (ActInvalidError, ActRejectedError) as error:
+            fault = str(error)
+            log.warning("act passed over", position=position, sp=sp, fault=fault)
+        connection.execute(
+            "INSERT INTO act VALUES (?, ?, ?, ?, ?, ?)",
+            (position, sp, day.isoformat(), raw.decode("utf-8", "backslashreplace"), in_effect, fault),
+        )
+        if in_effect and act is not None:
+            log.info("act in effect", position=position, sp=sp, act=act.act)
+            match act:
+                case Delegate() | Revoke() | ReplaceIdentity():
+                    self._secrets.retire_institution(connection, act.institution)
+                case DestroyDay():
+                    self._shred(connection, position, act.institution, act.day)
+                case AgreeRules():
+                    self._miss(connection, act)
+                case RemoveMember():
+                    clear_alarm(connection, f"diverged/{act.sp}")
+                    self._retire_all(connection, act.sp, position)
+
+    def shred_again(self, connection: sqlite3.Connection, *leis: str) -> None:
+        """Repeat these institutions' orders to destroy days, for data that has become readable since."""
+        for lei in leis:
+            for day in self._register.shredded.get(lei, ()):
+                self._shred(connection, self._register.shredded_at(lei, day), lei, day)
+
+    def shred_now(
+        self,
+        connection: sqlite3.Connection,
+        position: int,
+        lei: str,
+        day: datetime.date,
+        contract: MatchingVersion,
+    ) -> None:
+        """Destroy an institution's day, or defer that while one of its relationships is on hold."""
+        if not self._deferral.hold_shred(connection, position, lei, day):
+            self._shredding.take(connection, lei, day, contract)
+
+    def store_day_keys(self, connection: sqlite3.Connection, sp: str, entry: DayKeysEntry) -> None:
+        """Store the public keys that a provider announces for an institution's coming days."""
+        try:
+            for number, key in enumerate(entry.keys):
+                day = entry.first_day + datetime.timedelta(days=number)
+                self._register.announce(sp, entry.delegation, day, key)
+                connection.execute(
+                    "INSERT OR REPLACE INTO announced VALUES (?, ?, ?, ?)",
+                    (sp, entry.delegation, day.isoformat(), key),
+                )
+        except (ActRejectedError, OverflowError) as error:
+            _lines.warning("announced keys passed over", sp=sp, fault=str(error))
+
+    def _shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> None:
+        contract = self._deferral.contract(position)
+        if contract is None:
+            self._deferral.defer_shred(connection, position, lei, day)
+        else:
+            self.shred_now(connection, position, lei, day, contract)
+
+    def _miss(self, connection: sqlite3.Connection, act: AgreeRules) -> None:
+        """Tell people where this node has judged a relationship, and cannot from here on."""
+        sides = (act.broker, act.investor)
+        if self._secrets.is_complete(*sides) and not self._register.agreed.is_known(act):
+            text = CodedText(
+                "alarm_rules_unreadable", broker=act.broker, investor=act.investor, version=act.version
+            )
+            raise_alarm(connection, rules_alarm_key(*sides), text)
+
+    def _retire_all(self, connection: sqlite3.Connection, sp: str, position: int) -> None:
+        """What a member that left at a position could read is sealed with no more."""
+        for institution in self._register.at(position).institutions:
+            if any(d.sp == sp for d in institution.delegations):
+                self._secrets.retire_institution(connection, institution.lei)

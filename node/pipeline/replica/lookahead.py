@@ -1,0 +1,71 @@
+"""Select the entries of a batch that match workers can process, before the batch is stored."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from node.consortium.encryption.cipher import SIZE_CLASS_MIN, DaySecret
+from node.consortium.network_state.ledger_time import LedgerTime
+from node.consortium.network_state.state import NetworkState
+from node.core.ledger.block import BlockInvalidError, open_block
+from node.pipeline.match_workers.batch import MatchOutput, PositionedEntry
+from node.pipeline.match_workers.recording_connection import LeftToWriterError
+from node.pipeline.replica.entry_applier import EntryApplier
+
+WORTH_JUDGING = 8  # entries: fewer are decided sooner by the writer itself
+
+
+class LedgerCursor(NamedTuple):
+    """A point in the ledger: block sequence, size in entries, each provider's last block, and time."""
+
+    sequence: int
+    size: int
+    numbers: Mapping[str, int]
+    time: LedgerTime
+
+
+class WorkerInput(NamedTuple):
+    """A batch's entries for match workers, with their secrets and the cursor after the batch."""
+
+    entries: Sequence[tuple[PositionedEntry, DaySecret]]
+    rests_on: object
+    after: LedgerCursor
+
+
+class WorkerResult(NamedTuple):
+    """Match workers' rows for a batch, valid while the writer's state token equals `rests_on`.
+
+    after: the ledger cursor after the batch.
+    """
+
+    rows: MatchOutput
+    rests_on: object
+    after: LedgerCursor
+
+
+def is_worth_delegating(batch: Sequence[tuple[int, bytes]]) -> bool:
+    """Return whether a batch has enough bytes to hold the fewest entries worth sending to workers."""
+    return sum(len(raw) for _, raw in batch) >= WORTH_JUDGING * SIZE_CLASS_MIN
+
+
+def look_ahead(
+    application: EntryApplier, before: LedgerCursor, batch: Sequence[tuple[int, bytes]]
+) -> WorkerInput | None:
+    """Select a batch's entries for match workers; None if the writer should apply all of it."""
+    register: NetworkState = application.register
+    sequence, size, numbers, time = before.sequence, before.size, dict(before.numbers), before.time.copy()
+    found = list[tuple[PositionedEntry, DaySecret]]()
+    for own, raw in batch:
+        try:
+            block = open_block(raw, register.signing_keys, register.id)
+            if own != sequence + 1 or block.seq != numbers.get(block.sp, 0) + 1:
+                return None  # the writer says what is wrong with it
+            sequence, numbers[block.sp] = own, block.seq
+            now = time.advance(block.sp, block.time, register.signing_keys)
+            for position, entry in enumerate(block.entries, size):
+                if (told := application.select_for_worker(position, entry)) is not None:
+                    found.append((PositionedEntry(position, block.sp, now, told[0]), told[1]))
+        except (BlockInvalidError, LeftToWriterError):
+            return None
+        size += len(block.entries)
+    after = LedgerCursor(sequence, size, numbers, time)
+    return WorkerInput(found, application.state_token(), after) if len(found) >= WORTH_JUDGING else None

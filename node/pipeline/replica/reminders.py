@@ -1,0 +1,95 @@
+"""Submit reminders that make the matching report open trades once ledger time passes a deadline.
+
+State and time alone decide what is due. If ledger time has passed the deadline, a reminder is queued on
+behalf of one party. If only this node's clock has, it first advances ledger time with an entry that every
+member answers with a checkpoint, and repeats that with growing pauses.
+"""
+
+import datetime
+import hashlib
+import sqlite3
+from collections.abc import Iterator
+
+import structlog
+
+from canonical.encoding import canonical_bytes
+from canonical.message import Reminder
+from canonical.submission import Submission
+from node.consortium.network_state.ledger_time import MicrosecondClock, read_ledger_time, to_local_time
+from node.core.ledger.entry import TimeEntry
+from node.core.store.archive_table import count_entries
+from node.pipeline.publishing.outbox import queue_public, queue_submission
+from node.pipeline.replica.entry_applier import EntryHandlers
+
+DAYS_BACK = 7  # trade dates whose deadlines are still told, where nobody could before
+PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 2.0, 600.0
+
+log = structlog.get_logger(__name__)
+
+
+class DeadlineMonitor:
+    """Queues reminders for passed deadlines. clock: the one that times blocks. Writer thread only."""
+
+    def __init__(self, sp: str, handlers: EntryHandlers, clock: MicrosecondClock) -> None:
+        self._sp = sp
+        self._handlers = handlers
+        self._secrets = handlers.secrets
+        self._clock = clock
+        self._said: list[Reminder] = []
+        self._pause = PAUSE_SECONDS_MIN
+        self._silent_until = 0
+
+    def poll(self, connection: sqlite3.Connection) -> bool:
+        """Queue the reminders that are due, and return whether there were new ones."""
+        told, now = read_ledger_time(connection), self._clock()
+        due = list(self._due(connection, told)) if told else []
+        new = [reminder for reminder in due if reminder not in self._said]
+        self._said = due  # those are on their way
+        for reminder in new:
+            self._say(connection, reminder)
+        if not due and told < now and any(True for _ in self._due(connection, now)):
+            self._move_on(connection, now)
+        else:
+            self._pause, self._silent_until = PAUSE_SECONDS_MIN, 0
+        return bool(new)
+
+    def _due(self, connection: sqlite3.Connection, at: int) -> Iterator[Reminder]:
+        """What is due at a time, of the relationships of which this node has all, for a side it acts for."""
+        now = to_local_time(at, self._handlers.register.genesis.time_zone)
+        first, position = now.date() - datetime.timedelta(days=DAYS_BACK), count_entries(connection)
+        contract = self._handlers.deferral.contract(position)
+        if contract is None:  # stopped, or not there: nothing is decided
+            return
+        for reminder in self._handlers.submissions.reminders(connection, contract, position, first, now):
+            broker, investor = _parties(reminder)
+            if self._handlers.deferral.is_held(broker, investor):
+                continue  # what is open of theirs is not known yet
+            if self._secrets.is_complete(broker, investor) and self._sender(broker, investor):
+                yield reminder
+
+    def _say(self, connection: sqlite3.Connection, reminder: Reminder) -> None:
+        broker, investor = _parties(reminder)
+        sender = self._sender(broker, investor)
+        assert sender is not None, "it is not due where this node speaks for nobody"
+        source = hashlib.sha256(canonical_bytes(reminder)).hexdigest()
+        submission = Submission(sender=sender, source=source, messages=(reminder,))
+        queue_submission(connection, canonical_bytes(submission), sender, broker, investor)
+        log.info("a deadline has passed", trade_date=str(reminder.trade_date), at=str(reminder.deadline))
+
+    def _sender(self, broker: str, investor: str) -> str | None:
+        return next((lei for lei in (broker, investor) if self._secrets.acts_for(lei)), None)
+
+    def _move_on(self, connection: sqlite3.Connection, now: int) -> None:
+        """Have ledger time moved on: where most clocks are behind this one, not at every look."""
+        if now < self._silent_until:
+            return
+        queue_public(connection, TimeEntry())
+        self._silent_until = now + int(self._pause * 1_000_000)
+        self._pause = min(2 * self._pause, PAUSE_SECONDS_MAX)
+
+
+def _parties(reminder: Reminder) -> tuple[str, str]:
+    broker, investor = reminder.broker.lei, reminder.investor.lei
+    assert broker is not None, "the contract names both sides by LEI"
+    assert investor is not None, "the contract names both sides by LEI"
+    return broker, investor

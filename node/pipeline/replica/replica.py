@@ -1,0 +1,385 @@
+"""Check, archive and apply each ledger block in order, identically at every node.
+
+One transaction holds the archived blocks, Merkle tree, matching state, outcomes, deliveries and cursor, so a
+crash leaves all of a batch or nothing. An invalid block is archived with its fault and skipped, by the same
+rule at every node. A gap in the sequence stops this node.
+"""
+
+import asyncio
+import hashlib
+import sqlite3
+import time
+from collections.abc import Callable, Sequence
+from contextlib import aclosing
+from dataclasses import dataclass
+from functools import partial
+from typing import NamedTuple
+
+import structlog
+
+from adapters.messages import CodedText
+from node.consortium.network_state.ledger_time import LedgerTime, from_microseconds
+from node.consortium.network_state.state import NetworkState
+from node.core.ledger.block import Block, BlockFault, BlockInvalidError, block_digest, open_block
+from node.core.ledger.ledger import Ledger, LedgerGapError, LedgerUnavailableError
+from node.core.ledger.tree import EMPTY_ROOT, append, entry_leaf, root
+from node.core.store import archive_table
+from node.core.store.alarms import clear_alarm, sync_alarms
+from node.core.store.store import Store, read_setting, save_setting, settings_matching
+from node.pipeline.match_workers.batch import NOTHING
+from node.pipeline.match_workers.pool import MatchWorkerPool
+from node.pipeline.publishing.publisher import BlockReceipt, BlockReceipts, ForeignBlockError, OwnBlockTracker
+from node.pipeline.replica.entry_applier import EntryApplier
+from node.pipeline.replica.invalid_blocks import InvalidBlockHandler
+from node.pipeline.replica.lookahead import (
+    LedgerCursor,
+    WorkerInput,
+    WorkerResult,
+    is_worth_delegating,
+    look_ahead,
+)
+
+SHOWN_EVERY_SECONDS = 2.0
+WORTH_TELLING_BLOCKS = 100
+
+log = structlog.get_logger(__name__)
+
+Watcher = Callable[[int, int], None]
+"""Told the sequence reached and the one to reach."""
+
+Blocks = Sequence[tuple[int, bytes]]
+"""Blocks of the ledger, each with its sequence."""
+
+BATCH_BLOCKS_MAX = 32
+AHEAD_IN_A_ROW_MAX = 8  # batches: the store's log begins anew only when no judge reads
+BATCH_BYTES_MIN = 256 * 1024  # enough to share an fsync; more would hold up what clients send meanwhile
+QUEUE_BLOCKS_MAX = 64
+PAUSE_SECONDS = 0.5
+FOREIGN = "own blocks"  # what the alarm is about
+
+# As long as the state that takes its place: the row, which is as large as its block, is not written anew.
+_STATE_TO_COME = bytes(32)
+
+
+class CatchUpReporter:
+    """Logs a node's progress in catching up with the ledger, and reports each step to `watcher`."""
+
+    def __init__(self, watcher: Watcher = lambda _, __: None) -> None:
+        self._watcher = watcher
+        self._start = self._target = 0
+        self._began = self._shown = 0.0
+
+    def begin(self, start: int, target: int) -> None:
+        """Start tracking the catch-up from block sequence `start` to `target`."""
+        self._start, self._target = start, target
+        self._began = self._shown = time.monotonic()
+        self._watcher(start, target)
+        if target - start >= WORTH_TELLING_BLOCKS:
+            log.info("catching up", blocks=target - start)
+
+    def note(self, sequence: int) -> None:
+        """Report that all blocks up to `sequence` are applied."""
+        if sequence > self._target:
+            return
+        self._watcher(sequence, self._target)
+        now = time.monotonic()
+        if now - self._shown >= SHOWN_EVERY_SECONDS:
+            self._shown = now
+            rate = (sequence - self._start) / (now - self._began)
+            left = self._target - sequence
+            log.info(
+                "catching up",
+                blocks_left=left,
+                blocks_per_second=round(rate),
+                seconds_left=round(left / rate),
+            )
+
+    def end(self, sequence: int) -> None:
+        """Log that the node has caught up, if it was far behind."""
+        blocks = sequence - self._start
+        if blocks >= WORTH_TELLING_BLOCKS:
+            seconds = time.monotonic() - self._began
+            log.info(
+                "caught up",
+                blocks=blocks,
+                seconds=round(seconds, 1),
+                blocks_per_second=round(blocks / seconds),
+            )
+
+
+@dataclass(frozen=True, slots=True)
+class LedgerHead:
+    """The last applied block's sequence, the number of entries, and their Merkle root in hex."""
+
+    sequence: int
+    size: int
+    root: str
+
+
+class Replica:
+    """Reads the ledger into the store. Sets `changed` for new deliveries.
+
+    own: this node's own blocks among what is applied. landings: tells which of them are in the archive.
+    caught_up: set once all is applied that was on the ledger when this node started. reached: the last
+    sequence that is applied.
+    """
+
+    def __init__(
+        self,
+        *,
+        sp: str,
+        register: NetworkState,
+        store: Store,
+        ledger: Ledger,
+        application: EntryApplier,
+        changed: asyncio.Event,
+        progress: CatchUpReporter,
+        judges: MatchWorkerPool | None = None,
+    ) -> None:
+        self._judges = judges
+        self._decides = True  # the writer itself, in the last batch
+        self._ahead_in_a_row = 0
+        self._register = register
+        self._store = store
+        self._ledger = ledger
+        self.application = application
+        self._changed = changed
+        self._progress = progress
+        self._last_seq: dict[str, int] = {}
+        self._time = LedgerTime()
+        self._passed_over = InvalidBlockHandler(keeps_all=not sp)
+        self.own = OwnBlockTracker(sp)
+        self.landings = BlockReceipts()
+        self.caught_up = asyncio.Event()
+        self.reached = 0
+
+    async def run(self) -> None:
+        """Apply until cancelled. Raises LedgerGapError at a gap: nothing is applied past it."""
+        at = await self._store.write(self._begin)
+        self.reached = at.sequence
+        await self._store.write(self.own.begin)
+        queue: asyncio.Queue[tuple[int, bytes]] = asyncio.Queue(QUEUE_BLOCKS_MAX)
+        async with asyncio.TaskGroup() as group:
+            group.create_task(_feed(self._ledger, at.sequence, queue), name="ledger reader")
+            target = await self._height(at.sequence)
+            self._progress.begin(at.sequence, target)
+            await self._note_caught_up(at, target)
+            coming: _Coming | None = None
+            while True:
+                batch = coming.batch if coming is not None else _batch(await queue.get(), queue)
+                judged = await (coming.judged() if coming is not None else self._judged(batch))
+                coming = await self._coming(group, queue, judged)
+                at, landed = await self._applied(batch, judged)
+                if self._judges is not None and self._decides:
+                    coming = await coming.left_to_writer() if coming is not None else None
+                    await self._judges.clear_caches()
+                self.reached = at.sequence
+                self._progress.note(at.sequence)
+                if not self.caught_up.is_set():
+                    await self._note_caught_up(at, target)
+                if landed is not None:
+                    self.landings.tell(landed)
+                self._changed.set()
+
+    async def _applied(
+        self, batch: Blocks, judged: WorkerResult | None
+    ) -> tuple[LedgerHead, BlockReceipt | None]:
+        try:
+            return await self._store.write(partial(self._apply, batch=batch, judged=judged))
+        except ForeignBlockError as error:  # for `yakujo status` of the node that has stopped
+            found = {FOREIGN: CodedText("alarm_foreign_block", reason=error)}
+            await self._store.write(partial(sync_alarms, about=FOREIGN, found=found))
+            raise
+
+    async def _judged(self, batch: Blocks) -> WorkerResult | None:
+        """What judges have come to; None where the writer decides all that the batch holds."""
+        return await self._decided(await self._ahead(batch, None), is_stored=True)
+
+    async def _coming(
+        self, group: asyncio.TaskGroup, queue: "asyncio.Queue[tuple[int, bytes]]", judged: WorkerResult | None
+    ) -> "_Coming | None":
+        """Have judges decide the next batch, if it is there, while the writer stores what they came to."""
+        if judged is None or queue.empty() or self._ahead_in_a_row == AHEAD_IN_A_ROW_MAX:
+            self._ahead_in_a_row = 0
+            return None
+        self._ahead_in_a_row += 1
+        batch = _batch(queue.get_nowait(), queue)
+        ahead = await self._ahead(batch, judged.after)
+        return _Coming(batch, group.create_task(self._decided(ahead, is_stored=False), name="judging"))
+
+    async def _ahead(self, batch: Blocks, before: LedgerCursor | None) -> WorkerInput | None:
+        if self._judges is None or not is_worth_delegating(batch):
+            return None
+        return await self._store.write(partial(self._look_ahead, batch=batch, before=before))
+
+    def _look_ahead(
+        self, connection: sqlite3.Connection, batch: Blocks, before: LedgerCursor | None
+    ) -> WorkerInput | None:
+        """before: where this node will be when it comes to the batch; None where it is there."""
+        if self.own.is_restoring:
+            return None
+        if before is None:
+            at = head(connection)
+            before = LedgerCursor(at.sequence, at.size, self._last_seq, self._time)
+        return look_ahead(self.application, before, batch)
+
+    async def _decided(self, ahead: WorkerInput | None, *, is_stored: bool) -> WorkerResult | None:
+        if self._judges is None or ahead is None:
+            return None
+        rows = await self._judges.match_entries(ahead.entries, ahead.after.sequence, is_stored=is_stored)
+        return WorkerResult(rows, ahead.rests_on, ahead.after) if rows is not None else None
+
+    async def _height(self, reached: int) -> int:
+        """The last sequence on the ledger, once it answers and has what this node has read of it before.
+
+        A new leader may not know its last blocks at once. Where they are gone for good, the reader says so.
+        """
+        while True:
+            try:
+                if (last := await self._ledger.head()) >= reached:
+                    return last
+            except LedgerUnavailableError as error:
+                log.warning("the ledger does not answer yet", reason=str(error))
+            await asyncio.sleep(PAUSE_SECONDS)
+
+    async def _note_caught_up(self, at: LedgerHead, target: int) -> None:
+        if at.sequence >= target:
+            await self._store.write(self._live)
+            self._progress.end(at.sequence)
+            self.caught_up.set()
+
+    def _begin(self, connection: sqlite3.Connection) -> LedgerHead:
+        stored = settings_matching(connection, "seq/*")
+        self._last_seq = {name.removeprefix("seq/"): int(value) for name, value in stored.items()}
+        self._time.load(connection)
+        return head(connection)
+
+    def _live(self, connection: sqlite3.Connection) -> None:
+        """From here on own blocks are those that this store has made, and this node attests."""
+        self.application.begin_live(connection)
+        self.own.finish_restore(connection)
+        clear_alarm(connection, FOREIGN)
+        self.application.finish(connection)
+
+    def _apply(
+        self, connection: sqlite3.Connection, batch: Blocks, judged: WorkerResult | None
+    ) -> tuple[LedgerHead, BlockReceipt | None]:
+        """Apply a batch in one transaction; how far that is, and the own block that has landed by it.
+
+        judged: what judges have come to; it does not count where what it rests on has changed since. What
+        raises here stops the node, and its caches with it.
+        """
+        at = head(connection)
+        size = at.size
+        self._decides = judged is None or judged.rests_on != self.application.state_token()
+        self.application.judged = NOTHING if judged is None or self._decides else judged.rows
+        for number, (sequence, raw) in enumerate(batch):
+            if sequence != at.sequence + number + 1:
+                raise LedgerGapError(at.sequence + number + 1, sequence)
+            size = self._apply_one(connection, size, sequence, raw)
+        self.application.finish(connection)
+        after = LedgerHead(batch[-1][0], size, root(connection, size).hex())
+        save_setting(connection, "head", f"{after.sequence} {after.size} {after.root}")
+        # What others wait to write is to go with the next block, which then shares the fsync that they need.
+        return after, self.own.take_receipt(connection, make=not self._store.has_waiting_jobs)
+
+    def _apply_one(self, connection: sqlite3.Connection, size: int, sequence: int, raw: bytes) -> int:
+        """Archive one block and, if it counts, apply its entries; the size after it."""
+        block, fault = self._checked(connection, sequence, raw)
+        known = (block.sp, block.seq) if block is not None else (None, None)
+        counted = block is not None and fault is None
+        entries = len(block.entries) if block is not None and counted else 0
+        kept = raw
+        if fault is not None:
+            self._passed_over.log(sequence, known, fault)
+            kept = self._passed_over.bytes_to_archive(connection, raw, fault)
+            known = known if kept is raw else (None, None)
+        row = (sequence, kept, block_digest(raw), *known, size, entries, fault, _STATE_TO_COME, 0)
+        archive_table.insert(connection, row)
+        if block is not None and counted:
+            self._count(connection, size, block, raw)
+        archive_table.set_state(connection, sequence, self._state(), self._time.now)
+        return size + entries
+
+    def _count(self, connection: sqlite3.Connection, size: int, block: Block, raw: bytes) -> None:
+        leaves = [entry_leaf(block.sp, block.seq, number, e) for number, e in enumerate(block.entries)]
+        append(connection, size, leaves)
+        self._last_seq[block.sp] = block.seq
+        save_setting(connection, f"seq/{block.sp}", str(block.seq))
+        self.own.confirm(connection, block, raw)
+        time = self._time.take(connection, block.sp, block.time, self._register.signing_keys)
+        self.application.apply_block(connection, size, block, time)
+
+    def _checked(
+        self, connection: sqlite3.Connection, sequence: int, raw: bytes
+    ) -> tuple[Block | None, str | None]:
+        """The block, and why it does not count: the apply rule, the same at every node."""
+        try:
+            block = open_block(raw, self._register.signing_keys, self._register.id)
+        except BlockInvalidError as error:
+            if not self._passed_over.was_in_transit(connection, self._register, raw, error.reason):
+                self._passed_over.report_unsigned(connection, sequence, error, self._day())
+            return None, error.reason.value
+        last = self._last_seq.get(block.sp, 0)
+        if block.seq > last + 1:
+            return block, "out of order"
+        if block.seq <= last:
+            return block, self._repeated(connection, sequence, block, raw)
+        return block, None
+
+    def _repeated(self, connection: sqlite3.Connection, sequence: int, block: Block, raw: bytes) -> str:
+        """Whether a block came twice, which is harmless, or its author signed two with one number."""
+        row = archive_table.counted_block(connection, block.sp, block.seq)
+        if row is None or row[1] == block_digest(raw):
+            return BlockFault.REPEATED.value
+        self._passed_over.report_conflict(connection, row[0], sequence, block, self._day())
+        return "conflicting"
+
+    def _day(self) -> str:
+        return from_microseconds(self._time.now).date().isoformat()
+
+    def _state(self) -> bytes:
+        """A digest of all that is public beside the entries themselves, 32 bytes."""
+        numbers = "".join(f"{sp} {seq}\n" for sp, seq in sorted(self._last_seq.items()))
+        said = numbers + self._time.digest_lines()
+        return hashlib.sha256(b"yakujo state 2\n" + self.application.state() + said.encode()).digest()
+
+
+class _Coming(NamedTuple):
+    """A batch that judges decide while the one before it is stored."""
+
+    batch: Blocks
+    judging: asyncio.Task[WorkerResult | None] | None
+
+    async def judged(self) -> WorkerResult | None:
+        """What they have come to."""
+        return await self.judging if self.judging is not None else None
+
+    async def left_to_writer(self) -> "_Coming":
+        """The same, once they are done, without what they came to: it rests on what did not count."""
+        await self.judged()
+        return self._replace(judging=None)
+
+
+def _batch(first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") -> Blocks:
+    """A block, with those after it that are there and can share its transaction."""
+    batch, volume = [first], len(first[1])
+    while len(batch) < BATCH_BLOCKS_MAX and volume < BATCH_BYTES_MIN and not queue.empty():
+        batch.append(queue.get_nowait())
+        volume += len(batch[-1][1])
+    return batch
+
+
+def head(connection: sqlite3.Connection) -> LedgerHead:
+    """Return how far the store has applied the ledger."""
+    text = read_setting(connection, "head")
+    if text is None:
+        return LedgerHead(0, 0, EMPTY_ROOT.hex())
+    sequence, size, found = text.split()
+    return LedgerHead(int(sequence), int(size), found)
+
+
+async def _feed(ledger: Ledger, after: int, queue: "asyncio.Queue[tuple[int, bytes]]") -> None:
+    async with aclosing(ledger.read(after)) as blocks:
+        async for block in blocks:
+            await queue.put(block)

@@ -1,0 +1,122 @@
+"""A day that an institution has had destroyed: order, signatures and proofs remain, and nothing to read.
+
+In the transaction of the act goes all that this node keeps of the day in clear, and the day's secrets; after
+it, the private key that could open them again (node.daemon.periodic_tasks). The contract forgets the day's
+trades at the nodes of both sides alike. The other party still reads what was its own as well, until it says
+the same.
+"""
+
+import datetime
+import sqlite3
+from collections.abc import Iterable
+
+import structlog
+
+from adapters.messages import CodedText
+from node.consortium.encryption.cipher import DaySecret
+from node.consortium.encryption.day_secrets import DaySecrets, PartyPair
+from node.consortium.network_state.state import NetworkState
+from node.core.keys.node_keys import NodeKeys
+from node.core.store import decrypted_table, delivery_table, instruction_table, outcome_table
+from node.core.store.alarms import raise_alarm
+from node.core.store.set_aside import remove_destroyed
+from node.pipeline.clients import rejection_log
+from node.pipeline.contracts.deferral import list_deferred_shreds
+from node.pipeline.contracts.entry_judgements import EntryJudgement, encode_judgements
+from node.pipeline.contracts.submissions import SubmissionProcessor
+from node.pipeline.contracts.versions import MatchingVersion
+from node.pipeline.history import message_state
+from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
+from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.trade_notes.recorder import CaseworkRecorder, delete_trade_notes
+
+log = structlog.get_logger(__name__)
+
+
+class Shredding:
+    """Carries out institutions' orders. Used by the writer's thread alone."""
+
+    def __init__(
+        self,
+        register: NetworkState,
+        secrets: DaySecrets,
+        submissions: SubmissionProcessor,
+        keys: NodeKeys,
+        of_institutions: tuple[CaseworkRecorder, CustodianResponseHandler],
+    ) -> None:
+        self._register = register
+        self._secrets = secrets
+        self._submissions = submissions
+        self._own = frozenset(keys.institutions)
+        self._casework, self._custodians = of_institutions
+
+    def take(
+        self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
+    ) -> None:
+        """Forget an institution's day, as far as this node knows it. contract: of where it was ordered."""
+        of_the_day = [one for one in self._secrets.for_institution(lei) if one.day == day]
+        leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
+        sides = {(one.broker, one.investor) for one in self._secrets.for_institution(lei)}
+        idle = [both for both in sides if self._secrets.is_idle_since(*both, day)]
+        self._tell_what_stands(connection, of_the_day, idle, leaned)
+        waiting = list_deferred_shreds(connection)  # said later than this: they count when their turn comes
+        gone = [one for one in of_the_day if self._is_for_nobody_here(one, waiting)]
+        self._custodians.forget(connection, lei, day)
+        is_left = self._casework.delete_actions(connection, lei, day)
+        if is_left or any(self._secrets.opens_without_day_key(connection, one.key_id) for one in gone):
+            raise_alarm(connection, f"not destroyed/{day}", CodedText("alarm_not_destroyed", day=day))
+        _purge(connection, [one.key_id for one in gone])
+        remove_with_keys(connection, [one.key_id for one in gone])
+        self._secrets.forget(connection, gone)
+        log.info("a day is destroyed", day=day.isoformat(), secrets=len(gone))
+
+    def _tell_what_stands(
+        self,
+        connection: sqlite3.Connection,
+        of_the_day: Iterable[DaySecret],
+        idle: Iterable[PartyPair],
+        leaned: dict[bytes, list[EntryJudgement]],
+    ) -> None:
+        """Queue what a node needs that judges the ledger anew without the day, also where nothing leaned.
+
+        idle: relationships without a later secret, which would tell that it has none of that day.
+        """
+        gone = {one.key_id for one in of_the_day}
+        for both in sorted({*idle, *((one.broker, one.investor) for one in of_the_day)}):
+            last = self._secrets.latest(*both, gone)
+            if last is not None and any(self._secrets.acts_for(lei) for lei in both):
+                leaned.setdefault(last, [])
+        for key_id, entries in leaned.items():
+            for said in encode_judgements(entries):
+                queue_attestation(connection, said, key_id, "standing")
+
+    def _is_for_nobody_here(self, secret: DaySecret, waiting: frozenset[tuple[str, datetime.date]]) -> bool:
+        """Whether every party that this node acts for has had the day destroyed."""
+        parties = {secret.broker, secret.investor} & self._own
+        return all(
+            secret.day in self._register.shredded.get(lei, ()) and (lei, secret.day) not in waiting
+            for lei in parties
+        )
+
+
+def _purge(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> None:
+    """Overwrite what the store has of submissions under these secrets, and of what clients sent and heard.
+
+    The temporary table `gone` lists their positions and sources; the owner of each table deletes by it.
+    """
+    connection.execute("CREATE TEMP TABLE IF NOT EXISTS gone (position INTEGER, source TEXT)")
+    for key_id in key_ids:
+        decrypted_table.list_destroyed(connection, key_id)
+        delete_trade_notes(connection, key_id)
+    message_state.list_destroyed_parts(connection)
+    remove_destroyed(connection, "gone")
+    for owner in (
+        instruction_table,
+        outcome_table,
+        decrypted_table,
+        delivery_table,
+        rejection_log,
+        message_state,
+    ):
+        owner.delete_destroyed(connection)
+    connection.execute("DROP TABLE gone")

@@ -1,0 +1,176 @@
+"""Process custodians' responses to settlement instructions.
+
+A response is put on the ledger for all of the institution's providers, and takes effect from there.
+"""
+
+import datetime
+import sqlite3
+from collections.abc import Iterator
+from dataclasses import replace
+from decimal import Decimal
+from functools import partial
+
+from pydantic import TypeAdapter
+
+from canonical.amounts import total
+from canonical.encoding import canonical_bytes, from_canonical_bytes
+from canonical.problems import Problem, Rule
+from canonical.settlement.answer import CustodianAnswer, SettledPart
+from canonical.settlement.instruction import QuantityType, SettlementInstruction
+from canonical.settlement.lifecycle import progress_of
+from canonical.settlement.markers import Marker, as_repairable, has_marker
+from canonical.settlement.next_step import taking_back
+from canonical.settlement.reconciliation import with_discrepancies
+from node.consortium.encryption.cipher import BadCiphertextError, decrypt_entry
+from node.consortium.encryption.institution_secrets import InstitutionSecrets
+from node.consortium.network_state.state import NetworkState
+from node.core.ledger.entry import SealedEntry
+from node.core.store import instruction_table
+from node.core.store.store import fetch_all
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.parsing import ParsedCustodianResponse
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.outbox import queue_custodian
+from node.pipeline.settlement.dispatch import restore_quantity_type
+from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
+from node.pipeline.settlement.notes import NOTE, CustodianResponseNote, HandoverInstruction, RecordedResponse
+from node.pipeline.settlement.records import InstructionRecord, find_instruction
+
+_ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
+_UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
+
+_SAID_AS = """
+    SELECT answer FROM custodian_answer
+    WHERE institution = ?1 AND about = ?2
+    AND (reference = ?3 OR substr(reference, 1, length(?3) + 1) = ?3 || '~') ORDER BY position DESC
+"""
+
+
+def queue_custodian_response(
+    connection: sqlite3.Connection, deliveries: DeliveryRouter, client: Client, item: ParsedCustodianResponse
+) -> Problem | None:
+    """Queue a custodian's response for the ledger; return a problem if it has no such instruction."""
+    answer, lei = item.answer, client.institution.lei
+    record = find_instruction(connection, answer.about)
+    instruction = record.instruction if record is not None and record.institution == lei else None
+    asked = (
+        deliveries.find_recipients(connection, taking_back(instruction)) if instruction is not None else ()
+    )
+    if record is None or client.name not in (one.name for one in asked):
+        return Problem(field="about", value=answer.about, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
+    if answer.about == record.instruction.reference:
+        answer = replace(answer, statuses=tuple(map(as_repairable, answer.statuses)))
+    if answer.settled is not None:
+        answer = replace(answer, settled=_with_rest(answer.settled, item.before, record.instruction.quantity))
+        if item.confirms is not None:
+            answer = with_discrepancies(answer, item.confirms, _as_sent(connection, record.instruction))
+    if not _is_known_duplicate(record, answer):
+        queue_custodian(connection, lei, canonical_bytes(CustodianResponseNote(answer=answer)))
+    return None
+
+
+def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -> SettledPart:
+    """Add what remains where the custodian says what had settled before: that tells equal parts apart."""
+    if part.remains is not None or before is None:
+        return part
+    remains = total((instructed, -before, -part.quantity))
+    return replace(part, remains=remains) if remains > 0 else part
+
+
+def _as_sent(connection: sqlite3.Connection, instruction: SettlementInstruction) -> SettlementInstruction:
+    """Add the quantity type, which only the node that has sent an instruction knows."""
+    if instruction_table.delivery_states(connection, instruction.reference) == [None]:
+        return instruction
+    return replace(
+        instruction, quantity_type=restore_quantity_type(instruction).quantity_type or QuantityType.UNITS
+    )
+
+
+def _is_known_duplicate(record: InstructionRecord, answer: CustodianAnswer) -> bool:
+    """Return whether a duplicate changes nothing. Nodes of earlier releases would count it again."""
+    if not has_marker(answer, Marker.DUPLICATE):
+        return False
+    progress = partial(progress_of, record.instruction, is_taken_back=record.is_taken_back)
+    return progress(record.answers) == progress((*record.answers, answer))
+
+
+class CustodianResponseHandler:
+    """Applies custodians' responses, and instructions handed over, from the ledger. Writer thread only."""
+
+    def __init__(
+        self, register: NetworkState, secrets: InstitutionSecrets, instructing: SettlementInstructor
+    ) -> None:
+        self._register = register
+        self._secrets = secrets
+        self._instructing = instructing
+
+    def take(self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry) -> None:
+        """Decrypt and apply a settlement note, if this node has its key. Raises EncryptionError."""
+        secret = self._secrets.find(connection, entry.key_id)
+        if secret is None:
+            return
+        raw = decrypt_entry(entry, secret, sp)
+        try:
+            note = from_canonical_bytes(NOTE, raw)
+        except ValueError as error:
+            raise BadCiphertextError("not a note about settlement that this release knows") from error
+        lei = secret.broker
+        if lei not in self._register.served_by(sp):
+            raise BadCiphertextError(f"{sp} tells of an institution that it does not act for")
+        match note:
+            case HandoverInstruction():
+                self._take_earlier(connection, lei, note)
+            case CustodianResponseNote():
+                self._take_answer(
+                    connection, lei, RecordedResponse(position=position, day=secret.day, answer=note.answer)
+                )
+
+    def _take_earlier(self, connection: sqlite3.Connection, lei: str, note: HandoverInstruction) -> None:
+        """Take over what another SP has seen."""
+        is_new = store_instruction(connection, lei, note)
+        for one in note.answers:
+            if is_new:
+                _keep_answer(connection, lei, one)
+            else:
+                self._take_answer(connection, lei, one)
+
+    def _take_answer(self, connection: sqlite3.Connection, lei: str, one: RecordedResponse) -> None:
+        if _keep_answer(connection, lei, one):
+            self._follow(connection, lei, one.answer)
+
+    def _follow(self, connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:
+        record = find_instruction(connection, answer.about)
+        if record is not None and record.institution == lei:
+            instruction_table.set_standing(connection, record.instruction.reference, record.standing.value)
+            self._instructing.advance(connection, lei, record.trade)
+
+    def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
+        """Delete an institution's custodian responses of a destroyed day."""
+        connection.execute(
+            "DELETE FROM custodian_answer WHERE institution = ? AND day = ?", (lei, day.isoformat())
+        )
+
+
+def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse) -> bool:
+    """Keep an answer; whether it was not known.
+
+    Some custodians give all that they say of an instruction one reference. Only the same words repeat it: the
+    last ones, or any of what has settled, which must not count twice. What was taken back can settle again.
+    """
+    answer, text = one.answer, canonical_bytes(one.answer).decode()
+    said = [known for (known,) in fetch_all(connection, _SAID_AS, lei, answer.about, answer.reference)]
+    if text in (said[:1] if answer.settled is None else _since_the_opposite(said, answer)):
+        return False
+    name = f"{answer.reference}~{one.position}" if said else answer.reference
+    names = (one.position, lei, one.day.isoformat(), answer.about, name)
+    query = "INSERT OR IGNORE INTO custodian_answer VALUES (?, ?, ?, ?, ?, ?)"
+    return bool(connection.execute(query, (*names, text)).rowcount)
+
+
+def _since_the_opposite(said: list[str], answer: CustodianAnswer) -> Iterator[str]:
+    """What was said since something was last taken back; of what takes back, since something last settled."""
+    for text in said:
+        known = _ANSWER.validate_json(text)
+        if known.settled is not None and known.takes_back is not answer.takes_back:
+            return
+        yield text

@@ -1,0 +1,167 @@
+"""Queue settlement instructions for custodians, or hold them and release them later."""
+
+import sqlite3
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final, TypeAlias
+
+from canonical.encoding import canonical_bytes
+from canonical.message import Role
+from canonical.result import OUTCOME, Result
+from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
+from canonical.settlement.lifecycle import State
+from canonical.settlement.next_step import Standing, taking_back
+from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
+from node.core.store import instruction_table
+from node.pipeline.clients.client import Client
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt
+from node.pipeline.settlement.holds import (
+    HoldReason,
+    InstructionHold,
+    clear_hold,
+    record_hold,
+    withdraw_unsent,
+)
+from node.pipeline.settlement.records import InstructionRecord
+
+FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
+"""Finds what a trade's messages tell one institution of the kind of security."""
+
+_PLACE: Final = "JJSDJPJT"
+_WRITABLE: Final = {
+    "agent": "AAAAJPJT",
+    "participant": "1",
+    "account": "1",
+    "account_name": "A",
+    "cash_agent": "AAAAJPJT",
+    "cash_account": "1",
+}
+"""For each settlement detail, a value that every format can write."""
+
+
+class InstructionDispatcher:
+    """Sends or holds the instructions that `SettlementInstructor` has recorded. Writer thread only."""
+
+    def __init__(self, deliveries: DeliveryRouter, find_evidence: FindEvidence) -> None:
+        self._deliveries = deliveries
+        self._find_evidence = find_evidence
+
+    def send(self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction) -> bool:
+        """Queue a message for its custodians, or hold it; return whether it is queued."""
+        lei, holds = message.owner.lei or "", list[InstructionHold | None]()
+        which = (lei, told.trade, message.reference)
+        is_done = attempt_message(
+            connection, self._deliveries, which, lambda: holds.append(self._queue(connection, told, message))
+        )
+        hold = holds[0] if is_done else self._diagnose(connection, message)
+        is_past = self._deliveries.is_restoring()  # what went out before is not sent again
+        if hold is not None and not (is_past and hold.reason is HoldReason.NO_CUSTODIAN):
+            record_hold(connection, lei, message.reference, hold)
+        return hold is None
+
+    def release(self, connection: sqlite3.Connection, record: InstructionRecord, reference: str) -> None:
+        """Try a held message again. reference: the instruction's own, or that of its cancellation."""
+        own = record.instruction.reference
+        if record.hold is not None and record.standing is Standing.CANCELLING:
+            self.withdraw(connection, record)
+            return
+        is_wanted = record.progress.state is (
+            State.HELD if reference == own else State.CANCELLATION_REQUESTED
+        )
+        text = instruction_table.latest_result(connection, own)
+        if is_wanted and text is not None:
+            told = OUTCOME.validate_json(text)
+            assert isinstance(told, Result), "as asked for"
+            message = record.instruction if reference == own else taking_back(record.instruction)
+            if not self.send(connection, told, message):
+                return
+        clear_failed_attempt(connection, (record.institution, record.trade, reference))
+        clear_hold(connection, reference)
+
+    def withdraw(self, connection: sqlite3.Connection, record: InstructionRecord) -> None:
+        """Cancel a held instruction. If it was instructed manually, a user must confirm that."""
+        reference = record.instruction.reference
+        if record.hold is not None and record.hold.reason is HoldReason.DISMISSED:
+            return
+        clear_failed_attempt(connection, (record.institution, record.trade, reference))
+        if self._deliveries.is_restoring():  # the ledger has it, if it was held then
+            clear_hold(connection, reference)
+        else:
+            withdraw_unsent(connection, record.institution, reference)
+
+    def _queue(
+        self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction
+    ) -> InstructionHold | None:
+        """Queue a message, or return why it is held. Raises what writing it raises."""
+        custodians = self._deliveries.find_recipients(connection, message)
+        if not custodians:
+            return InstructionHold(HoldReason.NO_CUSTODIAN)
+        if message.function is Function.CANCEL:
+            message = restore_quantity_type(message)
+        else:
+            lists = (one.settings.securities.quantity_type(message.terms.instrument) for one in custodians)
+            evidence = self._find_evidence(connection, told, message.owner.lei or "")
+            kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})
+            if isinstance(kind, KindDoubt):
+                return InstructionHold(HoldReason.KIND_IN_DOUBT, (kind.value,))
+            message = replace(message, quantity_type=kind)
+            if kind is QuantityType.FACE_AMOUNT or message.has_interest:  # plain shares need no record
+                instruction_table.set_content(
+                    connection, message.reference, canonical_bytes(message).decode()
+                )
+        for client in custodians:
+            self._deliveries.queue_instruction(connection, client, told, message)
+        return None
+
+    def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
+        """Find the details that keep a message from being written: it can be with all others as they are."""
+        custodians = self._deliveries.find_recipients(connection, message)
+        message = replace(message, quantity_type=message.quantity_type or QuantityType.UNITS)
+        if not _can_write(custodians, _with_only(message, "")):
+            return InstructionHold(HoldReason.UNWRITABLE)
+        wrong = (name for name in _details(message) if not _can_write(custodians, _with_only(message, name)))
+        return InstructionHold(HoldReason.UNWRITABLE, tuple(wrong))
+
+
+def restore_quantity_type(message: SettlementInstruction) -> SettlementInstruction:
+    """Add the quantity type with which an older release sent an instruction without recording it.
+
+    Those releases sent a face amount exactly when there was accrued interest.
+    """
+    if message.quantity_type is None and message.has_interest:
+        return replace(message, quantity_type=QuantityType.FACE_AMOUNT)
+    return message
+
+
+def _can_write(custodians: Sequence[Client], message: SettlementInstruction) -> bool:
+    try:
+        for client in custodians:
+            client.instruct(message)
+    except Exception:  # noqa: BLE001 - the error of the real message is set aside with an alarm
+        return False
+    return True
+
+
+def _details(message: SettlementInstruction) -> Iterator[str]:
+    """Yield the names of the settlement details that a message states, as in canonical.market.DETAILS."""
+    if message.place is not None:
+        yield "settlement_place"
+    for role in Role:
+        side = message.own if role is message.role else message.other
+        yield from (f"{role.value}_{name}" for name in _WRITABLE if getattr(side, name, None) is not None)
+
+
+def _with_only(message: SettlementInstruction, kept: str) -> SettlementInstruction:
+    """Replace all settlement details of a message but one by values that can be written."""
+    for name in _details(message):
+        role, _, detail = name.partition("_")
+        if name == kept:
+            continue
+        if detail == "place":
+            message = replace(message, place=_PLACE)
+        else:
+            which = "own" if role == message.role else "other"
+            side = getattr(message, which).model_copy(update={detail: _WRITABLE[detail]})
+            message = message.model_copy(update={which: side})
+    return message

@@ -1,0 +1,143 @@
+"""The settlement status of each fund of a trade, as one party sees it."""
+
+import sqlite3
+from collections.abc import Iterator
+from dataclasses import dataclass
+from decimal import Decimal
+
+from adapters.messages import render_both
+from canonical.amounts import Money
+from canonical.settlement.answer import Stage
+from canonical.settlement.lifecycle import State, delivered
+from canonical.settlement.next_step import Standing
+from canonical.settlement.quantity_type import DOUBTS, KindDoubt
+from canonical.settlement.reason_words import (
+    LACKING,
+    cancellation_nak_in_words,
+    discrepancy_in_words,
+    in_words,
+)
+from canonical.settlement.reconciliation import Discrepancy
+from canonical.settlement.would_fail import Turn, lacking, who_acts
+from node.core.store import instruction_table
+from node.pipeline.settlement.holds import HoldReason, InstructionHold
+from node.pipeline.settlement.records import InstructionRecord, load_instructions
+
+_STUCK = (Standing.REFUSED, Standing.KEPT)
+
+
+@dataclass(frozen=True, slots=True)
+class FundSettlementStatus:
+    """Settlement status of a fund's latest instruction, for display.
+
+    stage: the custodian's last status. why: reasons in English and Japanese. lacks: missing details that kept
+    it from being sent. settled: the quantity so far. turn: who must act next. custodian: its BIC, if known.
+    is_second: an instruction that this one replaced is still live or has settled. standing: `incomplete`
+    until this node's link has delivered it. hold: why this node does not send it. doubt: about the kind of
+    security. cancellation_nak, is_reinstated: as in `Progress`.
+    """
+
+    account: str
+    reference: str
+    uti: str
+    state: State
+    standing: Standing
+    stage: Stage | None
+    why: tuple[tuple[str, str], ...]
+    quantity: Decimal
+    settled: Decimal
+    net: Money
+    lacks: tuple[str, ...] = ()
+    turn: Turn = Turn.NOBODY
+    custodian: str = ""
+    is_second: bool = False
+    doubt: KindDoubt | None = None
+    hold: InstructionHold | None = None
+    discrepancies: tuple[Discrepancy, ...] = ()
+    cancellation_nak: str | None = None
+    is_reinstated: bool = False
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether the fund will not settle as agreed unless somebody acts."""
+        if self.state is State.HELD:
+            return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
+        is_reported = self.standing is Standing.INSTRUCTED and self.turn is not Turn.NOBODY
+        is_wrong = self.is_second or bool(self.discrepancies) or self.state is State.REVERSED
+        return is_reported or is_wrong or self.is_reinstated or self.standing in _STUCK
+
+
+def list_settlement_statuses(
+    connection: sqlite3.Connection, institution: str, trade: str
+) -> tuple[FundSettlementStatus, ...]:
+    """Return each fund's settlement status; empty for a party that instructs no custodian."""
+    return tuple(load_settlement_statuses(connection, institution, trade).values())
+
+
+def load_settlement_statuses(
+    connection: sqlite3.Connection, institution: str, trade: str
+) -> dict[str, FundSettlementStatus]:
+    """Return the settlement status of each fund of a trade, keyed by `account_key`."""
+    funds = load_instructions(connection, institution, trade)
+    return {account: _settling(connection, records) for account, records in funds.items()}
+
+
+def _settling(connection: sqlite3.Connection, records: list[InstructionRecord]) -> FundSettlementStatus:
+    *earlier, last = records
+    told, progress, standing = last.instruction, last.progress, last.standing
+    if progress.state is State.WRITTEN:
+        [is_delivered] = instruction_table.delivery_states(connection, told.reference)
+        progress = delivered(progress) if is_delivered else progress
+        standing = Standing.INCOMPLETE if is_delivered == 0 else standing  # else another SP has sent it
+    is_held = progress.state is State.HELD
+    hold = last.hold if is_held else None
+    lacks = lacking(told) if last.standing is Standing.INCOMPLETE else ()
+    status = progress.status
+    return FundSettlementStatus(
+        account=told.account.code,
+        reference=told.reference,
+        uti=told.uti,
+        state=progress.state,
+        standing=Standing.INCOMPLETE if is_held else standing,
+        stage=status.stage if status is not None else None,
+        why=(*_reasons(last), *(LACKING[field] for field in lacks), *_hold_in_words(hold)),
+        quantity=told.quantity,
+        settled=progress.settled,
+        net=told.net,
+        lacks=lacks,
+        turn=who_acts(status) if status is not None else Turn.NOBODY,
+        custodian=(told.own.agent or "") if told.own is not None else "",
+        is_second=any(map(_is_live, earlier)),
+        doubt=hold.doubt if hold is not None else None,
+        hold=hold,
+        discrepancies=progress.discrepancies,
+        cancellation_nak=progress.cancellation_nak,
+        is_reinstated=progress.is_reinstated and standing is Standing.INSTRUCTED,
+    )
+
+
+def _is_live(record: InstructionRecord) -> bool:
+    return record.standing not in (Standing.INCOMPLETE, Standing.REFUSED, Standing.CANCELLED) or (
+        record.progress.has_moved
+    )
+
+
+def _reasons(record: InstructionRecord) -> Iterator[tuple[str, str]]:
+    """Yield what the custodian has said that still counts, in English and Japanese."""
+    progress = record.progress
+    if progress.status is not None:
+        yield from (in_words(one.code, one.text) for one in progress.status.reasons)
+    if progress.cancellation_nak is not None:
+        yield cancellation_nak_in_words(progress.cancellation_nak)
+    yield from (discrepancy_in_words(*one) for one in progress.discrepancies)
+    for code in progress.unknown_codes:
+        yield render_both("custodian_status", status=code)
+
+
+def _hold_in_words(hold: InstructionHold | None) -> Iterator[tuple[str, str]]:
+    if hold is not None and hold.doubt is not None:
+        reason, remedy = DOUBTS[hold.doubt]
+        yield render_both("hold_doubt", reason=reason, remedy=remedy)
+    elif hold is not None:
+        details = f" ({', '.join(hold.details)})" if hold.details else ""
+        yield render_both(f"hold_{hold.reason}", details=details)

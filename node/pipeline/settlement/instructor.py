@@ -1,0 +1,362 @@
+"""Instruct custodians: one instruction per fund of a final trade, for each party that uses this service.
+
+All nodes that act for an institution record the same instructions, within the ledger range in which it
+instructs (node/pipeline/settlement/instructing_range.py). The provider through which it last submitted sends
+them. Trades agreed outside that range were instructed by other means, and are never touched.
+"""
+
+import sqlite3
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+from pydantic_core import from_json
+
+from canonical.contracts.facade import Half, account_key, half_key
+from canonical.encoding import canonical_bytes
+from canonical.identifiers import Party
+from canonical.message import Role
+from canonical.result import OUTCOME, Result, TradeStatus
+from canonical.settlement.agreed import agreed_funds
+from canonical.settlement.identifiers import unique_trade_identifier
+from canonical.settlement.instruction import Function, Movement, SettlementInstruction
+from canonical.settlement.lifecycle import State
+from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
+from canonical.settlement.quantity_type import KindDoubt, KindEvidence
+from canonical.settlement.would_fail import lacking
+from canonical.submission import Submission
+from canonical.trade import Side
+from node.consortium.encryption.document import PrivateDocument
+from node.consortium.network_state.state import NetworkState
+from node.core.store import decrypted_table, instruction_table, outcome_table
+from node.core.store.set_aside import WorkItem
+from node.pipeline.clients.known_fields import is_known_to_all
+from node.pipeline.clients.served_clients import ServedClients
+from node.pipeline.history.trade_results import gives_trade_state
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.settlement.attempts import attempt_instruction
+from node.pipeline.settlement.dispatch import InstructionDispatcher
+from node.pipeline.settlement.holds import (
+    HoldReason,
+    InstructionHold,
+    awaits_release,
+    clear_hold,
+    list_held_messages,
+    raise_hold_alarms,
+    record_hold,
+)
+from node.pipeline.settlement.instructing_range import (
+    InstructingRange,
+    apply_range_notice,
+    build_start_entry,
+    load_instructing_range,
+)
+from node.pipeline.settlement.kind_evidence import collect_evidence
+from node.pipeline.settlement.notes import HandoverInstruction
+from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
+from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
+
+_STANDS = (TradeStatus.CHANGE_REQUESTED,)
+"""While one side only asks for a change, what was agreed stands."""
+
+
+class SettlementInstructor:
+    """Creates, cancels and replaces settlement instructions as trades change. Writer thread only."""
+
+    def __init__(self, register: NetworkState, deliveries: DeliveryRouter) -> None:
+        self._register = register
+        self._deliveries = deliveries
+        self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence)
+        self._said = set[str]()
+        self._looked_among: ServedClients | None = None  # for whoever takes what has waited
+        self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
+
+    def announce_start(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
+        """Announce on the ledger the institutions that start instructing custodians at ledger `size`."""
+        served = self._register.served_by(sp)
+        for lei in self._deliveries.list_instructing_firms():
+            if lei in served and lei not in self._said and load_instructing_range(connection, lei) is None:
+                self._said.add(lei)
+                queue_public(connection, build_start_entry(self._register, lei, size))
+
+    def take(self, connection: sqlite3.Connection, document: PrivateDocument) -> None:
+        """Apply an institution's notice that it starts or stops instructing. Raises BadCiphertextError."""
+        since = apply_range_notice(connection, document)
+        if since is not None:
+            for trade in outcome_table.trades_final_since(connection, since):
+                self.advance(connection, document.broker, trade)
+
+    def instruct_result(self, connection: sqlite3.Connection, lei: str, result: Result) -> None:
+        """Issue the instructions that a final result requires for one party to the trade."""
+        self.advance(connection, lei, result.trade)
+
+    def advance(self, connection: sqlite3.Connection, lei: str, trade: str) -> None:
+        """Issue the instructions or cancellations now due for one party's side of a trade."""
+        span = load_instructing_range(connection, lei)
+        if span is not None:
+            instruct = partial(self._go_on_with_trade, connection, lei, trade, span)
+            attempt_instruction(connection, self._deliveries, (lei, trade, ""), instruct)
+
+    def retry(self, connection: sqlite3.Connection, item: WorkItem) -> None:
+        """Instruct what is due now for the trade of an item that was set aside."""
+        lei, trade, fund = item.key.split("/", 2)
+        if awaits_release(connection, fund):  # the item of one message, by its reference
+            self._release(connection, fund)
+        elif attempt_instruction(connection, self._deliveries, (lei, trade, fund), lambda: None):
+            self.advance(connection, lei, trade)
+
+    def _go_on_with_trade(
+        self, connection: sqlite3.Connection, lei: str, trade: str, span: InstructingRange
+    ) -> None:
+        told = _told(connection, trade)
+        if told is None or lei not in (told.broker, told.investor):
+            return
+        before = load_instructions(connection, lei, trade)
+        if not before and not _was_agreed_within(connection, trade, span):
+            return
+        if told.position < instruction_table.latest_position(connection, lei, trade):
+            return  # it is read late, and custodians have heard of what came after it
+        said = _submissions(connection, told) if _is_agreed(told) else ()
+        if said is None:
+            return  # it rests on a destroyed day: what custodians know of it stands
+        due = dict(self._due(lei, told, said, self._said_before(connection, told))) if said else {}
+        for key in sorted(due.keys() | before.keys()):
+            instruct = partial(
+                self._go_on_with_fund, connection, told, key, due.get(key), before.get(key, [])
+            )
+            attempt_instruction(connection, self._deliveries, (lei, trade, key), instruct)
+
+    def _go_on_with_fund(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        key: str,
+        due: SettlementInstruction | None,
+        records: Sequence[InstructionRecord],
+    ) -> None:
+        """Write down and send the next messages for one fund. records: its instructions so far."""
+        known = [one.instructed for one in records]
+        for earlier in records[:-1]:
+            if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
+                self._issue(connection, told, key, taking_back(earlier.instruction), earlier)
+        last = records[-1] if records else None
+        if last is not None and self._was_replaced_elsewhere(connection, last):
+            known[-1] = replace(known[-1], is_repairable=False)
+        agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
+        if (instruction := next_instruction(agreed, known)) is not None:
+            self._issue(connection, told, key, instruction, last)
+        elif last is not None and _has_settled_otherwise(agreed, last.instructed):
+            instruction_table.set_standing(connection, last.instruction.reference, Standing.KEPT.value)
+        elif last is not None and last.hold is not None and last.hold.doubt is not None:
+            self._review_kind(connection, told, last)
+
+    def _was_replaced_elsewhere(self, connection: sqlite3.Connection, last: InstructionRecord) -> bool:
+        """Return whether to keep in step with an earlier release, which cancels no rejected instruction.
+
+        This node sends nothing then: it is not the institution's sender, or it reads the past anew.
+        """
+        return last.is_rejected_at_earlier_release and (
+            self._deliveries.is_restoring()
+            or not self._deliveries.is_active_provider(connection, last.institution)
+        )
+
+    def _issue(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        key: str,
+        message: SettlementInstruction,
+        before: InstructionRecord | None,
+    ) -> None:
+        """Write a message down, and send it if that is this SP's part. before: what it cancels or follows."""
+        _write_down(connection, told, key, message)
+        if message.function is Function.CANCEL and before is not None and before.hold is not None:
+            self._dispatcher.withdraw(connection, before)
+        elif not _is_held(told, message) and self._deliveries.is_active_provider(
+            connection, message.owner.lei or ""
+        ):
+            self._dispatcher.send(connection, told, message)
+
+    def retry_incomplete(self, connection: sqlite3.Connection, lei: str) -> None:
+        """Send an institution's incomplete instructions whose missing details its SSIs now supply."""
+        for trade in instruction_table.incomplete_trades(connection, lei):
+            self.advance(connection, lei, trade)
+
+    def _review_kind(self, connection: sqlite3.Connection, told: Result, held: InstructionRecord) -> None:
+        """Send an instruction that was held for its kind, under the same reference, or hold it again."""
+        reference = held.instruction.reference
+        if held.progress.state is not State.HELD:
+            return
+        if may_be_settled_manually(connection, held.instructed, self._register.now.time_zone):
+            overdue = InstructionHold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
+            record_hold(connection, held.institution, reference, overdue)
+        elif self._dispatcher.send(connection, told, held.instruction):
+            clear_hold(connection, reference)
+
+    def _said_before(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
+        """What earlier results of the trade and its halves rested on, in order, as far as still there."""
+        raws = self._sources_before(connection, result)
+        return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]
+
+    def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
+        half, raws = self._deliveries.find_record(connection, half_key(result.trade)), dict[str, None]()
+        other = half.other if isinstance(half, Half) else None
+        for outcome in outcome_table.result_texts_before(connection, result.trade, other, result.position):
+            told = from_json(outcome)
+            resting = [told["block"], *told["funds"]]
+            raws |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
+        return raws
+
+    def _due(
+        self, lei: str, agreed: Result, said: Sequence[Submission], before: Sequence[Submission]
+    ) -> Iterator[tuple[str, SettlementInstruction]]:
+        """What is agreed, as the instruction of one side."""
+        role = Role.BROKER if lei == agreed.broker else Role.INVESTOR
+        parties = {one: self._party(one) for one in (agreed.broker, agreed.investor)}
+        other = agreed.investor if role is Role.BROKER else agreed.broker
+        for fund in agreed_funds(agreed, said, before):
+            yield (
+                account_key(fund.account),
+                SettlementInstruction(
+                    function=Function.NEW,
+                    reference="0" * 16,
+                    uti=unique_trade_identifier(
+                        self._register.id.hex(), agreed.broker, agreed.trade, fund.account
+                    ),
+                    role=role,
+                    movement=_movement(role, agreed.terms.side),
+                    owner=parties[lei],
+                    counterparty=parties[other],
+                    terms=agreed.terms,
+                    account=fund.account,
+                    quantity=fund.quantity,
+                    price=fund.price,
+                    gross=fund.gross,
+                    commission=fund.commission,
+                    consumption_tax=fund.consumption_tax,
+                    fees=fund.fees,
+                    accrued=fund.accrued,
+                    net=fund.net,
+                    common=fund.common,
+                    **fund.details_for(role),
+                ),
+            )
+
+    def _party(self, lei: str) -> Party:
+        return Party(lei=lei, bic=self._register.now.by_lei[lei].bic)
+
+    def _find_evidence(self, connection: sqlite3.Connection, told: Result, lei: str) -> KindEvidence:
+        """Find what a trade's messages tell one side of the kind of security."""
+        if self._evidence[0] != told.id:
+            resting = (*told.block.sources, *(one for fund in told.funds for one in fund.sources))
+            sources = self._sources_before(connection, told) | dict.fromkeys(one.raw for one in resting)
+            served, network = self._deliveries.served, self._register.now
+            self._evidence = told.id, collect_evidence(connection, served, network, told, sources)
+        return self._evidence[1][lei]
+
+    def retry_held(self, connection: sqlite3.Connection, sp: str) -> None:
+        """Retry held messages if client settings have changed, and raise alarms for the rest."""
+        served = self._deliveries.served
+        for reference, _, _ in list_held_messages(connection) if served is not self._looked_among else ():
+            self._release(connection, reference)
+        self._looked_among = served
+        raise_hold_alarms(connection, sp, self._register.now, self._deliveries.list_instructing_firms())
+
+    def _release(self, connection: sqlite3.Connection, reference: str) -> None:
+        """Send a held message, unless it is not wanted any more."""
+        if not awaits_release(connection, reference):
+            return  # with another one of its trade
+        record = find_instruction(connection, reference)
+        if record is None:
+            clear_hold(connection, reference)
+        elif record.hold is not None and record.hold.doubt is not None:
+            self.advance(connection, record.institution, record.trade)
+        else:
+            self._dispatcher.release(connection, record, reference)
+
+
+def _write_down(
+    connection: sqlite3.Connection, told: Result, account: str, instruction: SettlementInstruction
+) -> None:
+    """Keep what a custodian is told. account: as account_key has it."""
+    if instruction.function is Function.CANCEL:
+        instruction_table.mark_cancelling(connection, instruction.cancels, told.position)
+        return
+    instruction_table.insert_next(
+        connection,
+        (
+            instruction.reference,
+            instruction.owner.lei,
+            told.trade,
+            account,
+            told.position,
+            canonical_bytes(instruction).decode(),
+            (Standing.INCOMPLETE if _is_held(told, instruction) else Standing.INSTRUCTED).value,
+            taking_back(instruction).reference,
+        ),
+    )
+
+
+def store_instruction(connection: sqlite3.Connection, lei: str, told: HandoverInstruction) -> bool:
+    """Store an instruction that another provider recorded; return whether it was new."""
+    one = told.instruction
+    said = (told.position, canonical_bytes(one).decode(), told.standing.value, taking_back(one).reference)
+    row = (one.reference, lei, told.trade, told.account, told.number, *said, told.latest)
+    return instruction_table.insert_unknown(connection, row)
+
+
+def _is_held(told: Result, instruction: SettlementInstruction) -> bool:
+    """Whether details are missing that the network's messages can state: without them it is not sent."""
+    is_new = instruction.function is Function.NEW
+    return is_new and is_known_to_all(told.contract) and bool(lacking(instruction))
+
+
+def _has_settled_otherwise(due: SettlementInstruction | None, last: Instructed) -> bool:
+    """Whether a fund has settled by an instruction that no longer fits."""
+    as_live = replace(last, standing=Standing.INSTRUCTED)
+    return last.standing is Standing.SETTLED and next_instruction(due, [as_live]) is not None
+
+
+def _movement(role: Role, side: Side) -> Movement:
+    return Movement.RECEIVE if (role is Role.INVESTOR) is (side is Side.BUY) else Movement.DELIVER
+
+
+def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
+    """The last result of a trade that says how it stands; None while another one is not final."""
+    for outcome, finality in outcome_table.results_with_finality(connection, trade):
+        if finality != "final":
+            return None
+        result = OUTCOME.validate_json(outcome)
+        assert isinstance(result, Result), "as asked for"
+        if result.status not in _STANDS and gives_trade_state(result):
+            return result
+    return None
+
+
+def _was_agreed_within(connection: sqlite3.Connection, trade: str, span: InstructingRange) -> bool:
+    """Whether the sides first agreed on a trade while an institution instructed."""
+    if span.until is not None and not _was_agreed_before(connection, trade, span.until):
+        return False
+    return not _was_agreed_before(connection, trade, span.since)
+
+
+def _was_agreed_before(connection: sqlite3.Connection, trade: str, position: int) -> bool:
+    found = outcome_table.agreed_texts_before(connection, trade, position)
+    results = [OUTCOME.validate_json(text) for text in found]
+    return any(isinstance(one, Result) and _is_agreed(one) for one in results)
+
+
+def _is_agreed(result: Result) -> bool:
+    return result.status is TradeStatus.MATCH_AGREED and result.waiting is None
+
+
+def _submissions(connection: sqlite3.Connection, result: Result) -> tuple[Submission, ...] | None:
+    """What a result rests on; None where this node does not have all of it."""
+    found = list[Submission]()
+    for raw in dict.fromkeys(source.raw for fund in result.funds for source in fund.sources):
+        submissions = list(decrypted_table.submissions_of(connection, raw, distinct=True))
+        if not submissions:
+            return None
+        found += submissions
+    return tuple(found)

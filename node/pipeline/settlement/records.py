@@ -1,0 +1,118 @@
+"""Load settlement instructions from the store, each with its state."""
+
+import datetime
+import sqlite3
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from canonical.settlement.answer import CustodianAnswer, Stage
+from canonical.settlement.identifiers import cancellation_reference
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.lifecycle import Progress, State, progress_of
+from canonical.settlement.next_step import Instructed, Standing, standing_at
+from node.core.store.store import fetch_all
+from node.pipeline.settlement.holds import HOLD, InstructionHold, parse_hold
+from node.pipeline.settlement.notes import RecordedResponse
+
+_COLUMNS: Final = f"account, institution, trade, instruction, standing, latest > position, {HOLD}, number"
+_OF_TRADE: Final = f"""
+    SELECT {_COLUMNS} FROM instruction WHERE institution = ? AND trade = ? ORDER BY account, number
+"""  # noqa: S608 - constants
+_NAMED: Final = f"SELECT {_COLUMNS} FROM instruction WHERE reference = ?1 OR taken_back = ?1"  # noqa: S608 - as above
+_ANSWERS: Final = """
+    SELECT position, day, answer FROM custodian_answer
+    WHERE institution = ?1 AND about IN (?2, ?3) ORDER BY position
+"""
+_STATES: Final = {
+    Standing.INCOMPLETE: State.HELD,
+    Standing.INSTRUCTED: State.WRITTEN,
+    Standing.REFUSED: State.REJECTED,
+    Standing.CANCELLING: State.CANCELLATION_REQUESTED,
+    Standing.CANCELLED: State.CANCELLED,
+    Standing.KEPT: State.DELIVERED,
+    Standing.SETTLED: State.SETTLED,
+}
+"""The state of an instruction of which the store has no answers."""
+
+
+@dataclass(frozen=True, slots=True)
+class InstructionRecord:
+    """A settlement instruction with its custodian's responses and its state.
+
+    standing: the status that all of the institution's providers share. hold: local reason for not sending.
+    """
+
+    institution: str
+    trade: str
+    instruction: SettlementInstruction
+    answers: tuple[CustodianAnswer, ...]
+    is_taken_back: bool
+    progress: Progress
+    standing: Standing
+    hold: InstructionHold | None
+
+    @property
+    def instructed(self) -> Instructed:
+        """The instruction as `next_instruction` takes it."""
+        return Instructed(self.instruction, self.standing, self.progress.state is State.REJECTED)
+
+    @property
+    def is_rejected_at_earlier_release(self) -> bool:
+        """Whether an older release received its rejection, and so treats the instruction as dead."""
+        own = (one for one in self.answers if one.about == self.instruction.reference)
+        is_unmarked = any(status.stage is Stage.REFUSED for one in own for status in one.statuses)
+        return is_unmarked and self.progress.state is State.REJECTED
+
+
+def load_instructions(
+    connection: sqlite3.Connection, lei: str, trade: str
+) -> dict[str, list[InstructionRecord]]:
+    """Load one side's instructions for a trade by `account_key`, the latest last."""
+    found = dict[str, list[InstructionRecord]]()
+    for row in fetch_all(connection, _OF_TRADE, lei, trade):
+        found.setdefault(row[0], []).append(_record(connection, row))
+    return found
+
+
+def find_instruction(connection: sqlite3.Connection, reference: str) -> InstructionRecord | None:
+    """Load an instruction by its reference, or by that of its cancellation."""
+    return next((_record(connection, row) for row in fetch_all(connection, _NAMED, reference)), None)
+
+
+def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> list[RecordedResponse]:
+    """Load the custodian's responses to an instruction and to its cancellation, in ledger order."""
+    return [
+        RecordedResponse(
+            position=position,
+            day=datetime.date.fromisoformat(day),
+            answer=CustodianAnswer.model_validate_json(text),
+        )
+        for position, day, text in fetch_all(
+            connection, _ANSWERS, lei, reference, cancellation_reference(reference)
+        )
+    ]
+
+
+def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> InstructionRecord:
+    _, lei, trade, text, stored, was_taken_back, held, _ = row
+    instruction, standing = SettlementInstruction.model_validate_json(text), Standing(stored)
+    is_taken_back = bool(was_taken_back) or standing is Standing.CANCELLING
+    answers = tuple(one.answer for one in load_responses(connection, lei, instruction.reference))
+    hold = parse_hold(held) if held is not None and not answers else None
+    if answers:
+        progress = progress_of(instruction, answers, is_taken_back=is_taken_back)
+        progress, standing = _reconciled(progress, standing, is_taken_back=is_taken_back)
+    else:
+        progress = Progress(State.HELD if hold and standing is Standing.INSTRUCTED else _STATES[standing])
+    return InstructionRecord(lei, trade, instruction, answers, is_taken_back, progress, standing, hold)
+
+
+def _reconciled(progress: Progress, stored: Standing, *, is_taken_back: bool) -> tuple[Progress, Standing]:
+    """Derive the standing from the answers, but keep two conclusions that they alone do not give."""
+    standing = standing_at(progress, is_taken_back=is_taken_back)
+    if (stored, standing) == (Standing.KEPT, Standing.SETTLED):
+        return progress, stored  # the trade has changed since
+    is_rejected = progress.status is not None and progress.status.stage is Stage.REFUSED
+    if (stored, standing) == (Standing.CANCELLED, Standing.CANCELLING) and is_rejected:
+        return replace(progress, state=State.CANCELLED), stored  # an earlier release has gone on from there
+    return progress, standing

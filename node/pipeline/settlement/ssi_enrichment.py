@@ -1,0 +1,118 @@
+"""Fill in the details that a trade's messages omit from an instruction, using the institution's SSIs.
+
+A change of SSIs never cancels an instruction already sent, nor resends one that the custodian rejected: users
+may have settled it manually. The same holds for a held instruction once its day is over.
+"""
+
+import sqlite3
+from collections.abc import Sequence
+from dataclasses import replace
+
+from canonical.settlement.disputes import Dispute, find_disputes
+from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
+from canonical.settlement.next_step import Instructed, Standing, next_instruction
+from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
+from canonical.trade import SettlementSide
+from node.consortium.network_state.ledger_time import to_local_time
+from node.core.store.store import fetch_all
+from node.pipeline.settlement.ssi import find_ssis
+
+_UNTOLD = (Standing.INCOMPLETE, Standing.REFUSED, Standing.CANCELLED)
+_DAYS = """
+    SELECT time, COALESCE((
+        SELECT time FROM archive WHERE first <= (SELECT position FROM instruction WHERE reference = ?)
+        AND time > 0 ORDER BY first DESC LIMIT 1
+    ), time) FROM archive WHERE time > 0 ORDER BY sequence DESC LIMIT 1
+"""
+"""Now, and when an instruction was written down. The block that is being applied has no time yet, so a store
+that is rebuilt comes to the same."""
+
+
+def enrich_instruction(
+    connection: sqlite3.Connection, due: SettlementInstruction, before: Sequence[Instructed], time_zone: str
+) -> SettlementInstruction:
+    """Complete an instruction from its owner's SSIs, and compare it with the counterparty's details.
+
+    before: all earlier instructions for the fund, the latest last.
+    """
+    if before and before[-1].standing is not Standing.CANCELLED:
+        as_told = _as_told(due, before[-1].instruction)
+        if before[-1].standing not in _UNTOLD or (
+            _is_unchanged(as_told, before[-1]) and may_be_settled_manually(connection, before[-1], time_zone)
+        ):
+            return as_told
+    claim = due.claim or CounterpartyClaim()
+    entry = _find_entry(connection, due, claim.place)
+    place, own = (entry.place, entry.own) if entry is not None else (None, None)
+    found = replace(
+        due,
+        place=due.place or place or claim.place,
+        own=_with_accounts(due.own, own) if due.own else own,
+        # The book's place is in the owner's message by now, if that had none. Without a place in the book,
+        # each side instructs its own, and the trade's result tells both of the difference.
+        claim=claim if place else replace(claim, place=None),
+    )
+    return found if find_disputes(found) else replace(found, claim=None)
+
+
+def _as_told(due: SettlementInstruction, told: SettlementInstruction) -> SettlementInstruction:
+    """Keep the recorded details, unless the owner's own messages have changed them.
+
+    Earlier releases preferred the broker's place to the owner's: such an instruction stands as well.
+    """
+    is_claimed = due.claim is not None and told.place is not None and due.claim.place == told.place
+    place = told.place if is_claimed else due.place or told.place
+    own = told.own if due.own is None or _with_accounts(due.own, told.own) == told.own else due.own
+    return replace(due, place=place, own=own, other=due.other or told.other, claim=told.claim)
+
+
+def _find_entry(
+    connection: sqlite3.Connection, due: SettlementInstruction, claimed_place: str | None
+) -> StandingDetail | None:
+    """Find the book's entry for a fund. The counterparty's place may choose one, but cannot bypass them."""
+    book = find_ssis(connection, due.owner.lei or "", due.account.code)
+    isin, settles = due.terms.instrument.isin, due.terms.settlement_date
+    places = [due.place] if due.place else [claimed_place, None]
+    if claimed_place and not due.place:  # the depositories of the security's country, as the book has them
+        home = {one.place for one in book if one.place and one.place[4:6] == (isin or "")[:2]}
+        places += sorted(home)
+    entries = (chosen(book, Traded(due.account.code, due.net.currency, isin, one, settles)) for one in places)
+    try:
+        return next((one for one in entries if one is not None), None)
+    except TwoFitError:
+        return None  # nobody can tell which is meant: it stays as the messages have it
+
+
+def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
+    """Add the known accounts that are left out by details with the same agent, and no other account."""
+    if known is None or not is_same_place(stated.agent or "", known.agent or ""):
+        return stated
+    if stated.account not in (None, known.account):
+        return stated
+    is_same_bank = stated.cash_agent is None or is_same_place(stated.cash_agent, known.cash_agent or "")
+    if stated.cash_account is None and is_same_bank:
+        bank = stated.cash_agent or known.cash_agent
+        stated = replace(stated, cash_agent=bank, cash_account=known.cash_account)
+    return replace(stated, account=known.account)
+
+
+def list_disputes(connection: sqlite3.Connection, reference: str) -> tuple[Dispute, ...]:
+    """List the settlement details on which the parties differ, for which an instruction is held."""
+    rows = fetch_all(connection, "SELECT instruction FROM instruction WHERE reference = ?", reference)
+    return tuple(
+        one for (text,) in rows for one in find_disputes(SettlementInstruction.model_validate_json(text))
+    )
+
+
+def _is_unchanged(due: SettlementInstruction, last: Instructed) -> bool:
+    """Whether the trade is still as it was when its last instruction was written down."""
+    return next_instruction(due, [replace(last, standing=Standing.INSTRUCTED)]) is None
+
+
+def may_be_settled_manually(connection: sqlite3.Connection, last: Instructed, time_zone: str) -> bool:
+    """Return whether an unsent or rejected instruction may have been settled manually by now."""
+    if last.standing is Standing.REFUSED:
+        return True
+    times = fetch_all(connection, _DAYS, last.instruction.reference)
+    days = [[to_local_time(time, time_zone).date() for time in row] for row in times]
+    return any(today > max(since, last.instruction.terms.settlement_date) for today, since in days)

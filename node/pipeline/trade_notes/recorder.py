@@ -1,0 +1,67 @@
+"""Decrypt and store trade notes and user actions from the ledger, and delete those of destroyed days."""
+
+import datetime
+import sqlite3
+from collections.abc import Iterable
+
+from canonical.encoding import from_canonical_bytes
+from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, decrypt_entry
+from node.consortium.encryption.institution_secrets import InstitutionSecrets
+from node.consortium.network_state.state import NetworkState
+from node.core.ledger.entry import SealedEntry
+from node.pipeline.trade_notes.trade_note import TRADE_NOTE
+from node.pipeline.trade_notes.user_action import USER_ACTION
+
+
+class CaseworkRecorder:
+    """Stores trade notes and user actions read from the ledger. Writer thread only."""
+
+    def __init__(self, register: NetworkState, secrets: InstitutionSecrets) -> None:
+        self._register = register
+        self._secrets = secrets
+
+    def store_note(
+        self, connection: sqlite3.Connection, sp: str, position: int, raw: bytes, secret: DaySecret
+    ) -> None:
+        """Store a decrypted trade note from a block of provider `sp`. Raises BadCiphertextError."""
+        try:
+            word = from_canonical_bytes(TRADE_NOTE, raw)
+        except ValueError as error:
+            raise BadCiphertextError("not a word that this release knows") from error
+        sides = (secret.broker, secret.investor)
+        self._check(word.institution, sides, sp, position)
+        said = (word.trade, word.saying.value, sp, raw.decode())
+        row = (position, word.institution, word.id, *sides, secret.key_id, *said)
+        connection.execute("INSERT OR IGNORE INTO word VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
+
+    def store_action(
+        self, connection: sqlite3.Connection, sp: str, position: int, entry: SealedEntry
+    ) -> None:
+        """Decrypt and store a user action, if this node has its key. Raises EncryptionError."""
+        secret = self._secrets.find(connection, entry.key_id)
+        if secret is None:
+            return
+        raw = decrypt_entry(entry, secret, sp)
+        try:
+            deed = from_canonical_bytes(USER_ACTION, raw)
+        except ValueError as error:
+            raise BadCiphertextError("not a deed that this release knows") from error
+        self._check(deed.institution, (secret.broker,), sp, position)
+        day = secret.day.isoformat()
+        row = (position, deed.institution, deed.id, day, deed.trade, sp, raw.decode())
+        connection.execute("INSERT OR IGNORE INTO deed VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+
+    def delete_actions(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> bool:
+        """Delete a destroyed day's user actions; return whether a long-lived key could still open one."""
+        connection.execute("DELETE FROM deed WHERE institution = ? AND day = ?", (lei, day.isoformat()))
+        return self._secrets.forget(connection, lei, day)
+
+    def _check(self, lei: str, may: Iterable[str], sp: str, position: int) -> None:
+        """Raise BadCiphertextError where an SP speaks for somebody whom it does not act for."""
+        if lei not in may or self._register.delegation(lei, sp, position) is None:
+            raise BadCiphertextError(f"{sp} speaks for an institution that it does not act for")
+
+
+def delete_trade_notes(connection: sqlite3.Connection, key_id: bytes) -> None:
+    """Delete the notes that were sealed with a destroyed day secret."""
+    connection.execute("DELETE FROM word WHERE key_id = ?", (key_id,))

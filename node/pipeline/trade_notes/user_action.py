@@ -1,0 +1,130 @@
+"""The audit trail of users' actions on trades, readable only by their institution's providers.
+
+Queue an action in the transaction that carries it out. It is visible from then on; its position is None until
+the ledger has it.
+"""
+
+import sqlite3
+from collections.abc import Iterator
+from datetime import date
+from typing import Annotated, NamedTuple
+
+from pydantic import Field, TypeAdapter
+
+from canonical.base import Canonical, Term
+from canonical.encoding import canonical_bytes
+from canonical.identifiers import Lei
+from node.core.base.identity import is_same_person
+from node.core.store.store import fetch_all
+from node.pipeline.publishing.outbox import queue_casework
+
+ID_CHARACTERS = 300
+WORDS_CHARACTERS = 2_000
+MESSAGES_CHARACTERS = 300_000
+BYTES_MAX = 400_000
+
+_FIND = """
+    SELECT deed, position, sp, day FROM deed WHERE institution = ?1
+    AND (?2 IS NULL OR trade = ?2) AND (?3 IS NULL OR day >= ?3) AND (?4 IS NULL OR day <= ?4)
+    ORDER BY position
+"""
+_WAITING = """
+    SELECT CAST(body AS TEXT) FROM outbox WHERE kind = 'deed' AND sender = ?1
+    AND (?2 IS NULL OR json_extract(CAST(body AS TEXT), '$.trade') = ?2) ORDER BY id
+"""
+_IS_KNOWN = """
+    SELECT 1 FROM deed WHERE institution = ?1 AND id = ?2 UNION ALL
+    SELECT 1 FROM outbox WHERE kind = 'deed' AND sender = ?1
+    AND json_extract(CAST(body AS TEXT), '$.id') = ?2
+"""
+
+
+class UserActionKind(Term):
+    """A user's step on an available action: performed, proposed, approved or turned down."""
+
+    ACTED = "acted"
+    PROPOSED = "proposed"
+    APPROVED = "approved"
+    TURNED_DOWN = "turned down"
+
+
+class UserAction(Canonical):
+    """Audit record of one user's action on a trade for an institution.
+
+    id: of records with the same id, the first counts. person: the login name. position: the trade's ledger
+    position as the user saw it. offer, act: the name and kind of the available action. at: microseconds since
+    1970, UTC. about: the id of the proposal that this answers. words: the user's comment. messages: the
+    proposed messages, as they would arrive.
+    """
+
+    institution: Lei
+    id: Annotated[str, Field(min_length=1, max_length=ID_CHARACTERS)]
+    person: Annotated[str, Field(min_length=1)]
+    full_name: str
+    did: UserActionKind
+    trade: Annotated[str, Field(min_length=1)]
+    position: int
+    offer: str
+    at: int
+    act: str = ""
+    about: Annotated[str, Field(max_length=ID_CHARACTERS)] = ""
+    words: Annotated[str, Field(max_length=WORDS_CHARACTERS)] = ""
+    messages: Annotated[str, Field(max_length=MESSAGES_CHARACTERS)] = ""
+
+    def is_by(self, name: str, full_name: str) -> bool:
+        """Return whether this user performed the action, under this login or at another provider."""
+        return is_same_person((name, full_name), (self.person, self.full_name))
+
+
+USER_ACTION: TypeAdapter[UserAction] = TypeAdapter(UserAction)
+
+
+class StoredUserAction(NamedTuple):
+    """A user action with its ledger position (None if pending), provider and business day."""
+
+    deed: UserAction
+    position: int | None
+    sp: str
+    day: date | None
+
+
+def build_decision_id(proposal: str) -> str:
+    """Return the fixed id for a proposal's approval or rejection, so that only one decision counts."""
+    return f"answer:{proposal}"
+
+
+def queue_proposal(connection: sqlite3.Connection, deed: UserAction) -> None:
+    """Queue a proposed action once; under a new id if an identical proposal was already decided."""
+    name, number = deed.id, 2
+    while fetch_all(connection, _IS_KNOWN, deed.institution, build_decision_id(deed.id)):
+        deed = deed.model_copy(update={"id": f"{name}:{number}"})
+        number += 1
+    queue_user_action(connection, deed)
+
+
+def queue_user_action(connection: sqlite3.Connection, deed: UserAction) -> bool:
+    """Queue a user action for the ledger; False if its id is known. Raises ValueError if too long."""
+    content = canonical_bytes(deed)
+    if len(content) > BYTES_MAX:
+        raise ValueError(f"a deed has at most {BYTES_MAX} bytes, this one {len(content)}")
+    if fetch_all(connection, _IS_KNOWN, deed.institution, deed.id):
+        return False
+    queue_casework(connection, "deed", content, *[deed.institution] * 3)
+    return True
+
+
+def iter_user_actions(
+    connection: sqlite3.Connection,
+    institution: str,
+    *,
+    trade: str | None = None,
+    first: date | None = None,
+    last: date | None = None,
+) -> Iterator[StoredUserAction]:
+    """Yield an institution's user actions in order, optionally for one trade or a range of days."""
+    days = (one.isoformat() if one is not None else None for one in (first, last))
+    for content, position, sp, day in fetch_all(connection, _FIND, institution, trade, *days):
+        yield StoredUserAction(UserAction.model_validate_json(content), position, sp, date.fromisoformat(day))
+    if last is None:
+        for (content,) in fetch_all(connection, _WAITING, institution, trade):
+            yield StoredUserAction(UserAction.model_validate_json(content), None, "", None)

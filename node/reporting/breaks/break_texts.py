@@ -1,0 +1,307 @@
+"""Chooses the texts that say why trades are open and what to do. The texts are in `breaks.*.toml`."""
+
+import re
+from datetime import timedelta
+from decimal import Decimal
+
+from adapters.messages import TEXTS, with_slashes
+from canonical.amounts import plain
+from canonical.diagnosis import english, japanese
+from canonical.diagnosis.cause import Cause, View
+from canonical.diagnosis.cause import Kind as CauseKind
+from canonical.diagnosis.written import grouped, has_uncompared_inputs, parting
+from canonical.message import Role
+from canonical.problems import Problem
+from node.reporting.breaks.bilingual_text import join_words, untranslated, words
+from node.reporting.breaks.break_groups import (
+    DAYS,
+    MONEY,
+    BreakGroup,
+    format_both_values,
+    suggest_correction,
+    total_notional,
+)
+from node.reporting.breaks.japanese_problems import NO_FIELDS, translate_problem
+from node.reporting.breaks.models import Acts, Words
+from node.reporting.breaks.open_trade import OTHER, OpenTrade
+from node.reporting.breaks.reasons import REFUSING, Kind, is_wrong
+
+_ENGLISH_NAMES, _JAPANESE_NAMES = (
+    {**{kind.value: name for kind, name in language.FEES.items()}, **language.FIELD_NAMES}
+    for language in (english, japanese)
+)
+_THIRD_PARTIES = {
+    Kind.TRUST_BANK: "party_trust_bank",
+    Kind.HELD: "party_held",
+    Kind.DISPUTED: "party_disputed",
+}
+# The diagnosis words a method of calculation in the third person. "You" needs the plain form of its verbs.
+_IRREGULAR_VERBS = {"has": "have", "applies": "apply", "taxes": "tax"}
+_VERB = re.compile(
+    r"(^|and )(has|applies|taxes|truncates|rounds|books|gives|leaves|observes|counts|takes|charges|starts|"
+    r"uses|adds|includes|computes|spreads|keeps|settles)\b"
+)
+_HOUR = 60
+_SOON = 2 * _HOUR  # minutes, which are counted one by one
+
+
+def format_headline(
+    trades: int, open_trades: int, needs_you: int, left: timedelta | None, *, is_past: bool = False
+) -> Words:
+    """Summarise the day in a sentence or two. left: until the next deadline."""
+    if not trades:
+        return words("headline_none_past" if is_past else "headline_none")
+    if not open_trades:
+        return words("headline_agreed", trades=trades)
+    second = words(
+        ("headline_you" if needs_you else "headline_others") + ("" if left is None else "_left"),
+        needs_you=words("headline_needs_you", count=needs_you),
+        left=None if left is None else _time_left(left),
+    )
+    return join_words("join_sentences", (words("headline_open", trades=trades, open=open_trades), second))
+
+
+def _time_left(left: timedelta) -> Words:
+    minutes = int(left.total_seconds()) // 60
+    if minutes >= _SOON:
+        return words("headline_hours", count=minutes // _HOUR)
+    return words("headline_minutes" if minutes >= 1 else "headline_seconds", count=minutes)
+
+
+def field_name(field: str) -> Words:
+    """Name a canonical field, or a fee by its kind."""
+    if field in REFUSING:
+        return words(f"field_{field}")
+    key = field.removeprefix("total_")
+    name = Words(en=_ENGLISH_NAMES.get(key, field.replace("_", " ")), ja=_JAPANESE_NAMES.get(key, field))
+    return name if key == field else words("field_total", field=name)
+
+
+def describe_deal(trade: OpenTrade) -> Words:
+    """Say what is traded: "Buy 30,000 of 7203 Toyota Motor at 2,845.5"."""
+    return words(
+        "deal",
+        side=(trade.side, japanese.VALUE_NAMES[trade.side]),
+        security=trade.security,
+        quantity=words("deal_quantity", quantity=grouped(trade.quantity)) if trade.quantity else "",
+        price=words("deal_price", price=grouped(trade.price)) if trade.price else "",
+    )
+
+
+def format_title(group: BreakGroup) -> Words:
+    """Return the title of a break. Text codes that end in "_own" are about the viewer's own side."""
+    reason = group.reason
+    if reason.kind is Kind.DIFFERS:
+        return _mismatch_title(group)
+    code = f"break_{reason.kind}{'_own' if group.is_own else ''}"
+    return words(
+        "break_rejected_by_trust_bank" if reason.kind is Kind.REJECTED and reason.by is None else code,
+        name=group.name,
+        trades=words("count_trades", count=len(group.trades)),
+        field=field_name(group.field) if group.field else words("field_figures"),
+        reason=words("break_reason" if reason.says else "break_no_reason", text=reason.says),
+        reference=group.refusal.called if reason.kind is Kind.REFUSED else "",
+    )
+
+
+def acting_party(acts: Acts, name: str, kind: Kind | None = None) -> Words:
+    """Name who must act. name: of the counterparty. kind: why the trade is open, if it is."""
+    if acts is not Acts.THEY:
+        return words(f"party_{acts}", name=name)
+    return words(_THIRD_PARTIES[kind], name=name) if kind in _THIRD_PARTIES else untranslated(name)
+
+
+def _mismatch_title(group: BreakGroup) -> Words:
+    cause = group.reason.cause
+    field = field_name(group.field) if cause is None else (english.field_of(cause), japanese.field_of(cause))
+    why = _both_figures(group) if cause is None else _explain(cause, group)
+    code = "mismatch" if group.name in why.en else "mismatch_with"
+    return words(code, field=field, name=group.name, cause=why)
+
+
+def _explain(cause: Cause, group: BreakGroup) -> Words:
+    """Say how the two sides come to their figures."""
+    if cause.kind is CauseKind.EXCHANGED:
+        return words("mismatch_exchanged")
+    if has_uncompared_inputs(cause):
+        inputs = english.inputs_to_check(cause), japanese.inputs_to_check(cause)
+        return words("mismatch_inputs", figures=_both_figures(group), inputs=inputs)
+    if cause.kind is CauseKind.FOLLOWS:
+        fields = join_words("join_fields", map(field_name, cause.follows))
+        return words("mismatch_follows", figures=_both_figures(group), fields=fields)
+    if cause.field == "account":
+        funds = list(dict.fromkeys(parted.account for _, parted in group.parted))
+        named = words("one_fund" if len(funds) == 1 else "count_funds", account=funds[0], count=len(funds))
+        side = Role.BROKER if cause.broker.figure else Role.INVESTOR
+        return _about_side("mismatch_account", group, side, funds=named)
+    sides = ((Role.BROKER, cause.broker), (Role.INVESTOR, cause.investor))
+    known = {role: view for role, view in sides if view.conventions}
+    wrong = [role for role, view in known.items() if is_wrong(cause, view)]
+    if len(known) == 1 and not wrong:
+        return _off_rules(cause, group, *known)
+    if cause.kind is CauseKind.NOT_COMPUTED:
+        return words("mismatch_no_rule", figures=_both_figures(group))
+    if cause.kind is not CauseKind.EXPLAINED:
+        return _both_figures(group)
+    if cause.parts_at is None:
+        return words("mismatch_transposed")
+    ordered = sorted(known, key=lambda role: (role not in wrong, role is group.reader.role))
+    methods = join_words("join_comma", (_method(cause, group, role, known[role]) for role in ordered))
+    is_clear = len(wrong) == 1 and parting(cause, known[ordered[1]])  # else its method reads "as agreed"
+    return words("mismatch_as_agreed", methods=methods) if is_clear else methods
+
+
+def _about_side(code: str, group: BreakGroup, side: Role, **parameters: object) -> Words:
+    return words(f"{code}_own" if side is group.reader.role else code, name=group.name, **parameters)
+
+
+def _method(cause: Cause, group: BreakGroup, side: Role, view: View) -> Words:
+    """Say how one side calculates: "Example Securities truncates", "you truncate"."""
+    method = english.ways(cause, view)
+    if side is group.reader.role:
+        method = _VERB.sub(lambda found: found[1] + _IRREGULAR_VERBS.get(found[2], found[2][:-1]), method)
+    return _about_side("mismatch_method", group, side, method=(method, japanese.ways(cause, view)))
+
+
+def _off_rules(cause: Cause, group: BreakGroup, agreed: Role) -> Words:
+    """Describe an unexplained figure, where that of the side `agreed` follows the agreed rules."""
+    code = "mismatch_off_rules"
+    if cause.fee is not None and "0" in (cause.broker.figure, cause.investor.figure):
+        is_missing = (cause.investor if agreed is Role.BROKER else cause.broker).figure == "0"
+        code = "mismatch_fee_missing" if is_missing else "mismatch_fee_extra"
+    return _about_side(code, group, OTHER[agreed])
+
+
+def _both_figures(group: BreakGroup) -> Words:
+    """Give both figures if there is one pair, else say that they differ."""
+    pairs = {format_both_values(parted, group.reader.role) for _, parted in group.parted}
+    if len(pairs) != 1:
+        return words("mismatch_pairs", name=group.name)
+    yours, theirs = (_figure(group, group.field, value) for value in pairs.pop())
+    return words("mismatch_pair", name=group.name, yours=yours, theirs=theirs)
+
+
+def _figure(group: BreakGroup, field: str, value: str | None) -> Words:
+    if not value:
+        return words("no_value")
+    if field in MONEY and group.currency == "JPY":
+        return words("figure_yen", value=value)
+    return Words(
+        en=value, ja=with_slashes(value) if field in DAYS else japanese.VALUE_NAMES.get(value, value)
+    )
+
+
+def describe_extent(group: BreakGroup) -> Words:
+    """Describe which trades a break affects, and by how much."""
+    if group.reason.kind is Kind.REFUSED:
+        return join_words("join_sentences", map(describe_problem, group.refusal.problems[:2]))
+    if group.reason.kind in (Kind.ONE_SIDED, Kind.REJECTED) or not group.parted:
+        return _deals(group)
+    text = _one_difference(group) if len(group.parted) == 1 else _differences(group)
+    if not group.net or (group.field in MONEY and sum(group.apart) == group.net):
+        return text
+    return words("extent_net", text=text, amount=_money(group.net, group.currency))
+
+
+def describe_problem(problem: Problem, *, with_line: bool = True) -> Words:
+    """Say what is wrong with a message, and where. with_line: name the line of its file too."""
+    field, line = "" if problem.field in NO_FIELDS else problem.field, problem.line if with_line else None
+    place = untranslated(field)
+    if line:
+        place = words("fault_field_line" if field else "fault_line", field=field, line=line)
+    text, before = problem.text.removesuffix("."), place.en
+    if not field or text.startswith(f"{field} "):  # the English text names the field itself
+        before = words("fault_line", line=line).en.capitalize() if line else ""
+    return Words(
+        en=f"{before}: {text}." if before else f"{text[:1].upper()}{text[1:]}.",
+        ja=f"{place.ja}: {translate_problem(problem)}" if place.ja else translate_problem(problem),
+    )
+
+
+def _deals(group: BreakGroup) -> Words:
+    """Name the first trade, and give the value of all."""
+    count, value, deals = len(group.trades), total_notional(group.trades), describe_deal(group.trades[0])
+    if count > 1:
+        deals = words("extent_more", deal=deals, count=count - 1)
+    if value:
+        deals = words("extent_value", deals=deals, count=count, amount=_money(value, group.currency))
+    return words("extent", text=deals)
+
+
+def _one_difference(group: BreakGroup) -> Words:
+    """Say where the only difference is, with both figures unless the title has them."""
+    trade, parted = group.parted[0]
+    place = untranslated(trade.security)
+    if parted.account:
+        place = words("extent_fund", security=place, account=parted.account)
+    parts = [words("extent_difference", amount=_amount(group.apart[0], group))] if group.apart else []
+    if _both_figures(group).en not in format_title(group).en:
+        yours, theirs = (
+            _figure(group, group.field, one) for one in format_both_values(parted, group.reader.role)
+        )
+        parts.insert(0, words("extent_figures", yours=yours, theirs=theirs))
+    if not parts:
+        return words("extent", text=place)
+    return words("extent_one", place=place, figures=join_words("join_comma", parts))
+
+
+def _differences(group: BreakGroup) -> Words:
+    """Say by how much several figures differ."""
+    places = words("count_trades", count=len(group.trades))
+    if group.are_pairs or all(parted.account for _, parted in group.parted):
+        places = words("count_pairs" if group.are_pairs else "count_funds", count=len(group.parted))
+    if not group.apart:
+        return words("extent_several", places=places)
+    least, most = min(group.apart), max(group.apart)
+    return words(
+        "extent_each" if least == most else "extent_range",
+        places=places,
+        least=grouped(plain(least)),
+        most=_amount(most, group),
+        total=_amount(sum(group.apart, Decimal(0)), group),
+    )
+
+
+def _amount(value: Decimal, group: BreakGroup) -> Words:
+    return _money(value, group.currency if group.field in MONEY else None)
+
+
+def _money(value: Decimal, currency: str | None) -> Words:
+    amount = grouped(plain(value))
+    if not currency:
+        return untranslated(amount)
+    return words("money_JPY" if currency == "JPY" else "money", amount=amount, currency=currency)
+
+
+def next_step(group: BreakGroup) -> Words | None:
+    """Describe what the viewer should do about a break; None if it can only wait."""
+    if group.acts is Acts.THEY:
+        return None
+    if (code := f"step_{group.reason.kind}") in TEXTS["en"]:
+        return words(code, name=group.name, reference=group.corrects)
+    correction = _correction(group)
+    code = "step_correct" if group.acts is Acts.YOU else "step_check"
+    return words(f"{code}_one" if correction else f"{code}_all", name=group.name, correction=correction)
+
+
+def _correction(group: BreakGroup) -> Words | None:
+    """Describe the one message that closes the break; None if it takes several, or is not clear."""
+    found = suggest_correction(group)
+    if found is None:
+        return None
+    *first, last = (
+        words(
+            "correction_figure",
+            field=field_name(one.fee or one.field),
+            value=_figure(group, one.field, one.value),
+        )
+        for one in found.figures
+    )
+    text = words(
+        "correction_named" if group.reader.corrects else "correction",
+        action=group.reader.corrects,
+        reference=found.reference,
+        figures=join_words("join_and", (join_words("join_comma", first), last)) if first else last,
+        fund=words("correction_fund", account=found.account) if found.account else "",
+    )
+    return words("correction_more", correction=text) if found.has_more else text

@@ -1,0 +1,86 @@
+"""Find when an awaited counterparty last sent something, and by when it usually has sent everything.
+
+The usual time is the median of recent days on this node's ledger; with too few days there is none.
+"""
+
+from dataclasses import dataclass
+from datetime import date, datetime, time, timedelta
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+from node.consortium.network_state.market_rules import TradingClock, clock_for_security
+from node.core.store import decrypted_table
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.models import Words
+from node.reporting.inspection.entry_times import read_entry_time
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+
+DAYS_BACK, DAYS, DAYS_MIN = 14, 5, 3
+LOOKED_AT_MAX = 2_000  # submissions of a day, the latest first
+
+
+@dataclass(frozen=True, slots=True)
+class CounterpartyTiming:
+    """A counterparty's local sending times. last: its latest today. usual: when it usually finishes."""
+
+    last: time | None
+    usual: time | None
+
+
+class TimingTracker:
+    """Look-up of counterparties' sending times, which caches past days. Not thread-safe."""
+
+    def __init__(self) -> None:
+        self._past: dict[tuple[str, str, date], _Word | None] = {}
+
+    def of(
+        self, view: StoreReader, index: TradeIndex, institution: str, other: str, day: date
+    ) -> CounterpartyTiming:
+        """Return when the counterparty `other` last sent on a day, and when it usually finishes."""
+        past, zone = list[datetime](), ZoneInfo(view.network.time_zone)
+        for back in range(1, DAYS_BACK + 1):
+            place = institution, other, day - timedelta(days=back)
+            if place not in self._past:
+                self._past[place] = _last(view, index, *place)
+            if (word := self._past[place]) is not None and len(past) < DAYS:
+                past.append(word.clock.moment(day, word.at).astimezone(zone))
+        usual = sorted(past)[len(past) // 2].time() if len(past) >= DAYS_MIN else None
+        last = _last(view, index, institution, other, day)
+        return CounterpartyTiming(
+            last.clock.moment(day, last.at).astimezone(zone).time() if last else None, usual
+        )
+
+
+class _Word(NamedTuple):
+    """When something was sent, by the clock of the market that it was about."""
+
+    clock: TradingClock
+    at: time
+
+
+def _last(view: StoreReader, index: TradeIndex, institution: str, other: str, day: date) -> _Word | None:
+    """When it sent its last message of a trade date, if that was on the day itself."""
+    position = index.find_position(institution, other, day)
+    found = _last_said(view, position, other) if position is not None else None
+    if found is None:
+        return None
+    at, isin = found
+    clock = clock_for_security(view.register.now, isin, day)
+    shown = clock.at(at)
+    return _Word(clock, shown.time()) if shown.date() == day else None
+
+
+def _last_said(view: StoreReader, position: int, sender: str) -> tuple[datetime, str | None] | None:
+    """Return the time and ISIN, if any, of a sender's last message of a position's day."""
+    row = decrypted_table.last_of_day(view.connection, position, sender, LOOKED_AT_MAX)
+    return (read_entry_time(view.connection, row[0]), row[1]) if row is not None else None
+
+
+def describe_timing(silence: CounterpartyTiming) -> Words | None:
+    """Describe a counterparty's last and usual sending times; None if neither is known."""
+    last, usual = (f"{at:%H:%M}" if at else "" for at in (silence.last, silence.usual))
+    if not last and not usual:
+        return None
+    text = words("silence_since" if last else "silence_today", time=last)
+    return words("silence_usual", silence=text, time=usual) if usual else words("extent", text=text)

@@ -1,0 +1,239 @@
+"""Summarize an institution's trading day and explain one open trade, for the page, API and commands.
+
+The caller must check access: only those who may read all of the institution's trades, no third parties.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import date, datetime, timedelta
+from functools import partial
+from zoneinfo import ZoneInfo
+
+from canonical.result import TradeStatus
+from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
+from node.core.store.archive_table import count_entries
+from node.reporting.breaks.bilingual_text import join_words, words
+from node.reporting.breaks.break_groups import group_breaks, suggest_correction
+from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
+from node.reporting.breaks.causes import ROWS_MAX, describe_break, list_differing_figures
+from node.reporting.breaks.correction_rows import build_correction_rows
+from node.reporting.breaks.correction_terms import find_correction_term
+from node.reporting.breaks.counterparty_timing import describe_timing
+from node.reporting.breaks.delays import describe_delay, list_delays
+from node.reporting.breaks.models import Acts, FigurePair, OpenCause, Today, TradeExplanation, Words
+from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade
+from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
+from node.reporting.breaks.outbox_backlog import count_backlog
+from node.reporting.breaks.settlement_fails import list_settlement_fails
+from node.reporting.breaks.unknown_answers import list_unknown_answers
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import find_trade_ids
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.row_conversion import read_indexed_trade
+from node.reporting.trade_index.trades import IndexedTrade
+
+Place = tuple[str, str, str | None]
+"""A trade's broker, investor and ISIN."""
+
+EARLIER_MAX = 1_000
+_GONE = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
+
+
+def summarize_day(
+    view: StoreReader,
+    index: TradeIndex,
+    institution: str,
+    day: date | None,
+    at: datetime,
+    *,
+    facts: OpenTradeReader | None = None,
+    seconds_max: float = 1.0,
+    rows_max: int = ROWS_MAX,
+) -> Today:
+    """Summarize an institution's trades and breaks of a trade date, by default the latest with trades.
+
+    facts: a cache to reuse between calls. seconds_max: the time allowed for the index to catch up first.
+    """
+    with index.with_pending(view, seconds_max) as filled:
+        now = at.astimezone(ZoneInfo(view.network.time_zone)).date()
+        asked = day or index.latest_day(institution, now) or now
+        known, listed = facts or OpenTradeReader(), index.list_day(institution, asked, only_open=True)
+        counts, trades = index.counted(institution, asked), known.of(view, institution, listed, at)
+        reader, places = build_viewer(view, institution), known.follows(listed, _places)
+        clocks = {isin: clock_for_security(view.register.now, isin, asked) for _, _, isin in places}
+        goes_on = asked in {now, *(clock.at(at).date() for clock in clocks.values())}
+        silence_of = partial(_silence, known, view, index, institution, asked if goes_on else None)
+        found = known.causes.of(trades, reader, rows_max, silence_of, view.report_error)
+        needing = [cause for cause in found if cause.acts is not Acts.THEY]
+        open_ones, needs_you = (sum(cause.count for cause in some) for some in (found, needing))
+        every = sum(n for status, n in counts.items() if status not in _GONE) - len(trades) + open_ones
+        deadline, held = _deadline(view, places, clocks, asked, at), count_backlog(view, institution, at)
+        return Today(
+            institution=view.name_of(institution),
+            institution_lei=institution,
+            day=asked,
+            at=at,
+            deadline=deadline,
+            trades=every,
+            agreed=counts[TradeStatus.MATCH_AGREED],
+            open=open_ones,
+            needs_you=needs_you,
+            waits=open_ones - needs_you,
+            one_sided=sum(cause.count for cause in needing if cause.one_sided),
+            unknown=counts[TradeStatus.UNKNOWN],
+            headline=_headline((every, open_ones, needs_you), held, at, deadline, is_past=asked < now),
+            causes=found,
+            earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
+            complete_from=filled.complete_from,
+            settlement=_settlement(view, index, reader, institution, asked, rows_max),
+            rejected=_rejected(known, view, institution, (asked, index.latest_day(institution, now)), trades),
+            delayed=list_delays(view, institution, asked, rows_max),
+        )
+
+
+def _headline(
+    counts: tuple[int, int, int], messages: int, at: datetime, deadline: datetime | None, *, is_past: bool
+) -> Words:
+    """counts: of all trades, of those that are open, and of those that need the reader.
+
+    messages: of the reader's that wait for the ledger.
+    """
+    text = format_headline(*counts, deadline - at if deadline else None, is_past=is_past)
+    return (
+        join_words("join_sentences", (text, words("headline_unpublished", count=messages)))
+        if messages
+        else text
+    )
+
+
+def _silence(
+    known: OpenTradeReader,
+    view: StoreReader,
+    index: TradeIndex,
+    institution: str,
+    day: date | None,
+    other: str,
+) -> Words | None:
+    """When a counterparty usually sends its side; of a day that is over, nothing."""
+    return (
+        describe_timing(known.silences.of(view, index, institution, other, day)) if day is not None else None
+    )
+
+
+def _rejected(
+    known: OpenTradeReader,
+    view: StoreReader,
+    institution: str,
+    days: tuple[date, date | None],
+    trades: Iterable[OpenTrade],
+) -> tuple[OpenCause, ...]:
+    """Messages that no trade tells of. days: the one that is asked for, and the latest that has trades."""
+    asked, latest = days
+    until = asked + timedelta(days=1) if latest is not None and asked < latest else None
+    placed = [one.refusal for one in trades if one.refusal is not None]
+    return known.unplaced.of(view, institution, (asked, until), placed)
+
+
+def _settlement(
+    view: StoreReader, index: TradeIndex, reader: BreakViewer, institution: str, day: date, rows_max: int
+) -> tuple[OpenCause, ...]:
+    found = list_settlement_fails(
+        view, index.list_failing(institution, day), reader, institution, rows_max, day
+    )
+    return (*found, *list_unknown_answers(view, institution, day))
+
+
+def explain_trade(
+    view: StoreReader, institution: str, reference: str, at: datetime
+) -> TradeExplanation | None:
+    """Explain why the latest trade with a reference or id is open; None if the institution has none."""
+    names = find_trade_ids(view, reference, institution)
+    known = (read_indexed_trade(view.connection, name) for name in names)
+    found = [one for one in known if one is not None and institution in (one.broker, one.investor)]
+    if not found:
+        return None
+    trade, reader = read_open_trade(view, institution, found[0], at), build_viewer(view, institution)
+    own, theirs = (trade.references[role] for role in (reader.role, OTHER[reader.role]))
+    group = next(group_breaks([trade], reader)) if found[0].is_open else None
+    told = (
+        describe_break(group, on_error=view.report_error)
+        if group is not None
+        else _failing(view, found[0], reader, institution)
+    )
+    correction = suggest_correction(group) if group is not None and group.parted else None
+    other = reader.counterparty(trade)
+    reason = told.title if told is not None else words(f"ended_{trade.status}")
+    return TradeExplanation(
+        trade=trade.id,
+        status=trade.status,
+        institution=view.name_of(institution),
+        counterparty=view.name_of(other),
+        counterparty_lei=other,
+        trade_date=trade.trade_date,
+        settlement_date=trade.settlement_date,
+        title=describe_deal(trade),
+        reason=reason,
+        cause=told.key if told is not None else None,
+        acts=told.acts if told is not None else None,
+        whose=told.whose if told is not None else None,
+        step=told.step if told is not None else None,
+        figures=(*list_differing_figures(trade, reader.role), *(_details(told) if group is None else ())),
+        rows=build_correction_rows(view, institution, correction) if correction is not None else (),
+        yours=own,
+        theirs=theirs,
+        since=trade.since,
+        also=tuple(one.id for one in found[1:]),
+        delayed=describe_delay(view, institution, trade.id, other),
+    )
+
+
+def _failing(
+    view: StoreReader, trade: IndexedTrade, reader: BreakViewer, institution: str
+) -> OpenCause | None:
+    """Why a trade would not settle on which both sides agree, or still would though it is cancelled."""
+    if trade.status not in (TradeStatus.MATCH_AGREED, *_GONE):
+        return None
+    for cause in list_settlement_fails(view, [trade], reader, institution, ROWS_MAX):
+        if trade.status in _GONE:
+            return cause
+        return cause.model_copy(update={"title": words("fail_agreed", title=cause.title)})
+    return None
+
+
+def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
+    """The settlement details that differ, of an agreed trade."""
+    for row in cause.rows if cause is not None else ():
+        if row.field is not None:
+            name = field_name(row.field)
+            yield FigurePair(
+                account=row.account, field=row.field, name=name, yours=row.yours, theirs=row.theirs
+            )
+
+
+def build_viewer(view: StoreReader, institution: str) -> BreakViewer:
+    """Build an institution's viewer: its role, all institutions' names and its term for a correction."""
+    known = view.register.now.by_lei
+    names = {lei: one.name for lei, one in known.items()}
+    return BreakViewer(known[institution].role, names, find_correction_term(view, institution))
+
+
+def _places(trades: Iterable[IndexedTrade]) -> frozenset[Place]:
+    return frozenset((one.broker, one.investor, one.isin) for one in trades)
+
+
+def _deadline(
+    view: StoreReader,
+    places: Iterable[Place],
+    clocks: Mapping[str | None, TradingClock],
+    day: date,
+    at: datetime,
+) -> datetime | None:
+    """The next deadline of the open trades of a day. clocks: of their markets, by ISIN."""
+    position, register = count_entries(view.connection), view.register
+    named = {clock.name: clock for clock in clocks.values()}
+    times = {
+        time
+        for broker, investor, name in {(*sides, clocks[isin].name) for *sides, isin in places}
+        if not register.agreed.missing(broker, investor)
+        for time in list_trade_deadlines(register, (broker, investor), day, position, named[name])
+    }
+    return min((time for time in times if time > at), default=None)

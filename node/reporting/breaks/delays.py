@@ -1,0 +1,103 @@
+"""Describe to an institution's staff the work that an error has put on hold at its service provider."""
+
+from collections.abc import Iterator, Sequence
+from datetime import date, timedelta
+from typing import Final
+
+from canonical.amounts import plain
+from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed_for
+from node.pipeline.history.trade_results import has_changed_since
+from node.reporting.breaks.bilingual_text import join_words, words
+from node.reporting.breaks.models import Acts, OpenCause, OpenRow, Words
+from node.reporting.inspection.entry_times import read_entry_time
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.row_conversion import read_indexed_trade
+
+_BY_HAND: Final = "by-hand"
+_DELAYS: Final = {  # the catalogue has delay_NAME and delay_NAME_text for each
+    WorkKind.INSTRUCTION: "instruction",
+    WorkKind.MATCHING: "matching",
+    **dict.fromkeys((WorkKind.ANSWER, WorkKind.REPLY, WorkKind.COPY, WorkKind.THIRD_PARTY), "answer"),
+}
+_SHOWN_AFTER_SETTLEMENT: Final = timedelta(days=10)
+
+
+def list_delays(view: StoreReader, institution: str, day: date, rows_max: int) -> tuple[OpenCause, ...]:
+    """List what is set aside for an institution as of `day`: one cause for each kind and counterparty."""
+    groups: dict[tuple[str, str], list[WorkItem]] = {}
+    for item, *_ in list_failed_for(view.connection, institution):
+        if item.kind in _DELAYS:  # a message that is set aside stands among the rejected ones
+            groups.setdefault((_DELAYS[item.kind], item.institution), []).append(item)
+    found = [_cause(view, institution, _DELAYS[items[0].kind], items, rows_max) for items in groups.values()]
+    if changed := list(_changed_by_hand(view, institution, day - _SHOWN_AFTER_SETTLEMENT)):
+        cause = _cause(view, institution, _BY_HAND, changed, rows_max)
+        own = {"acts": Acts.YOU, "whose": words("party_you"), "step": words("delay_by-hand_step")}
+        found.append(cause.model_copy(update=own))
+    return tuple(found)
+
+
+def describe_delay(view: StoreReader, institution: str, trade: str, counterparty: str) -> Words | None:
+    """Say what of one trade is undelivered or on hold; None if nothing is."""
+    items = (one.item for one in list_failed_for(view.connection, institution))
+    own = (item for item in items if trade == item.trade or counterparty in item.institution)
+    delays = list(dict.fromkeys(_DELAYS[item.kind] for item in own if item.kind in _DELAYS))
+    if any(item.trade == trade for item in _changed_by_hand(view, institution, date.min)):
+        delays.append(_BY_HAND)
+    texts = [
+        words("delay_whole", title=words(f"delay_{one}"), text=words(f"delay_{one}_text")) for one in delays
+    ]
+    return join_words("join_sentences", texts) if texts else None
+
+
+def _changed_by_hand(view: StoreReader, institution: str, first_day: date) -> Iterator[WorkItem]:
+    """Yield the dismissed instructions whose trades have changed since, and settle from `first_day` on."""
+    for item in list_dismissed(view.connection, WorkKind.INSTRUCTION):
+        if item.institution != institution or item.position is None:
+            continue
+        if has_changed_since(view.connection, item.trade, item.position):
+            trade = read_indexed_trade(view.connection, item.trade)
+            if trade is not None and trade.settlement_date >= first_day:
+                yield item
+
+
+def _cause(
+    view: StoreReader, institution: str, delay: str, items: Sequence[WorkItem], rows_max: int
+) -> OpenCause:
+    other = next((lei for lei in items[0].institution.split() if lei != institution), institution)
+    trades = list(dict.fromkeys(item.trade for item in items if item.trade))
+    name = "" if other == institution else view.name_of(other)
+    title = words(f"delay_{delay}")
+    return OpenCause(
+        key=f"delayed-{delay}-{other}",
+        acts=Acts.THEY,
+        whose=words("party_provider"),
+        one_sided=False,
+        counterparty=view.name_of(other),
+        counterparty_lei=other,
+        count=len(trades) or len(items),
+        title=words("delay_with", title=title, name=name) if name else title,
+        text=words(f"delay_{delay}_text"),
+        step=None,
+        amount=None,
+        currency=None,
+        rows=tuple(_rows(view, institution, trades[:rows_max])),
+        more=max(0, len(trades) - rows_max),
+    )
+
+
+def _rows(view: StoreReader, institution: str, trades: Sequence[str]) -> Iterator[OpenRow]:
+    for name in trades:
+        if (trade := read_indexed_trade(view.connection, name)) is not None:
+            own = trade.broker_references if trade.broker == institution else trade.investor_references
+            yield OpenRow(
+                trade=trade.id,
+                security=trade.japan_code or trade.isin or "",
+                side=trade.side,
+                account=None,
+                quantity=plain(trade.quantity) if trade.quantity is not None else None,
+                field=None,
+                yours=None,
+                theirs=None,
+                reference=next(iter(own), None),
+                since=read_entry_time(view.connection, trade.opened),
+            )

@@ -1,0 +1,171 @@
+"""The models of open trades and breaks, as one side of the trades sees them.
+
+The page, `/v1/today`, `yakujo today` and `yakujo why` all use them. Figures are plain decimal text; sentences
+have thousands separators. All times are in UTC.
+"""
+
+from datetime import date, datetime
+from enum import StrEnum
+
+from canonical.identifiers import Lei
+from canonical.result import TradeStatus
+from canonical.trade import Side
+from node.core.base.output_model import OutputModel
+
+
+class Words(OutputModel):
+    """A text in English and in Japanese. Both are plain text, never markup."""
+
+    en: str
+    ja: str
+
+
+class Acts(StrEnum):
+    """The party that must act on a break, from the viewer's perspective."""
+
+    YOU = "you"
+    THEY = "they"  # the other side, or who else keeps a trade waiting, such as a trust bank
+    BOTH = "both"  # needs the reader, as "you" does
+
+
+class OpenRow(OutputModel):
+    """One mismatch of an open trade, or the trade itself if there is nothing to compare.
+
+    trade: its id. security: the code and, if the network knows it, the name. account: the mismatched fund;
+    None for the block. field: the canonical field name. yours, theirs: both sides' values. reference: of the
+    viewer's message, or the counterparty's if the viewer has sent none. since: the time of the trade's first
+    message.
+    """
+
+    trade: str
+    security: str
+    side: Side
+    account: str | None
+    quantity: str | None
+    field: str | None
+    yours: str | None
+    theirs: str | None
+    reference: str | None
+    since: datetime
+
+
+class OpenCause(OutputModel):
+    """A break: open trades with one counterparty and one cause. A trade appears only under its first cause.
+
+    key: stable while the break lasts. acts, whose: who must act, and its name, such as "the trust bank".
+    one_sided: only the counterparty has sent these trades. count: of trades; a near match counts once. title:
+    what differs, and why. text: the extent. step: what the viewer should do; None if it can only wait.
+    amount, currency: the sum of the differences, if they are money. rows: the first rows, oldest first. more:
+    the number left out. habit: a recurring rounding difference that a change of the two sides' rules would
+    end.
+    """
+
+    key: str
+    acts: Acts
+    whose: Words
+    one_sided: bool
+    counterparty: str
+    counterparty_lei: Lei
+    count: int
+    title: Words
+    text: Words
+    step: Words | None
+    amount: str | None
+    currency: str | None
+    rows: tuple[OpenRow, ...]
+    more: int
+    habit: bool = False
+
+
+class Today(OutputModel):
+    """A summary of an institution's trades and breaks on one trade date.
+
+    at: the time of the summary. deadline: the day's next one; None if none is left or agreed. trades: agreed
+    + open + unknown, without cancelled ones. unknown: trades that depend on a destroyed day. open: needs_you
+    + waits; a near match counts once. one_sided: the part of needs_you that only the counterparty has sent.
+    causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
+    wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
+    fully indexed; None if all are.
+
+    No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
+    ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
+    custodian answers that match no instruction. rejected: the institution's messages of the day that were
+    rejected, not resent and about no open trade; without rows. delayed: answers, instructions and matching of
+    any day that an error has put on hold at the service provider.
+    """
+
+    institution: str
+    institution_lei: Lei
+    day: date
+    at: datetime
+    deadline: datetime | None
+    trades: int
+    agreed: int
+    open: int
+    needs_you: int
+    waits: int
+    one_sided: int
+    unknown: int = 0
+    headline: Words
+    causes: tuple[OpenCause, ...]
+    earlier: int = 0
+    complete_from: date | None = None
+    settlement: tuple[OpenCause, ...] = ()
+    rejected: tuple[OpenCause, ...] = ()
+    delayed: tuple[OpenCause, ...] = ()
+
+
+class FigurePair(OutputModel):
+    """Both sides' values of one field of a trade. account: the fund; None for the block.
+
+    calculated: the value by the agreed rules, if that has been released.
+    """
+
+    account: str | None
+    field: str
+    name: Words
+    yours: str | None
+    theirs: str | None
+    calculated: str | None = None
+
+
+class CorrectionRow(OutputModel):
+    """A correction in the viewer's own file format, ready to send. row: one line per fund.
+
+    file: the name of the file that held the original message. header: the line of column names.
+    """
+
+    file: str
+    header: str | None
+    row: str
+
+
+class TradeExplanation(OutputModel):
+    """An explanation of why one trade is open and who must do what, or that nothing is left to do.
+
+    title: what was traded. cause: the key of its break in Today. acts, whose: who must act; None if nobody.
+    figures: the mismatched ones. rows: the correction, ready to send, if the viewer sends files and it can be
+    made safely. also: the ids of other trades with the same reference. delayed: any work on it that is
+    undelivered or on hold at the service provider.
+    """
+
+    trade: str
+    status: TradeStatus
+    institution: str
+    counterparty: str
+    counterparty_lei: Lei
+    trade_date: date
+    settlement_date: date
+    title: Words
+    reason: Words
+    cause: str | None = None
+    acts: Acts | None
+    whose: Words | None
+    step: Words | None
+    figures: tuple[FigurePair, ...]
+    rows: tuple[CorrectionRow, ...] = ()
+    yours: tuple[str, ...]
+    theirs: tuple[str, ...]
+    since: datetime
+    also: tuple[str, ...] = ()
+    delayed: Words | None = None

@@ -1,0 +1,276 @@
+"""Read the released state of open trades from the store, caching those that are unchanged."""
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import replace
+from datetime import datetime, timedelta
+from decimal import Decimal
+from typing import Any, TypeVar
+
+from pydantic_core import from_json
+
+from canonical.amounts import plain
+from canonical.contracts.facade import Alone, Book, Half, allocated, half_key, sides_of_pair, unheard
+from canonical.contracts.state import Working
+from canonical.message import Role
+from canonical.result import ChangeState, FundState, Partner, Result, Status, TradeStatus
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.store import outcome_table
+from node.pipeline.history.trade_results import ResultHeader, find_last, gives_trade_state, iter_results
+from node.reporting.breaks.causes import BreakFinder
+from node.reporting.breaks.corrections import CorrectionFinder, find_own_corrected
+from node.reporting.breaks.counterparty_timing import TimingTracker
+from node.reporting.breaks.duplicates import DuplicateFinder
+from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
+from node.reporting.breaks.rejections import RejectionFinder
+from node.reporting.breaks.unlinked_rejections import UnlinkedRejections
+from node.reporting.inspection.entry_times import read_entry_time
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import find_near_match
+from node.reporting.trade_index.trades import IndexedTrade
+
+Found = TypeVar("Found")
+
+NODES_NEED = timedelta(seconds=30)  # until both have attested a result, where both are up
+
+_MATCHED = [one.value for one in Status if one.is_matched]
+
+
+class ListMemo:
+    """Cache of values computed from a list of trades, cleared when another list object is passed."""
+
+    def __init__(self) -> None:
+        self._listed: Sequence[IndexedTrade] = ()
+        self._found: dict[Callable[..., Any], Any] = {}
+
+    def __call__(
+        self, listed: Sequence[IndexedTrade], find: Callable[[Sequence[IndexedTrade]], Found]
+    ) -> Found:
+        """Return `find(listed)`, computed once per list."""
+        if self._listed is not listed:
+            self._listed, self._found = listed, {}
+        if find not in self._found:
+            self._found[find] = find(listed)
+        found: Found = self._found[find]
+        return found
+
+
+class OpenTradeReader:
+    """Caching reader of open trades, which rereads only those that changed. Not thread-safe."""
+
+    def __init__(self) -> None:
+        self.causes = BreakFinder()
+        self._known: dict[str, dict[str, tuple[IndexedTrade, OpenTrade]]] = {}
+        self._listed: tuple[str, Sequence[IndexedTrade]] = "", ()  # last time
+        self._refusals = RejectionFinder()
+        self.unplaced = UnlinkedRejections(self._refusals)
+        self._repeats = DuplicateFinder()
+        self._corrections = CorrectionFinder()
+        self.follows = ListMemo()
+        self.silences = TimingTracker()
+
+    def of(
+        self, view: StoreReader, institution: str, listed: Sequence[IndexedTrade], at: datetime
+    ) -> list[OpenTrade]:
+        """Read the details of the listed open trades, as `institution` may see them."""
+        securities = _securities(view)
+        found = self._known.get(institution, {})
+        if self._listed[0] != institution or self._listed[1] is not listed:
+            known, found = found, {}
+            for one in listed:
+                before = known.get(one.id)
+                if before is None or (before[0] is not one and before[0] != one):
+                    before = one, _read(view, one, securities)
+                found[one.id] = before
+            self._known[institution], self._listed = found, (institution, listed)
+        held = dict(_held(view, self.follows(listed, _names), at))
+        partners = dict(_partners(view, self.follows(listed, _perhaps_meant)))
+        refused = dict(self._refusals.of(view, institution, listed))
+        corrected = self._corrections.of(view, institution, listed)
+        repeats = self._repeats.of(view, institution, listed)
+        changing = held.keys() | partners.keys() | refused.keys() | corrected.keys() | repeats.keys()
+        return [
+            trade
+            if (name := trade.id) not in changing
+            else replace(
+                trade,
+                held=held.get(name),
+                partner=partners.get(name),
+                refusal=refused.get(name),
+                corrects=corrected.get(name, ()),
+                repeats=repeats.get(name, ()),
+            )
+            for _, trade in found.values()
+        ]
+
+
+def read_open_trade(view: StoreReader, institution: str, listed: IndexedTrade, at: datetime) -> OpenTrade:
+    """Read one trade's details, with its probable counterpart if it is unmatched."""
+    (trade,) = OpenTradeReader().of(view, institution, [listed], at)
+    if len(trade.spoke) > 1:
+        return trade
+    return replace(
+        trade, partner=find_near_match(view, trade.id), corrects=find_own_corrected(view, institution, listed)
+    )
+
+
+def _securities(view: StoreReader) -> Mapping[str, str]:
+    """What people call securities, by each of their codes."""
+    return {
+        code: f"{one.japan_code or one.isin} {one.name}".rstrip()
+        for one in view.register.now.securities
+        for code in (one.isin, one.japan_code)
+        if code is not None
+    }
+
+
+def _read(view: StoreReader, listed: IndexedTrade, securities: Mapping[str, str]) -> OpenTrade:
+    code = listed.japan_code or listed.isin or ""
+    trade = OpenTrade(
+        id=listed.id,
+        broker=listed.broker,
+        investor=listed.investor,
+        side=listed.side,
+        security=securities.get(listed.isin or code, code),
+        trade_date=listed.trade_date,
+        settlement_date=listed.settlement_date,
+        since=read_entry_time(view.connection, listed.opened),
+        status=listed.status,
+        quantity=_plain(listed.quantity),
+        price=_plain(listed.price),
+        currency=listed.currency,
+        spoke=listed.spoke,
+        references={Role.BROKER: listed.broker_references, Role.INVESTOR: listed.investor_references},
+    )
+    return _with_results(view, trade) if listed.changed is not None else trade
+
+
+def _plain(value: Decimal | None) -> str | None:
+    return plain(value) if value is not None else None
+
+
+def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
+    """With what was released of it: from the last result back, until all open funds were named."""
+    last = find_last(view.connection, trade.id)
+    change: ChangeState | None = None
+    standing: Result | None = None
+    funds: dict[str, list[FundState]] = {}
+    for text in iter_results(view.connection, trade.id):
+        header = ResultHeader.model_validate_json(text)
+        if not gives_trade_state(header):
+            change = change or header.change
+            continue
+        if standing is None:
+            standing = Result.model_validate_json(text)
+            for fund in standing.funds:
+                open_ones = funds.setdefault(fund.account.code, [])
+                if not fund.status.is_matched:
+                    open_ones.append(fund)
+        else:
+            told = from_json(text)  # a model of each would take ten times as long
+            for code, several in _by_account(told["funds"]).items():
+                if code not in funds:
+                    funds[code] = [_fund(one) for one in several if one["status"] not in _MATCHED]
+        if sum(map(len, funds.values())) >= standing.funds_total - standing.funds_matched:
+            break
+    assert last is not None, "the index has seen one"
+    lacks, over = _lacking(view, trade)
+    every = [fund for several in funds.values() for fund in several]
+    return replace(
+        trade,
+        block=standing.block.differences if standing is not None else (),
+        funds=tuple(sorted(every, key=lambda fund: fund.account.code)),
+        diagnosis=standing.diagnosis if standing is not None else None,
+        unaffirmed=standing.unaffirmed if standing is not None else None,
+        change=change if trade.status is TradeStatus.CHANGE_REQUESTED else None,
+        awaits=last.waiting.of if last.waiting is not None else None,
+        lacks=lacks,
+        over=over,
+        candidates=len(last.candidates),
+    )
+
+
+def _by_account(funds: Iterable[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
+    """The funds of a result: one may stand several times, at several prices."""
+    found: dict[str, list[dict[str, Any]]] = {}
+    for fund in funds:
+        found.setdefault(fund["account"]["code"], []).append(fund)
+    return found
+
+
+def _fund(told: dict[str, Any]) -> FundState:
+    return FundState.model_validate_json(json.dumps(told))
+
+
+def _lacking(view: StoreReader, trade: OpenTrade) -> tuple[frozenset[MissingInput], frozenset[Role]]:
+    """Return a pending trade's missing inputs, and the sides that over-allocate their block."""
+    if trade.status not in (TradeStatus.PENDING, TradeStatus.DISQUALIFIED):
+        return frozenset(), frozenset()
+    half = view.record(half_key(trade.id), Half)
+    if half is None:
+        return frozenset(), frozenset()
+    book = Book(Working(view.state))
+    broker, investor = sides_of_pair(book, half, book.other(half))
+    over = {role for role, side in ((Role.BROKER, broker), (Role.INVESTOR, investor)) if side.over}
+    lacks = set()
+    if investor.half is not None and (not investor.full or allocated(book, half, book.other(half))):
+        lacks.add(MissingInput.SPLIT)
+    if not broker.full or not all(share.calculated for each in broker.shares.values() for share in each):
+        lacks.add(MissingInput.FIGURES)
+    if not lacks:
+        waits = unheard(view.state, broker.half.id) if broker.half is not None else None
+        lacks.add(
+            MissingInput.OWN if waits is not None and any(map(waits, broker.shares)) else MissingInput.WORD
+        )
+    return frozenset(lacks), frozenset(over)
+
+
+def _names(listed: Iterable[IndexedTrade]) -> frozenset[str]:
+    return frozenset(one.id for one in listed)
+
+
+def _held(view: StoreReader, names: AbstractSet[str], at: datetime) -> Iterator[tuple[str, UnreleasedReason]]:
+    """The trades whose last result was released to nobody for longer than the nodes need."""
+    for held in (UnreleasedReason.DISPUTED, UnreleasedReason.WAITS):
+        for trade, decided in outcome_table.list_unreleased(
+            view.connection, disputed=held is UnreleasedReason.DISPUTED
+        ):
+            if trade in names and (
+                held is UnreleasedReason.DISPUTED or at - from_microseconds(decided) > NODES_NEED
+            ):
+                yield trade, held
+
+
+def _perhaps_meant(listed: Iterable[IndexedTrade]) -> tuple[IndexedTrade, ...]:
+    """Return the unpaired trades that nearly match one from the other side."""
+    alone = defaultdict[Role, list[IndexedTrade]](list)
+    for trade in listed:
+        if len(trade.spoke) == 1:
+            alone[next(iter(trade.spoke))].append(trade)
+    few, many = sorted((alone[Role.BROKER], alone[Role.INVESTOR]), key=len)
+    near_many = _like_any(many, few)
+    return *near_many, *_like_any(few, near_many)
+
+
+def _partners(view: StoreReader, trades: Iterable[IndexedTrade]) -> Iterator[tuple[str, Partner]]:
+    """The trades of the other side that were probably meant."""
+    asked = Alone(Working(view.state))
+    for trade in trades:
+        if (partner := find_near_match(view, trade.id, asked)) is not None:
+            yield trade.id, partner
+
+
+def _like_any(trades: Iterable[IndexedTrade], others: Sequence[IndexedTrade]) -> list[IndexedTrade]:
+    """The trades that are like one of others in all but one thing."""
+    faces = {face for other in others for face in _faces(other)}
+    return [trade for trade in trades if not faces.isdisjoint(_faces(trade))] if faces else []
+
+
+def _faces(trade: IndexedTrade) -> Iterator[Hashable]:
+    """Yield a trade's terms with each one left out in turn, as keys for near matches."""
+    between, code = (trade.broker, trade.investor), trade.japan_code or trade.isin
+    terms = (trade.side, code, trade.trade_date, trade.quantity)
+    for place in range(len(terms)):
+        yield between, place, terms[:place], terms[place + 1 :]

@@ -1,0 +1,260 @@
+"""Classify why one trade is open and which side must act, from its facts alone."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from enum import StrEnum
+
+from canonical.diagnosis.cause import Cause, Diagnosis
+from canonical.diagnosis.cause import Kind as CauseKind
+from canonical.diagnosis.cause import View as CauseView
+from canonical.diagnosis.written import OF_THE_TRADE
+from canonical.diagnosis.written import parting as parting_choices
+from canonical.message import Role
+from canonical.result import Difference, Status, TradeStatus, parting
+from node.reporting.breaks.open_trade import OTHER, MissingInput, OpenTrade, UnreleasedReason
+
+REFUSING = ("affirmation", "response")
+"""The fields in which one side rejects the other's figures. The value is its reason."""
+
+
+class Kind(StrEnum):
+    """The kind of reason that keeps a trade open."""
+
+    REFUSED = "refused"  # the viewer's own message about it was rejected
+    ONE_SIDED = "one_sided"  # one side has sent nothing
+    NEARLY = "nearly"  # near match: the two sides' trades differ in one term
+    TWICE = "twice"  # the viewer sent as new what is probably a correction
+    AGREED = "agreed"  # the viewer sent as new an order that is already agreed
+    AMBIGUOUS = "ambiguous"  # it fits several of the other side's
+    DIFFERS = "differs"  # both have stated it, and differ
+    REJECTED = "rejected"  # one side rejects the other's figures
+    OVER = "over"  # a side's allocations exceed its block
+    SPLIT = "split"  # the investor has not allocated the whole block
+    FIGURES = "figures"  # the broker has not stated all figures
+    WORD = "word"  # the investor has neither stated its figures nor affirmed
+    OWN = "own"  # the investor has not stated its figures, and sees the broker's only then
+    UNAFFIRMED = "unaffirmed"  # the agreed rules would affirm, and come to other figures than the broker
+    TRUST_BANK = "trust_bank"  # both agree, and the trust bank has not affirmed
+    CANCEL_ASKED = "cancel_asked"  # after match agreed
+    AMEND_ASKED = "amend_asked"
+    HELD = "held"  # the nodes have not come to one result
+    DISPUTED = "disputed"
+
+
+@dataclass(frozen=True, slots=True)
+class FieldMismatch:
+    """A mismatched field with both sides' values. account: the fund; None for the block."""
+
+    account: str | None
+    field: str
+    broker: str
+    investor: str
+
+
+@dataclass(frozen=True, slots=True)
+class BreakReason:
+    """The first reason why a trade is open.
+
+    acts: the sides that must act; empty if both wait for a third party. by: the side that the reason is
+    about, if any. cause: the diagnosis. parted: the mismatches that it explains. says: the reason given for a
+    rejection. alike: what else trades must share to be grouped.
+    """
+
+    kind: Kind
+    acts: frozenset[Role]
+    cause: Cause | None = None
+    parted: tuple[FieldMismatch, ...] = ()
+    by: Role | None = None
+    says: str = ""
+    alike: tuple[str, ...] = ()
+
+
+BOTH = frozenset(Role)
+NOBODY: frozenset[Role] = frozenset()
+
+
+def classify_break(trade: OpenTrade, reader: Role) -> BreakReason:
+    """Classify why a trade is open. reader: the viewing side, which alone knows its rejections."""
+    if trade.held is not None:
+        return BreakReason(Kind.DISPUTED if trade.held is UnreleasedReason.DISPUTED else Kind.HELD, NOBODY)
+    if trade.refusal is not None:
+        first = next((problem.field for problem in trade.refusal.problems), "")
+        return BreakReason(Kind.REFUSED, frozenset({reader}), by=reader, alike=(trade.refusal.called, first))
+    if trade.change is not None and not trade.change.refused:
+        kind = Kind.CANCEL_ASKED if trade.change.cancels else Kind.AMEND_ASKED
+        return BreakReason(kind, frozenset({OTHER[trade.change.by]}), by=trade.change.by)
+    if trade.status is TradeStatus.UNMATCHED:
+        return _alone(trade, reader)
+    if trade.status is TradeStatus.DISQUALIFIED:
+        return _over(trade)
+    return _differs(trade) or _pending(trade)
+
+
+def _alone(trade: OpenTrade, reader: Role) -> BreakReason:
+    """Classify a trade without a counterpart."""
+    if trade.partner is not None:
+        parted = tuple(
+            FieldMismatch(None, each.field, each.broker, each.investor) for each in trade.partner.apart
+        )
+        return BreakReason(Kind.NEARLY, BOTH, parted=parted, alike=tuple(each.field for each in parted))
+    if trade.candidates:
+        return BreakReason(Kind.AMBIGUOUS, BOTH)
+    if trade.corrects:
+        return _of(Kind.TWICE, reader)
+    if trade.repeats:
+        return _of(Kind.AGREED, reader)
+    if len(trade.spoke) > 1:
+        return BreakReason(Kind.HELD, NOBODY)  # both have sent; the result is pending
+    (spoke,) = trade.spoke
+    return _of(Kind.ONE_SIDED, OTHER[spoke])
+
+
+def _over(trade: OpenTrade) -> BreakReason:
+    sums = tuple(
+        FieldMismatch(None, each.field, each.broker, each.investor)
+        for each in trade.block
+        if each.field == "funds_quantity"
+    )
+    by = next(iter(trade.over)) if len(trade.over) == 1 else None
+    return BreakReason(Kind.OVER, trade.over or BOTH, parted=sums, by=by)
+
+
+def _differs(trade: OpenTrade) -> BreakReason | None:
+    """The first cause of the differences; None where there are none."""
+    found = list(_differences(trade))
+    if not found:
+        return None
+    for account, each in found:
+        if each.field in REFUSING:
+            return _rejected(account, each)
+    for cause in trade.diagnosis.causes if trade.diagnosis is not None else ():
+        parted = _most_telling(_of_cause(cause, found))
+        if parted:
+            return BreakReason(
+                Kind.DIFFERS,
+                responsible_sides(cause),
+                cause=cause,
+                parted=parted,
+                alike=cause_signature(cause),
+            )
+    first = found[0][1].field
+    parted = _most_telling(
+        FieldMismatch(a, first, each.broker, each.investor) for a, each in found if each.field == first
+    )
+    return BreakReason(Kind.DIFFERS, _calculated(found[0][1]), parted=parted, alike=(first,))
+
+
+def _differences(trade: OpenTrade) -> Iterator[tuple[str | None, Difference]]:
+    yield from ((None, each) for each in parting(trade.block))
+    for fund in trade.funds:
+        yield from ((fund.account.code, each) for each in parting(fund.differences))
+
+
+def _rejected(account: str | None, difference: Difference) -> BreakReason:
+    """The side whose figures are refused must act; where the trust bank refuses, both sides agree on them."""
+    by = Role.BROKER if difference.field == "response" and account is not None else Role.INVESTOR
+    says = difference.broker or difference.investor
+    parted = (FieldMismatch(account, difference.field, difference.broker, difference.investor),)
+    if difference.refused_by is not None:
+        return BreakReason(Kind.REJECTED, BOTH, parted=parted, says=says, alike=(says, "trust bank"))
+    acts = frozenset({OTHER[by]})
+    return BreakReason(Kind.REJECTED, acts, parted=parted, by=by, says=says, alike=(says, by.value))
+
+
+def _of_cause(cause: Cause, found: list[tuple[str | None, Difference]]) -> Iterator[FieldMismatch]:
+    """The differences that a cause explains."""
+    for account, each in found:
+        is_its = cause.block if account is None else account in cause.accounts
+        if each.field == cause.field and is_its:
+            values = (each.broker, each.investor)
+            if cause.fee is not None:
+                values = (
+                    extract_fee(each.broker, cause.fee.value),
+                    extract_fee(each.investor, cause.fee.value),
+                )
+            yield FieldMismatch(account, each.field, *values)
+
+
+def _most_telling(found: Iterable[FieldMismatch]) -> tuple[FieldMismatch, ...]:
+    """Prefer fund mismatches to the block's, unless the field belongs to the whole trade."""
+    every = tuple(found)
+    of_block = tuple(each for each in every if each.account is None)
+    of_funds = tuple(each for each in every if each.account is not None)
+    if of_block and of_funds:
+        return of_block if of_block[0].field in OF_THE_TRADE else of_funds
+    return every
+
+
+def extract_fee(fees: str, kind: str) -> str:
+    """Return the amount of one kind of fee from a text like "exchange 120, stamp 200", or "0"."""
+    return dict(part.split(" ", 1) for part in fees.split(", ") if part).get(kind, "0")
+
+
+def responsible_sides(cause: Cause) -> frozenset[Role]:
+    """Return the side whose figure departs from the agreed rules or is unexplained; else both."""
+    wrong = [is_wrong(cause, view) for view in (cause.broker, cause.investor)]
+    if cause.kind not in (CauseKind.EXPLAINED, CauseKind.UNEXPLAINED) or wrong[0] is wrong[1]:
+        return BOTH
+    return frozenset({Role.BROKER if wrong[0] else Role.INVESTOR})
+
+
+def is_wrong(cause: Cause, view: CauseView) -> bool:
+    """Whether a side's figure is not what the agreed rules come to."""
+    return not view.conventions or any(not choice.agreed for choice in parting_choices(cause, view))
+
+
+def _calculated(difference: Difference) -> frozenset[Role]:
+    """Where the shared calculation speaks for a side, the other one departs from it."""
+    spoken_for = difference.calculated_for
+    return BOTH if spoken_for is None else frozenset({OTHER[spoken_for]})
+
+
+def cause_signature(cause: Cause) -> tuple[str, ...]:
+    """Return a key shared by trades that mismatch for the same reason: both sides' methods or values."""
+    said: tuple[str, ...] = ()
+    if cause.kind is CauseKind.STATED:
+        is_fund = cause.field == "account"
+        said = (str(bool(cause.broker.figure)),) if is_fund else (cause.broker.figure, cause.investor.figure)
+    ways = tuple(_way(cause, view) for view in (cause.broker, cause.investor))
+    closed = tuple(day.isoformat() for day in cause.closed)
+    return (cause.field, cause.fee or "", cause.kind, *ways, *closed, *said)
+
+
+def _way(cause: Cause, view: CauseView) -> str:
+    if not view.conventions:
+        return "?"
+    return " ".join(f"{choice.aspect}={choice.value}" for choice in parting_choices(cause, view))
+
+
+def _pending(trade: OpenTrade) -> BreakReason:
+    """Classify a trade without mismatches."""
+    if trade.awaits is not None or any(fund.awaits is not None for fund in trade.funds):
+        return BreakReason(Kind.TRUST_BANK, NOBODY)
+    if MissingInput.SPLIT in trade.lacks:
+        return _of(Kind.SPLIT, Role.INVESTOR)
+    if MissingInput.FIGURES in trade.lacks:
+        return _of(Kind.FIGURES, Role.BROKER)
+    if trade.unaffirmed is not None:
+        return _unaffirmed(trade, trade.unaffirmed)
+    if MissingInput.WORD in trade.lacks:
+        return _of(Kind.WORD, Role.INVESTOR)
+    if MissingInput.OWN in trade.lacks:
+        return _of(Kind.OWN, Role.INVESTOR)
+    return BreakReason(Kind.HELD, NOBODY)
+
+
+def _of(kind: Kind, by: Role) -> BreakReason:
+    """Return the reason for a trade that awaits a message from one side."""
+    return BreakReason(kind, frozenset({by}), by=by)
+
+
+def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> BreakReason:
+    """The rules would affirm, and come to other figures: the broker corrects, or the investor agrees."""
+    open_funds = (fund for fund in trade.funds if fund.status is not Status.MATCHED)
+    found = [(fund.account.code, each) for fund in open_funds for each in parting(fund.unaffirmed)]
+    for cause in diagnosis.causes:
+        parted = tuple(_of_cause(cause, list(found)))
+        if parted:
+            alike = cause_signature(cause)
+            return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER, cause=cause, parted=parted, alike=alike)
+    return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER)

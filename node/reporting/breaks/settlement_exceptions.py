@@ -1,0 +1,67 @@
+"""Exceptions of a fund's instruction: what is wrong, and who acts."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from canonical.message import Role
+from canonical.settlement.lifecycle import State
+from canonical.settlement.reason_words import (
+    CONFIRMED_FIELDS,
+    cancellation_nak_in_words,
+    is_padded_account,
+    values_in_words,
+)
+from canonical.settlement.reconciliation import Discrepancy
+from canonical.settlement.would_fail import knows_best
+from node.pipeline.settlement.fund_status import FundSettlementStatus
+from node.pipeline.settlement.holds import HoldReason
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail
+from node.reporting.breaks.models import Acts
+
+
+class SettlementException(NamedTuple):
+    """An exception in settling a fund, and who must act. field: the SSI detail at fault."""
+
+    field: str | None
+    acts: Acts
+    said: FailText
+
+
+def list_exceptions(
+    fund: FundSettlementStatus, reader: Role, counterparty: str
+) -> Iterator[SettlementException]:
+    """Yield a fund's differing confirmations, contradicting answers, the network's refusals and its hold."""
+    yield from map(_differing, fund.discrepancies)
+    if fund.state is State.REVERSED:
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_reversed"))
+    if fund.state is State.REFUSED_BY_NETWORK:
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_network", reason=fund.why[0]))
+    if fund.cancellation_nak is not None:
+        reason = cancellation_nak_in_words(fund.cancellation_nak)
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_cancellation_nak", reason=reason))
+    if fund.is_reinstated:
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_reinstated"))
+    if fund.hold is None:
+        return
+    if fund.hold.reason is HoldReason.NO_CUSTODIAN:
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_no_custodian"))
+    elif fund.hold.reason is HoldReason.UNWRITABLE and fund.hold.details:
+        yield from (_unwritable(field, reader, counterparty) for field in fund.hold.details)
+    elif fund.hold.reason is HoldReason.UNWRITABLE:
+        yield SettlementException(None, Acts.YOU, describe_fail("fail_unwritten"))
+
+
+def _differing(one: Discrepancy) -> SettlementException:
+    field = CONFIRMED_FIELDS.get(one.field, one.field)
+    said = describe_fail("fail_discrepancy", field=field, values=values_in_words(*one))
+    if is_padded_account(*one):
+        said = said._replace(step=words("fail_padded_account_step"))
+    return SettlementException(None, Acts.YOU, said)
+
+
+def _unwritable(field: str, reader: Role, name: str) -> SettlementException:
+    """Describe a settlement detail that the custodian's format cannot hold. Its owner corrects it."""
+    owner = knows_best(field)
+    acts = Acts.BOTH if owner is None else Acts.YOU if owner is reader else Acts.THEY
+    return SettlementException(field, acts, describe_detail("fail_format", field, acts, name))

@@ -1,0 +1,218 @@
+"""Find agreed trades that would fail to settle, and cancelled ones that would still settle."""
+
+import hashlib
+from collections.abc import Iterable, Iterator
+from datetime import date
+from typing import NamedTuple
+
+from canonical.message import Role
+from canonical.result import Difference, TradeStatus, is_told_alone
+from canonical.settlement.lifecycle import State
+from canonical.settlement.next_step import Standing
+from canonical.settlement.quantity_type import DOUBTS
+from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
+from node.pipeline.history.trade_results import find_current_result
+from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
+from node.pipeline.settlement.ssi_enrichment import list_disputes
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.break_texts import acting_party
+from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail, detail_name
+from node.reporting.breaks.models import Acts, OpenCause, OpenRow
+from node.reporting.breaks.open_trade import BreakViewer
+from node.reporting.breaks.settlement_exceptions import list_exceptions
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.trades import IndexedTrade
+
+KEY_CHARACTERS = 12
+
+
+class SettlementIssue(NamedTuple):
+    """A problem with settling a trade or one of its funds. yours, theirs: both sides' values, if any."""
+
+    trade: IndexedTrade
+    account: str | None
+    field: str | None
+    acts: Acts
+    said: FailText
+    yours: str | None = None
+    theirs: str | None = None
+
+
+def list_settlement_fails(
+    view: StoreReader,
+    trades: Iterable[IndexedTrade],
+    reader: BreakViewer,
+    institution: str,
+    rows_max: int,
+    day: date = date.min,
+) -> tuple[OpenCause, ...]:
+    """Group the settlement problems of trades into breaks: the viewer's own first, then the largest.
+
+    day: the day viewed. For trades due before it, only problems that custodians still report are listed.
+    """
+    found: dict[tuple[str, str], list[SettlementIssue]] = {}
+    for trade in trades:
+        is_late = trade.trade_date < day and trade.settlement_date < day
+        for one in find_settlement_issues(view, trade, reader, institution, is_late=is_late):
+            other = trade.investor if reader.role is Role.BROKER else trade.broker
+            found.setdefault((other, one.said.title.en), []).append(one)
+    securities = {
+        code: f"{one.japan_code or one.isin} {one.name}".rstrip()
+        for one in view.register.now.securities
+        for code in (one.isin, one.japan_code)
+        if code is not None
+    }
+    causes = (
+        _cause(reader, other, several, securities, rows_max, day) for (other, _), several in found.items()
+    )
+    return tuple(sorted(causes, key=lambda cause: (cause.acts is Acts.THEY, -cause.count, cause.key)))
+
+
+def find_settlement_issues(
+    view: StoreReader, trade: IndexedTrade, reader: BreakViewer, institution: str, *, is_late: bool
+) -> Iterator[SettlementIssue]:
+    """Yield each settlement problem of a trade that concerns the viewer."""
+    other = reader.name(trade.investor if reader.role is Role.BROKER else trade.broker)
+    instructed = list_settlement_statuses(view.connection, institution, trade.id)
+    if is_late:
+        instructed = tuple(one for one in instructed if _outlasts_its_day(one))
+    lacks = {(one.account, field) for one in instructed for field in one.lacks}
+    is_agreed = trade.status is TradeStatus.MATCH_AGREED  # else it is cancelled
+    for held in (one for one in instructed if is_agreed and DISPUTED in one.lacks):
+        for field, yours, theirs in list_disputes(view.connection, held.reference):
+            lacks.add((held.account, field))
+            said = describe_fail(
+                "fail_disputed", detail=detail_name(field), name=other, yours=yours, theirs=theirs
+            )
+            acts = Acts.BOTH if knows_best(field) is None else Acts.THEY
+            yield SettlementIssue(trade, held.account, field, acts, said, yours, theirs)
+    for account, one in _told_alone(view, trade) if is_agreed and not is_late else ():
+        if (account, one.field) not in lacks:
+            yield _of_detail(trade, account, one, reader.role, other)
+    for each_fund in (one for one in instructed if is_agreed or one.standing is Standing.KEPT):
+        yield from _instructed(trade, each_fund, reader.role, other)
+
+
+def _outlasts_its_day(one: FundSettlementStatus) -> bool:
+    """Whether a fund is still listed after its settlement date: people may have settled others by hand."""
+    return one.standing is Standing.INSTRUCTED or one.is_second or bool(one.discrepancies)
+
+
+def _told_alone(view: StoreReader, trade: IndexedTrade) -> Iterator[tuple[str | None, Difference]]:
+    """Yield the differing or missing SSI details reported with the trade's result."""
+    if (result := find_current_result(view.connection, trade.id)) is not None:
+        yield from ((None, one) for one in result.block.differences if is_told_alone(one))
+        for fund in result.funds:
+            yield from ((fund.account.code, one) for one in fund.differences if is_told_alone(one))
+
+
+def _of_detail(
+    trade: IndexedTrade, account: str | None, one: Difference, reader: Role, name: str
+) -> SettlementIssue:
+    """Describe an SSI problem: its owner supplies a missing detail; the other side fixes a wrong one."""
+    owner = knows_best(one.field)
+    yours, theirs = (one.broker, one.investor) if reader is Role.BROKER else (one.investor, one.broker)
+    if not (yours or theirs):
+        acts = Acts.BOTH if owner is None else Acts.YOU if owner is reader else Acts.THEY
+        return SettlementIssue(
+            trade, account, one.field, acts, describe_detail("fail_unstated", one.field, acts, name)
+        )
+    acts = Acts.BOTH if owner is None else Acts.THEY if owner is reader else Acts.YOU
+    said = describe_detail("fail_differs", one.field, acts, name, yours=yours, theirs=theirs)
+    return SettlementIssue(trade, account, one.field, acts, said, yours, theirs)
+
+
+_TURNS = {Turn.OURS: Acts.YOU, Turn.THEIRS: Acts.THEY, Turn.BOTH: Acts.BOTH}
+
+
+def _instructed(
+    trade: IndexedTrade, one: FundSettlementStatus, reader: Role, name: str
+) -> Iterator[SettlementIssue]:
+    """Yield the reasons why the viewer's custodian does not carry out an instruction."""
+    why = tuple(text and f": {text}" for text in one.why[0]) if one.why else ""
+    if one.is_second:
+        yield SettlementIssue(trade, one.account, None, Acts.YOU, describe_fail("fail_twice"))
+    for found in list_exceptions(one, reader, name):
+        yield SettlementIssue(trade, one.account, *found)
+    match one.standing:
+        case Standing.INCOMPLETE if one.doubt is not None:
+            reason, remedy = DOUBTS[one.doubt]
+            said = describe_fail("fail_kind_in_doubt", reason=reason, remedy=remedy)
+            yield SettlementIssue(trade, one.account, None, Acts.YOU, said)
+        case Standing.INCOMPLETE:
+            for field in (field for field in one.lacks if field != DISPUTED):
+                acts = _of_owner(knows_best(field), reader)
+                yield SettlementIssue(
+                    trade, one.account, field, acts, describe_detail("fail_missing", field, acts, name)
+                )
+        case Standing.REFUSED if one.state is not State.REFUSED_BY_NETWORK:
+            yield SettlementIssue(
+                trade, one.account, None, Acts.YOU, describe_fail("fail_rejected", reason=why)
+            )
+        case Standing.KEPT if one.cancellation_nak is None or one.settled or one.discrepancies:
+            code = "fail_settled" if one.settled or one.discrepancies else "fail_kept"
+            code += "_agreed" if trade.status is TradeStatus.MATCH_AGREED else "_cancelled"
+            yield SettlementIssue(trade, one.account, None, Acts.YOU, describe_fail(code, name=name))
+        case Standing.INSTRUCTED if one.turn is not Turn.NOBODY:
+            acts = _TURNS[one.turn]
+            said = describe_fail(f"fail_pending_{acts}", name=name, reason=why)
+            yield SettlementIssue(trade, one.account, None, acts, said)
+
+
+def _of_owner(owner: Role | None, reader: Role) -> Acts:
+    if owner is None:
+        return Acts.BOTH
+    return Acts.YOU if owner is reader else Acts.THEY
+
+
+def _cause(
+    reader: BreakViewer,
+    other: str,
+    found: list[SettlementIssue],
+    securities: dict[str, str],
+    rows_max: int,
+    day: date,
+) -> OpenCause:
+    first, name = found[0], reader.name(other)
+    count = len({one.trade.id for one in found})
+    due = min(one.trade.settlement_date for one in found)
+    return OpenCause(
+        key=fail_key(other, first.said),
+        acts=first.acts,
+        whose=acting_party(first.acts, name),
+        one_sided=False,
+        counterparty=name,
+        counterparty_lei=other,
+        count=count,
+        title=first.said.title,
+        text=words("fail_overdue" if due < day else "fail_due", count=count, day=due),
+        step=first.said.step,
+        amount=None,
+        currency=None,
+        rows=tuple(_row(one, reader.role, securities) for one in found[:rows_max]),
+        more=max(0, len(found) - rows_max),
+    )
+
+
+def fail_key(other: str, said: FailText) -> str:
+    """Return a stable key for a settlement problem with a counterparty, whichever trades it affects."""
+    text = f"{other}\n{said.title.en}"
+    return f"settlement-{hashlib.sha256(text.encode()).hexdigest()[:KEY_CHARACTERS]}"
+
+
+def _row(one: SettlementIssue, reader: Role, securities: dict[str, str]) -> OpenRow:
+    trade = one.trade
+    code = trade.japan_code or trade.isin or ""
+    own = trade.broker_references if reader is Role.BROKER else trade.investor_references
+    return OpenRow(
+        trade=trade.id,
+        security=securities.get(trade.isin or code, code),
+        side=trade.side,
+        account=one.account,
+        quantity=f"{trade.quantity:f}" if trade.quantity is not None else None,
+        field=one.field if one.yours is not None else None,
+        yours=one.yours,
+        theirs=one.theirs,
+        reference=next(iter(own), None),
+        since=trade.since,
+    )

@@ -1,0 +1,62 @@
+"""Report custodian answers that refer to no known settlement instruction."""
+
+import json
+from collections.abc import Iterator
+from datetime import date, datetime, time, timedelta
+from zoneinfo import ZoneInfo
+
+from canonical.problems import Problem, Rule
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.store.store import fetch_all
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.fail_texts import describe_fail
+from node.reporting.breaks.models import Acts, OpenCause
+from node.reporting.breaks.settlement_fails import fail_key
+from node.reporting.inspection.store_reader import StoreReader
+
+ANSWERS_MAX = 20
+
+_REFUSED = """
+    SELECT client, problems, at FROM refused
+    WHERE at >= ? AND at < ? AND client IN (SELECT value FROM json_each(?)) ORDER BY at DESC LIMIT ?
+"""
+
+
+def list_unknown_answers(view: StoreReader, institution: str, day: date) -> Iterator[OpenCause]:
+    """Yield a break for each of a day's custodian answers with an unknown reference, latest first."""
+    zone = ZoneInfo(view.network.time_zone)
+    begins, ends = (
+        int(datetime.combine(day + timedelta(days), time(), zone).timestamp()) * 1_000_000 for days in (0, 1)
+    )
+    clients = [
+        one.name for one in view.settings.clients if one.instructions and one.institution == institution
+    ]
+    rows = (
+        fetch_all(view.connection, _REFUSED, begins, ends, json.dumps(clients), ANSWERS_MAX)
+        if clients
+        else ()
+    )
+    for client, problems, at in rows:
+        for problem in map(Problem.model_validate, json.loads(problems)):
+            if problem.rule is Rule.UNKNOWN_REFERENCE:
+                yield _cause(client, institution, problem.value, from_microseconds(at).astimezone(zone))
+
+
+def _cause(client: str, institution: str, about: str, came: datetime) -> OpenCause:
+    said = describe_fail("fail_unknown", reference=about, custodian=client)
+    return OpenCause(
+        key=fail_key(client, said),
+        acts=Acts.YOU,
+        whose=words("party_you"),
+        one_sided=False,
+        counterparty=client,
+        counterparty_lei=institution,
+        count=1,
+        title=said.title,
+        text=words("fail_unknown_text", time=came),
+        step=said.step,
+        amount=None,
+        currency=None,
+        rows=(),
+        more=0,
+    )

@@ -1,0 +1,49 @@
+"""The display time of a ledger entry: its author's clock, as far as ledger time confirms it.
+
+Ledger time stands still while nobody publishes (docs/why/ledger.md), so the next entry gets a stale time.
+Deadlines must not rely on one author's clock, but users want to see when a message was sent.
+"""
+
+import sqlite3
+from datetime import datetime
+
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.ledger.block_header import claimed_time
+
+_HEADER_BYTES_MAX = 512
+_BLOCK = f"""
+    SELECT first, entries, time, substr(block, 1, {_HEADER_BYTES_MAX}) FROM archive
+    WHERE first <= ? ORDER BY first DESC LIMIT 1
+"""  # noqa: S608 - our own words
+_REACHED = "SELECT time FROM archive WHERE first > ? AND time > ? ORDER BY first LIMIT 1"
+
+
+class EntryTimes:
+    """Look-up of the display times of ledger entries, which caches the last block read."""
+
+    def __init__(self, connection: sqlite3.Connection) -> None:
+        self._connection = connection
+        self._block = (0, 0, 0)
+
+    def at(self, position: int) -> int:
+        """Return the time of the entry at a position, in microseconds since 1970; 0 if unknown."""
+        first, entries, time = self._block
+        if not first <= position < first + entries:
+            self._block = first, entries, time = self._read(position)
+        return time
+
+    def _read(self, position: int) -> tuple[int, int, int]:
+        row = self._connection.execute(_BLOCK, (position,)).fetchone()
+        if row is None:
+            return 0, 0, 0
+        first, entries, time, header = row
+        claimed = claimed_time(header) if header else time  # archived days' blocks are elsewhere
+        if claimed > time:
+            later = self._connection.execute(_REACHED, (first, time)).fetchone()
+            time = min(claimed, later[0]) if later is not None else claimed
+        return first, entries, time
+
+
+def read_entry_time(connection: sqlite3.Connection, position: int) -> datetime:
+    """Return the display time of the ledger entry at a position, in UTC."""
+    return from_microseconds(EntryTimes(connection).at(position))

@@ -1,0 +1,42 @@
+"""Record a failed backup for `yakujo status`, since nobody watches scheduled backups."""
+
+import json
+import sqlite3
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+from adapters.errors import YakujoError
+from adapters.messages import CodedText
+from node.core.base.private_file import write_private
+
+_FILE = "backup-failed.json"
+
+
+@contextmanager
+def record_backup_failure(data_folder: Path) -> Iterator[None]:
+    """Wrap a backup: record its error in the data folder, or clear the record on success."""
+    try:
+        yield
+    except (YakujoError, OSError, sqlite3.Error) as error:
+        why = str(error)
+        if isinstance(error, OSError) and error.filename:
+            why = f"{error.filename}: {error.strerror}"
+        told = {"at": datetime.now(UTC).isoformat(), "why": why}
+        with suppress(OSError):  # the error itself matters more
+            write_private(data_folder / _FILE, json.dumps(told).encode())
+        raise
+    with suppress(PermissionError):
+        (data_folder / _FILE).unlink(missing_ok=True)
+
+
+def find_backup_failure(data_folder: Path, time_zone: str) -> Iterator[CodedText]:
+    """Yield a status finding with the time and reason if the last backup failed."""
+    try:
+        told = json.loads((data_folder / _FILE).read_bytes())
+        at = datetime.fromisoformat(told["at"]).astimezone(ZoneInfo(time_zone))
+    except (OSError, ValueError, KeyError):
+        return
+    yield CodedText("finding_backup_failed", time=f"{at:%Y-%m-%d %H:%M} {time_zone}", reason=told["why"])

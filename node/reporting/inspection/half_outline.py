@@ -1,0 +1,75 @@
+"""The fields that lists need of a half (one side of a trade); twice as fast to parse as the record."""
+
+import json
+import sqlite3
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import date
+
+from pydantic import TypeAdapter
+
+from canonical.contracts.facade import Values, half_key
+from canonical.message import Role
+from canonical.trade import Side
+from node.core.store.store import fetch_all
+
+_RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value"
+
+
+@dataclass(slots=True)
+class _Source:
+    author: Role
+    reference: str
+    raw: str
+
+
+@dataclass(slots=True)
+class _Statement:
+    source: _Source
+    links: tuple[str, ...]
+    funds: int = 0
+    block: Values | None = None
+
+
+@dataclass(slots=True)
+class _Instrument:
+    isin: str | None = None
+    japan_code: str | None = None
+
+
+@dataclass(slots=True)
+class _Terms:
+    side: Side
+    instrument: _Instrument
+    trade_date: date
+    settlement_date: date
+
+
+@dataclass(slots=True)
+class HalfOutline:
+    """One side of a trade. The fields are those of the matching's `Half`."""
+
+    id: str
+    role: Role
+    broker: str
+    investor: str
+    opened: int
+    terms: _Terms
+    statements: tuple[_Statement, ...] = ()
+    other: str | None = None
+    agreed: bool = False
+    mentions: tuple[str, ...] = ()
+
+    @property
+    def block(self) -> Values:
+        """The block's figures as the side last stated them; empty if it never did."""
+        return next((one.block for one in reversed(self.statements) if one.block is not None), {})
+
+
+_parse = TypeAdapter(HalfOutline).validator.validate_json
+
+
+def read_halves(connection: sqlite3.Connection, names: Iterable[str]) -> dict[str, HalfOutline]:
+    """Return the halves with these ids that the matching state still holds."""
+    rows = fetch_all(connection, _RECORDS, json.dumps([half_key(name) for name in names]))
+    return {half.id: half for half in (_parse(text) for (text,) in rows)}

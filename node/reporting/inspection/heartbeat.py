@@ -1,0 +1,149 @@
+"""The heartbeat: a small file that a running node writes each second, for `yakujo status`."""
+
+import asyncio
+import os
+import time
+from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime
+from pathlib import Path
+from typing import NamedTuple, Protocol
+
+import structlog
+from pydantic import BaseModel, ConfigDict, ValidationError
+
+from adapters.link import Link, RefusedLogon, SessionLink, SessionStatus
+from node.consortium.watchdog.state import WatchdogState
+
+HEARTBEAT_FILE = "pulse.json"
+HEARTBEAT_SECONDS = 1.0
+
+log = structlog.get_logger(__name__)
+
+
+class OperatorAction(BaseModel):
+    """The result of an operator's request to the running node, as text with its time."""
+
+    model_config = ConfigDict(frozen=True, extra="ignore")
+
+    at: datetime
+    text: str
+
+
+class CatchUpProgress(BaseModel):
+    """A starting node's progress in catching up with the ledger, in blocks.
+
+    of: the total; 0 while unknown. clients_wait: clients are served only once it has caught up.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="ignore")
+
+    read: int
+    of: int
+    clients_wait: bool
+
+    @property
+    def told(self) -> str:
+        """The progress as a phrase for operators."""
+        waits = ", then it serves its clients" if self.clients_wait else ""
+        how_far = f", {self.read:,} of {self.of:,} blocks" if self.of else ""
+        return f"reads the ledger{how_far}{waits}"
+
+
+class Heartbeat(BaseModel):
+    """The state that a running node writes to a file each second.
+
+    written, started: seconds since 1970, UTC. reading: set while it catches up with the ledger.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="ignore")
+
+    pid: int
+    started: float
+    written: float
+    fix_engine_pid: int | None = None
+    sessions: tuple[SessionStatus, ...] = ()
+    refused_logons: tuple[RefusedLogon, ...] = ()
+    operated: tuple[OperatorAction, ...] = ()
+    guard: WatchdogState | None = None
+    reading: CatchUpProgress | None = None
+
+
+class ConnectedSessions(NamedTuple):
+    """The current client sessions of all links. engine: the FIX engine's process id."""
+
+    engine: int | None
+    sessions: tuple[SessionStatus, ...]
+    refused_logons: tuple[RefusedLogon, ...]
+
+
+class OperatorActions(Protocol):
+    """A source of the recent operator actions, for the heartbeat."""
+
+    @property
+    def last(self) -> Iterable[OperatorAction]:
+        """The recent operator actions, newest first."""
+        ...
+
+
+async def write_heartbeats(
+    folder: Path,
+    sessions: Callable[[], ConnectedSessions],
+    guard: Callable[[], WatchdogState | None],
+    operating: OperatorActions | None = None,
+    reading: Callable[[], CatchUpProgress | None] = lambda: None,
+) -> None:
+    """Write the heartbeat file in `folder` each second until cancelled.
+
+    The other arguments are polled each time: client sessions, the state of the ledger server's watchdog,
+    recent operator actions, and catch-up progress.
+    """
+    started = time.time()
+    while True:
+        connected = sessions()
+        pulse = Heartbeat(
+            pid=os.getpid(),
+            started=started,
+            written=time.time(),
+            fix_engine_pid=connected.engine,
+            sessions=connected.sessions,
+            refused_logons=connected.refused_logons,
+            operated=tuple(operating.last) if operating else (),
+            guard=guard(),
+            reading=reading(),
+        )
+        try:
+            await asyncio.to_thread(_write, folder / HEARTBEAT_FILE, pulse)
+        except OSError as error:  # monitoring sees an old pulse; confirming trades matters more
+            log.warning("the heartbeat cannot be written", reason=error.strerror)
+        await asyncio.sleep(HEARTBEAT_SECONDS)
+
+
+def read_heartbeat(folder: Path) -> Heartbeat | None:
+    """The last heartbeat in `folder`; None where there is none."""
+    try:
+        return Heartbeat.model_validate_json((folder / HEARTBEAT_FILE).read_bytes())
+    except (OSError, ValidationError):
+        return None
+
+
+def delete_heartbeat(folder: Path) -> None:
+    """Delete a stopped node's heartbeat file, or the next node would appear to hang at its start."""
+    (folder / HEARTBEAT_FILE).unlink(missing_ok=True)
+
+
+def _write(path: Path, pulse: Heartbeat) -> None:
+    """Replace the file as a whole. It need not outlive a power cut, so nothing waits for the disk."""
+    part = path.with_name(f".{path.name}.part")
+    part.touch(mode=0o600)
+    part.write_text(pulse.model_dump_json())
+    part.replace(path)
+
+
+def collect_sessions(links: Mapping[str, Link], refused: Iterable[RefusedLogon] = ()) -> ConnectedSessions:
+    """Collect the client sessions of all links. refused: logons refused elsewhere, as by the API."""
+    found = [link for link in links.values() if isinstance(link, SessionLink)]
+    return ConnectedSessions(
+        engine=next((link.child_pid for link in found if link.child_pid is not None), None),
+        sessions=tuple(status for link in found for status in link.status()),
+        refused_logons=(*(one for link in found for one in link.refused_logons()), *refused),
+    )

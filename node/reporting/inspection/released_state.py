@@ -1,0 +1,105 @@
+"""A trade's state according to its released (final or provisional) results only.
+
+A result is not released until the counterparty's node has reached it too.
+"""
+
+from dataclasses import dataclass, field
+
+from canonical.calculation.calculation import Calculation
+from canonical.contracts.facade import Trade, account_key, trade_key
+from canonical.difference_words import explained
+from canonical.result import BlockState, ChangeState, Difference, FundState, Result, TradeStatus
+from node.pipeline.contracts.finality import FINAL
+from node.pipeline.history.trade_results import (
+    RELEASED,
+    add_repeated_details,
+    gives_trade_state,
+    is_reply_only,
+    read_history,
+)
+from node.pipeline.outbound.explanations import drop_broken_diagnosis
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import UNMATCHED_BLOCK
+
+_WHOLE = (TradeStatus.MATCH_AGREED, TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
+"""Statuses whose result lists all of the trade's remaining funds."""
+
+
+@dataclass
+class ReleasedState:
+    """A trade's state, accumulated from the results that were released to clients.
+
+    last: the last result, if any. standing: the last one that compares block and funds. change: the pending
+    or just rejected change request. finality: of the last result. awaited: a later result is not yet
+    released. calculation: the last one reported. funds: each account's latest state, with explanations.
+    """
+
+    last: Result | None = None
+    standing: Result | None = None
+    change: ChangeState | None = None
+    finality: str = FINAL
+    awaited: bool = False
+    calculation: Calculation | None = None
+    block: BlockState = UNMATCHED_BLOCK
+    funds: dict[str, tuple[FundState, ...]] = field(default_factory=dict)
+
+    def add(self, result: Result, finality: str) -> None:
+        """Apply the trade's next released result."""
+        self.last, self.finality = result, finality
+        self.calculation = result.calculation or self.calculation
+        if not is_reply_only(result):
+            self.change = result.change
+        if not gives_trade_state(result):
+            for key in {account_key(fund.account) for fund in result.funds} & self.funds.keys():
+                self.funds[key] = add_repeated_details(self.funds[key], result)
+            if self.standing is not None:
+                funds = add_repeated_details(self.standing.funds, result)
+                self.standing = self.standing.model_copy(update={"funds": funds})
+            return
+        self.standing = result
+        differences = explained(result.block.differences, result.diagnosis, None)
+        self.block = result.block.model_copy(update={"differences": differences})
+        if result.status in _WHOLE:
+            self.funds = {}
+        for key in dict.fromkeys(account_key(fund.account) for fund in result.funds):
+            named = (fund for fund in result.funds if account_key(fund.account) == key)
+            self.funds[key] = tuple(_explained(fund, result) for fund in named)
+
+    def drop_stale_funds(self, known: Trade | None) -> None:
+        """Drop funds that are no longer in the matching state, such as those of a replaced message."""
+        if known is not None and not self.awaited:
+            accounts = {key.partition("/")[0] for key in known.funds}
+            self.funds = {key: funds for key, funds in self.funds.items() if key in accounts}
+
+    @property
+    def status(self) -> TradeStatus:
+        """The status in the last result."""
+        return self.last.status if self.last is not None else TradeStatus.UNMATCHED
+
+    @property
+    def block_differences(self) -> tuple[Difference, ...]:
+        """The block-level differences between the two sides."""
+        return self.block.differences
+
+
+def _explained(fund: FundState, result: Result) -> FundState:
+    code = fund.account.code
+    why = {
+        "differences": explained(fund.differences, result.diagnosis, code),
+        "unaffirmed": explained(fund.unaffirmed, result.unaffirmed, code),
+    }
+    return fund.model_copy(update=why)
+
+
+def read_released_state(view: StoreReader, trade: str) -> ReleasedState:
+    """Build a trade's state from its released results."""
+    found, history = ReleasedState(), read_history(view.connection, trade)
+    for result, finality in history:
+        found.awaited = finality not in RELEASED
+        if not found.awaited:
+            found.add(drop_broken_diagnosis(result, view.report_error), finality)
+    known = view.record(trade_key(trade), Trade)
+    found.drop_stale_funds(known)
+    if not history and known is not None and known.status is TradeStatus.MATCH_AGREED:
+        found.block = known.block  # its results named a side whose day is destroyed, and are gone
+    return found

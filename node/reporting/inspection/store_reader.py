@@ -1,0 +1,78 @@
+"""Open a read-only snapshot of a node's store, whether or not the node is running."""
+
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TypeVar
+
+from canonical.base import Canonical
+from canonical.contracts import RECORDS
+from node.consortium.network.loader import load_network
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import NodeSettings
+from node.core.store.connections import find_udf_error
+from node.core.store.internal_errors import report_error
+from node.core.store.store import STORE_FILE, read_store
+
+Record = TypeVar("Record", bound=Canonical)
+
+
+@dataclass(frozen=True)
+class StoreReader:
+    """A read-only snapshot of a node's store. network: the network as founded."""
+
+    settings: NodeSettings
+    network: Network
+    connection: sqlite3.Connection
+
+    @cached_property
+    def register(self) -> NetworkState:
+        """The current network state, built from the stored governance acts."""
+        return load_network_state(self.connection, self.network)
+
+    def record(self, key: str, kind: type[Record]) -> Record | None:
+        """Return the matching-state record with this key, parsed as `kind`, or None."""
+        row = self.connection.execute("SELECT value FROM state WHERE key = ?", (key,)).fetchone()
+        return kind.model_validate_json(row[0]) if row else None
+
+    def state(self, key: str) -> Canonical | None:
+        """Return the matching-state record with this key, parsed as its stored class, or None."""
+        row = self.connection.execute("SELECT class, value FROM state WHERE key = ?", (key,)).fetchone()
+        return RECORDS[row[0]].model_validate_json(row[1]) if row else None
+
+    def report_error(self, subject: str, consequence: str, error: Exception) -> None:
+        """Have the node raise an alarm for a bug that was met while reading its store."""
+        report_error(self.settings.data_folder, subject, consequence, error)
+
+    def name_of(self, lei: str | None) -> str:
+        """Return an institution's name, or its LEI if it is unknown."""
+        institution = self.register.now.by_lei.get(lei or "")
+        return institution.name if institution else (lei or "")
+
+
+def load_current_network(settings: NodeSettings) -> Network:
+    """Load the current network from the node's store, or the founding file if there is no store."""
+    if not (settings.data_folder / STORE_FILE).exists():
+        return load_network(settings.network_file)
+    with open_reader(settings) as view:
+        return view.register.now
+
+
+@contextmanager
+def open_reader(settings: NodeSettings) -> Iterator[StoreReader]:
+    """Open a read-only snapshot of a node's store.
+
+    Raises NetworkError, or StoreError if there is no store yet or a query needs an archived day whose file
+    cannot be read.
+    """
+    network = load_network(settings.network_file)
+    with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
+        connection.execute("BEGIN")  # one snapshot for all queries
+        try:
+            yield StoreReader(settings, network, connection)
+        except sqlite3.OperationalError as error:
+            raise find_udf_error(error) or error from error

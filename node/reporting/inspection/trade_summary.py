@@ -1,0 +1,191 @@
+"""The one reader of trades: commands, API, page and index all take a trade's summary from here.
+
+It reads the store alone, so it needs neither the index nor a running node. A trade consists of one or two
+halves (what each side has sent), and has the id of the earlier one.
+"""
+
+import json
+import sqlite3
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date
+from decimal import Decimal
+from typing import NamedTuple
+
+from canonical.contracts.facade import Half, Trade, Values, trade_key
+from canonical.message import Role
+from canonical.result import Result, TradeStatus
+from canonical.trade import Side
+from node.core.store.store import fetch_all
+from node.pipeline.contracts.finality import UNKNOWN
+from node.pipeline.history.own_references import find_own_references
+from node.pipeline.history.trade_results import TradeProgress, find_last, has_results, read_progress
+from node.reporting.inspection.half_outline import HalfOutline, read_halves
+
+OPEN = (
+    TradeStatus.UNMATCHED,
+    TradeStatus.PENDING,
+    TradeStatus.MISMATCHED,
+    TradeStatus.DISQUALIFIED,
+    TradeStatus.CHANGE_REQUESTED,
+)
+"""The statuses in which a party has yet to act. UNKNOWN is not among them."""
+
+_DECIDED = (
+    "SELECT position, finality, contract FROM decided WHERE position IN (SELECT value FROM json_each(?))"
+)
+_COUNT_NO_LONE_FUNDS = ("matching/1:", "matching/2:")
+_UNMATCHED = TradeProgress(TradeStatus.UNMATCHED, None, 0, 0)
+
+
+@dataclass(frozen=True, slots=True)
+class TradeSummary:
+    """A trade as lists show it."""
+
+    id: str
+    broker: str  # LEI
+    investor: str  # LEI
+    trade_date: date
+    settlement_date: date
+    side: Side
+    isin: str | None
+    japan_code: str | None
+    quantity: Decimal | None  # with price and currency: as the side that sent first states it
+    price: Decimal | None
+    currency: str | None
+    status: TradeStatus
+    spoke: frozenset[Role]  # the sides that have sent something
+    opened: int  # ledger position of the first message; of the last result where the trade is cancelled
+    changed: int | None  # ledger position of the last result
+    funds_matched: int
+    funds_total: int
+    broker_references: tuple[str, ...]  # of the messages in force
+    investor_references: tuple[str, ...]
+
+    @property
+    def is_open(self) -> bool:
+        """Whether somebody has yet to act."""
+        return self.status in OPEN
+
+
+class StoredTrade(NamedTuple):
+    """A trade's summary with its halves, the earlier one first. A cancelled trade has no halves."""
+
+    summary: TradeSummary
+    halves: tuple[HalfOutline, ...]
+
+
+def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = False) -> StoredTrade | None:
+    """Read the trade with this id as it was released; None if there is none.
+
+    unreleased: read it as this node has matched it, even if the other side's node has not confirmed that.
+    """
+    half = read_halves(connection, [name]).get(name)
+    if half is None:
+        last = find_last(connection, name, unreleased=unreleased)
+        return _summarize_cancelled(connection, last) if last is not None else None
+    halves = (half, *read_halves(connection, [half.other] if half.other else []).values())
+    if not unreleased:
+        return read_trades(connection, [halves])[0]
+    last = find_last(connection, name, unreleased=True)
+    progress = _read_own_progress(connection, name)._replace(changed=last.position if last else None)
+    return _summarize_all(connection, [halves], {name: progress})[0]
+
+
+def read_trades(
+    connection: sqlite3.Connection, trades: Sequence[tuple[HalfOutline, ...]]
+) -> list[StoredTrade]:
+    """Read many trades at once as they were released, each given by its halves."""
+    return _summarize_all(connection, trades, read_progress(connection, (halves[0].id for halves in trades)))
+
+
+def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
+    """Return whether a trade's status is unknown because it rests on a destroyed day. half: its first."""
+    decided = fetch_all(connection, _DECIDED, json.dumps([half.opened]))
+    return not half.agreed and any(finality == UNKNOWN for _, finality, _ in decided)
+
+
+def _read_own_progress(connection: sqlite3.Connection, name: str) -> TradeProgress:
+    """Return a trade's progress according to this node's matching state."""
+    for (text,) in fetch_all(connection, "SELECT value FROM state WHERE key = ?", trade_key(name)):
+        trade = Trade.model_validate_json(text)
+        return TradeProgress(trade.status, None, trade.matched, len(trade.funds))
+    return _UNMATCHED
+
+
+def _summarize_all(
+    connection: sqlite3.Connection,
+    trades: Sequence[tuple[HalfOutline, ...]],
+    progress: dict[str, TradeProgress],
+) -> list[StoredTrade]:
+    positions = json.dumps([halves[0].opened for halves in trades])
+    openings = {position: rest for position, *rest in fetch_all(connection, _DECIDED, positions)}
+    found = []
+    for halves in trades:
+        first = halves[0]
+        now = progress.get(first.id) or _without_results(connection, first)
+        if now.status is TradeStatus.CANCELLED:  # only the later half was cancelled: the first is alone again
+            now = now._replace(status=TradeStatus.UNMATCHED)
+        finality, contract = openings.get(first.opened, ("", None))
+        if finality == UNKNOWN and not first.agreed:
+            now = now._replace(status=TradeStatus.UNKNOWN)
+        if not now.funds_total and contract is not None and not contract.startswith(_COUNT_NO_LONE_FUNDS):
+            now = now._replace(funds_total=max((one.funds for one in first.statements), default=0))
+        sources = [one.source for half in halves for one in half.statements]
+        said = [(one.author, one.reference, one.raw) for one in sources]
+        summary = _summarize(connection, first, now, said, first.block)
+        found.append(StoredTrade(summary, halves))
+    return found
+
+
+def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> TradeProgress:
+    """Return the progress of a trade without a released result.
+
+    An agreed trade loses its results if they name a side whose day is destroyed; it stays agreed.
+    """
+    if first.agreed and not has_results(connection, first.id):
+        return _read_own_progress(connection, first.id)._replace(status=TradeStatus.MATCH_AGREED)
+    return _UNMATCHED
+
+
+def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> StoredTrade:
+    progress = TradeProgress(last.status, last.position, 0, 0)
+    said = [(one.author, one.reference, one.raw) for one in last.block.sources]
+    return StoredTrade(_summarize(connection, last, progress, said, {}), ())
+
+
+def _summarize(
+    connection: sqlite3.Connection,
+    origin: HalfOutline | Result,
+    progress: TradeProgress,
+    said: Sequence[tuple[Role, str, str]],
+    block: Values,
+) -> TradeSummary:
+    """Build a summary. said: author, reference and digest of each message that the trade rests on."""
+    name, opened = (
+        (origin.id, origin.opened) if isinstance(origin, HalfOutline) else (origin.trade, origin.position)
+    )
+    terms = origin.terms
+    brokers = [(reference, raw) for author, reference, raw in said if author is Role.BROKER]
+    investors = [(reference, raw) for author, reference, raw in said if author is Role.INVESTOR]
+    return TradeSummary(
+        id=name,
+        broker=origin.broker,
+        investor=origin.investor,
+        trade_date=terms.trade_date,
+        settlement_date=terms.settlement_date,
+        side=terms.side,
+        isin=terms.instrument.isin,
+        japan_code=terms.instrument.japan_code,
+        quantity=Decimal(block["quantity"]) if "quantity" in block else None,
+        price=Decimal(block["price"]) if "price" in block else None,
+        currency=block.get("currency"),
+        status=progress.status,
+        spoke=frozenset([author for author, _, _ in said]),
+        opened=opened,
+        changed=progress.changed,
+        funds_matched=progress.funds_matched,
+        funds_total=progress.funds_total,
+        broker_references=tuple(find_own_references(connection, name, Role.BROKER, brokers)),
+        investor_references=tuple(find_own_references(connection, name, Role.INVESTOR, investors)),
+    )

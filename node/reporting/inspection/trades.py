@@ -1,0 +1,308 @@
+"""Lists of trades, from a node's store."""
+
+import json
+import sqlite3
+from collections.abc import Collection
+from datetime import date
+from typing import Literal
+
+from canonical.amounts import plain
+from canonical.contracts.facade import (
+    Alone,
+    Half,
+    MessageRecord,
+    Messages,
+    Trade,
+    corrected,
+    half_key,
+    likely_partner,
+    message_of,
+    relationship,
+    trade_key,
+)
+from canonical.contracts.state import Working
+from canonical.message import Kind, Role
+from canonical.result import (
+    Awaited,
+    BlockState,
+    Partner,
+    Result,
+    Status,
+    TradeStatus,
+    Waiting,
+)
+from canonical.trade import Side
+from node.core.base.output_model import OutputModel
+from node.core.store.store import fetch_all
+from node.pipeline.contracts.likely_corrections import agreed_before
+from node.pipeline.history.own_references import find_own_references
+from node.pipeline.history.short_references import find_aliased_references
+from node.pipeline.history.trade_results import find_current_result, find_last, has_results
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import StoredTrade, is_lost, read_trade
+
+UNMATCHED_BLOCK = BlockState(status=Status.UNMATCHED)
+
+# A trade has the id and position of its earlier half. A fully cancelled trade is no longer in the state; it
+# is found by its last result, and has that position.
+_TRADES = """
+    SELECT substr(half.key, 6) AS id,
+           json_extract(half.value, '$.opened') AS opened,
+           CASE WHEN lost.position IS NOT NULL AND NOT json_extract(half.value, '$.agreed') THEN 'UNKN'
+                ELSE coalesce(json_extract(told.value, '$.status'), 'NMAT') END AS status
+    FROM state AS half
+    LEFT JOIN state AS other ON other.key = 'half/' || json_extract(half.value, '$.other')
+    LEFT JOIN state AS told ON told.key = half.key || '/trade'
+    LEFT JOIN decided AS lost ON lost.position = json_extract(half.value, '$.opened')
+                             AND lost.finality = 'unknown'
+    WHERE half.key >= 'half/' AND half.key < 'half0' AND half.class = 'Half'
+      AND (other.key IS NULL OR (json_extract(half.value, '$.opened'), half.key)
+                              < (json_extract(other.value, '$.opened'), other.key))
+    UNION ALL
+    SELECT trade AS id, MAX(position) AS opened, status
+    FROM outcome
+    WHERE status IN ('CANC', 'CANA') AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || trade)
+    GROUP BY trade
+"""
+
+
+class TradeRow(OutputModel):
+    """A trade as `yakujo trades` lists it.
+
+    broker, investor: names. quantity, price: of the side that sent first. differing: the mismatched fields.
+    opened, changed: the ledger positions of the first message and the last result, if any. waiting: whose
+    affirmation is missing though both sides agree, and its deadline.
+    """
+
+    trade: str
+    status: TradeStatus
+    block: Status | Literal[TradeStatus.UNKNOWN]
+    broker: str
+    investor: str
+    side: Side
+    isin: str | None
+    japan_code: str | None
+    trade_date: date
+    settlement_date: date
+    quantity: str | None
+    price: str | None
+    currency: str | None
+    funds_matched: int
+    funds_total: int
+    differing: tuple[str, ...]
+    broker_references: tuple[str, ...]
+    investor_references: tuple[str, ...]
+    opened: int
+    changed: int | None
+    waiting: Waiting | None = None
+
+
+def list_trades(
+    view: StoreReader, statuses: Collection[TradeStatus] = (), reference: str | None = None, limit: int = 50
+) -> list[TradeRow]:
+    """List trades with any of `statuses` (all if empty), the latest first.
+
+    reference: only trades with this id or message reference.
+    """
+    wanted = set(statuses or TradeStatus)
+    if reference is not None:
+        rows = (read_trade_row(view, name) for name in find_trade_ids(view, reference))
+        return [row for row in rows if row is not None and row.status in wanted][:limit]
+    query = (
+        f"SELECT id FROM ({_TRADES}) WHERE status IN (SELECT value FROM json_each(?))"  # noqa: S608 - a constant
+        " ORDER BY opened DESC LIMIT ?"
+    )
+    found = fetch_all(view.connection, query, json.dumps([one.value for one in wanted]), limit)
+    return [row for (name,) in found if (row := read_trade_row(view, name)) is not None]
+
+
+def count_trades(connection: sqlite3.Connection) -> dict[str, int]:
+    """Return how many trades have each status, as this node has matched them."""
+    query = f"SELECT status, COUNT(*) FROM ({_TRADES}) GROUP BY status ORDER BY status"  # noqa: S608 - a constant
+    return dict(fetch_all(connection, query))
+
+
+def count_awaiting(connection: sqlite3.Connection, whom: Awaited) -> int:
+    """Count the trades on which both sides agree, but which wait for the third party `whom`."""
+    query = f"""
+        SELECT COUNT(*) FROM ({_TRADES}) AS trade WHERE status = 'PEND' AND ? = (
+            SELECT json_extract(outcome, '$.waiting.of') FROM outcome
+            WHERE outcome.trade = trade.id ORDER BY position DESC LIMIT 1)
+    """  # noqa: S608 - a constant
+    (count,) = connection.execute(query, (whom.value,)).fetchone()
+    return int(count)
+
+
+def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]:
+    """Return the ids of the trades with a reference, short reference, alias or id, the latest first.
+
+    of: search only this institution's messages, so that the timing reveals nothing about others.
+    """
+    if view.record(half_key(reference), Half) is not None:
+        return [resolve_trade_id(view, reference)]
+    if has_results(view.connection, reference):
+        return [reference]
+    where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
+    names = (reference, *find_aliased_references(view.connection, reference))
+    return list(dict.fromkeys(trade for name in names for trade in _trades_where(view, where, name, of)))
+
+
+def find_source_trades(view: StoreReader, source: str) -> list[str]:
+    """Return the ids of the trades that a client's message is about."""
+    return _trades_where(view, "source = ?", source)
+
+
+def list_trades_after(view: StoreReader, position: int) -> list[str]:
+    """Return the ids of the trades with a message after a ledger position, the latest first."""
+    return _trades_where(view, "position > ?", position)
+
+
+def _trades_where(view: StoreReader, where: str, *values: object) -> list[str]:
+    """The ids of the trades that the messages of some entries speak of; the latest first."""
+    query = (
+        "SELECT reference.sender, counterparty, kind, reference FROM reference JOIN said USING (position)"  # noqa: S608 - our own words
+        f" WHERE {where} ORDER BY position DESC"
+    )
+    rows = fetch_all(view.connection, query, *values)
+    records = [_said_by(view, sender, other, Kind(kind), name) for sender, other, kind, name in rows]
+    halves = dict.fromkeys(record.half for record in records if record is not None and record.half)
+    told = (
+        "SELECT trade FROM reference JOIN said USING (position) JOIN outcome USING (position)"  # noqa: S608 - as above
+        f" WHERE {where} AND trade IS NOT NULL ORDER BY position DESC"
+    )
+    names = [resolve_trade_id(view, half) for half in halves]
+    return list(dict.fromkeys([*names, *(name for (name,) in fetch_all(view.connection, told, *values))]))
+
+
+def message_record(
+    view: StoreReader, between: str, role: Role, kind: Kind, reference: str
+) -> MessageRecord | None:
+    """Return the matching state's record of one side's message, or None."""
+    return message_of(lambda key: view.record(key, Messages), between, role, kind, reference)
+
+
+def _said_by(
+    view: StoreReader, sender: str, counterparty: str, kind: Kind, reference: str
+) -> MessageRecord | None:
+    role = view.register.now.by_lei[sender].role
+    between = relationship(*((sender, counterparty) if role is Role.BROKER else (counterparty, sender)))
+    return message_record(view, between, role, kind, reference)
+
+
+def resolve_trade_id(view: StoreReader, name: str) -> str:
+    """Return the trade id for one side's half of a trade: the id of the earlier half."""
+    opening = find_trade_start(view, name)
+    return opening[1] if opening is not None else name
+
+
+def find_parties(view: StoreReader, name: str) -> tuple[str, str] | None:
+    """The LEIs of a trade's broker and investor; None where there is no such trade."""
+    sides = "json_extract({0}, '$.broker'), json_extract({0}, '$.investor')"
+    for query, key in (
+        (f"SELECT {sides.format('value')} FROM state WHERE key = ?", half_key(name)),  # noqa: S608 - our own words
+        (f"SELECT {sides.format('outcome')} FROM outcome WHERE trade = ? LIMIT 1", name),  # noqa: S608 - as above
+    ):
+        row = view.connection.execute(query, (key,)).fetchone()
+        if row is not None:
+            return row[0], row[1]
+    return None
+
+
+def find_trade_start(view: StoreReader, name: str) -> tuple[int, str] | None:
+    """Return the first ledger position and id of the trade that a half belongs to, or None."""
+    half = _opened(view, name)
+    if half is None:
+        return None
+    opened, paired = half
+    other = _opened(view, paired) if paired else None
+    return min((opened, name), (other[0], paired)) if other is not None and paired else (opened, name)
+
+
+def _opened(view: StoreReader, name: str) -> tuple[int, str | None] | None:
+    """Where a half was opened, and the one it is paired with: its figures, often many, are not read."""
+    query = "SELECT json_extract(value, '$.opened'), json_extract(value, '$.other') FROM state WHERE key = ?"
+    row = view.connection.execute(query, (half_key(name),)).fetchone()
+    return (int(row[0]), row[1]) if row is not None else None
+
+
+def read_trade_row(view: StoreReader, name: str) -> TradeRow | None:
+    """The trade with this id; None where there is none."""
+    trade = read_trade(view.connection, name, unreleased=True)
+    if trade is None:
+        return None
+    known = view.record(trade_key(name), Trade)
+    last, standing = (
+        find(view.connection, name, unreleased=True) for find in (find_last, find_current_result)
+    )
+    return build_trade_row(view, trade, known.block if known is not None else UNMATCHED_BLOCK, last, standing)
+
+
+def build_trade_row(
+    view: StoreReader, trade: StoredTrade, block: BlockState, last: Result | None, standing: Result | None
+) -> TradeRow:
+    """Build a trade's list row. last: its last result. standing: the last that compares the sides."""
+    summary = trade.summary
+    if not trade.halves and last is not None:
+        block, standing = BlockState(status=last.block.status), None
+
+    def references(role: Role, in_force: tuple[str, ...]) -> tuple[str, ...]:
+        said = [(one.reference, one.raw) for one in block.sources if one.author is role]
+        return tuple(
+            find_own_references(view.connection, summary.id, role, [*said, *((one, "") for one in in_force)])
+        )
+
+    return TradeRow(
+        trade=summary.id,
+        status=summary.status,
+        block=TradeStatus.UNKNOWN if summary.status is TradeStatus.UNKNOWN else block.status,
+        broker=view.name_of(summary.broker),
+        investor=view.name_of(summary.investor),
+        side=summary.side,
+        isin=summary.isin,
+        japan_code=summary.japan_code,
+        trade_date=summary.trade_date,
+        settlement_date=summary.settlement_date,
+        quantity=plain(summary.quantity) if summary.quantity is not None else None,
+        price=plain(summary.price) if summary.price is not None else None,
+        currency=summary.currency,
+        funds_matched=summary.funds_matched,
+        funds_total=summary.funds_total,
+        differing=list_mismatched_fields(summary.status, block, standing),
+        broker_references=references(Role.BROKER, summary.broker_references),
+        investor_references=references(Role.INVESTOR, summary.investor_references),
+        opened=summary.opened,
+        changed=summary.changed,
+        waiting=last.waiting if last is not None and last.status is summary.status else None,
+    )
+
+
+def find_corrected(view: StoreReader, trade: str) -> tuple[str, ...]:
+    """Return the same side's earlier open messages that an unmatched trade probably corrects."""
+    half = view.record(half_key(trade), Half)
+    return corrected(Working(view.state), half) if half is not None else ()
+
+
+def agreed_with(view: StoreReader, trade: str) -> tuple[str, ...]:
+    """Return the same side's agreed messages that an unmatched trade repeats for the same order."""
+    half = view.record(half_key(trade), Half)
+    return agreed_before(Working(view.state), half) if half is not None else ()
+
+
+def find_near_match(view: StoreReader, trade: str, alone: Alone | None = None) -> Partner | None:
+    """Return the counterparty's trade that an unmatched trade was probably meant to match, or None.
+
+    alone: a cache to share between calls on one snapshot.
+    """
+    alone = alone or Alone(Working(view.state))
+    half = alone.working.get(half_key(trade), Half)
+    return likely_partner(alone, half) if half is not None and not is_lost(view.connection, half) else None
+
+
+def list_mismatched_fields(
+    status: TradeStatus, block: BlockState, standing: Result | None
+) -> tuple[str, ...]:
+    """Return the names of the mismatched fields: the block's, then those of the result's funds."""
+    funds = standing.funds if standing is not None and standing.status is status else ()
+    named = [d.field for d in block.differences]
+    named += [f"fund {fund.account.code}: {d.field}" for fund in funds for d in fund.differences]
+    return tuple(dict.fromkeys(named))

@@ -1,0 +1,173 @@
+"""Running totals of each fund's payments and receipts, updated whenever a trade changes."""
+
+import sqlite3
+from collections.abc import Iterable, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from datetime import date
+from decimal import Decimal
+
+from adapters.errors import YakujoError
+from canonical.amounts import difference, plain, total
+from canonical.contracts.facade import account_of
+from canonical.identifiers import FundAccount
+from node.core.store.store import fetch_all
+
+DAYS_MAX = 100  # per query
+
+_Place = tuple[int, int, str, str, str]  # the key of a row
+_Sums = tuple[Decimal, Decimal, int, int]
+_NOTHING: _Sums = (Decimal(0), Decimal(0), 0, 0)
+_OF = "settlement_date = ? AND relationship = ? AND account = ? AND currency = ? AND standing = ?"
+_STANDINGS = ("agreed", "instructed", "settled", "open", "theirs")  # as a reader has them
+_READ = f"SELECT paid, received, trades, unstated FROM cash WHERE {_OF}"  # noqa: S608 - our own words
+_LINES = """
+    SELECT settlement_date, investor, account, currency,
+        CASE standing WHEN 'agreed' THEN 'agreed' WHEN reader THEN 'open' WHEN reader || ' open' THEN 'open'
+            WHEN reader || ' instructed' THEN 'instructed' WHEN reader || ' settled' THEN 'settled'
+            WHEN reader || ' theirs' THEN 'theirs' WHEN 'broker' THEN 'theirs' WHEN 'investor' THEN 'theirs'
+            END AS seen,
+        paid, received, trades, unstated
+    FROM cash JOIN (
+        SELECT *, CASE ?3 WHEN broker THEN 'broker' ELSE 'investor' END AS reader FROM relationship
+    ) USING (relationship)
+    WHERE settlement_date BETWEEN ?1 AND ?2 AND ?3 IN (broker, investor) AND seen IS NOT NULL
+    ORDER BY settlement_date, account, currency, investor
+"""
+
+
+class TooManyDaysError(YakujoError):
+    """Raised when a cash query covers more than DAYS_MAX days."""
+
+
+@dataclass(frozen=True, slots=True)
+class DateRange:
+    """Days from one to another, both included."""
+
+    first: date
+    last: date
+
+
+@dataclass(frozen=True, slots=True)
+class CashTotals:
+    """The total payments and receipts of some trades.
+
+    unstated: the number of those trades for which neither side has stated an amount.
+    """
+
+    pays: Decimal = Decimal(0)
+    receives: Decimal = Decimal(0)
+    trades: int = 0
+    unstated: int = 0
+
+    @property
+    def net(self) -> Decimal:
+        """Receipts minus payments."""
+        return difference(self.receives, self.pays)
+
+    def __add__(self, other: "CashTotals") -> "CashTotals":
+        return CashTotals(
+            total([self.pays, other.pays]),
+            total([self.receives, other.receives]),
+            self.trades + other.trades,
+            self.unstated + other.unstated,
+        )
+
+    def __sub__(self, part: "CashTotals") -> "CashTotals":
+        return CashTotals(
+            difference(self.pays, part.pays),
+            difference(self.receives, part.receives),
+            self.trades - part.trades,
+            self.unstated - part.unstated,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class CashLine:
+    """An institution's cash totals for one fund, currency and settlement date.
+
+    investor: the fund's manager. agreed: matched trades. open: other trades, by the institution's own figures
+    where it has any. theirs: the same trades, preferring the counterparty's figures. instructed: agreed
+    amounts sent to its custodians and not yet settled. settled: those that have settled.
+    """
+
+    settlement_date: date
+    investor: str
+    account: FundAccount
+    currency: str
+    agreed: CashTotals
+    open: CashTotals
+    theirs: CashTotals = CashTotals()
+    instructed: CashTotals = CashTotals()
+    settled: CashTotals = CashTotals()
+
+
+class CashWriter:
+    """Buffer of changes to the index's cash totals, which are written together."""
+
+    def __init__(self, index: sqlite3.Connection) -> None:
+        self._index = index
+        self._changes: dict[_Place, _Sums] = {}
+
+    def add(self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]]) -> None:
+        """Add a trade's cash flows to the totals. settles: the settlement date as an ordinal."""
+        self._change(settles, relationship, flows, is_added=True)
+
+    def take(self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]]) -> None:
+        """Subtract a trade's cash flows from the totals."""
+        self._change(settles, relationship, flows, is_added=False)
+
+    def write(self) -> None:
+        """Write the buffered changes. Call it in the transaction that writes the trades."""
+        for place, changed in self._changes.items():
+            row = self._index.execute(_READ, place).fetchone()
+            before = (Decimal(row[0]), Decimal(row[1]), row[2], row[3]) if row is not None else _NOTHING
+            paid, received = total([before[0], changed[0]]), total([before[1], changed[1]])
+            trades, unstated = before[2] + changed[2], before[3] + changed[3]
+            if trades:
+                row = (*place, plain(paid), plain(received), trades, unstated)
+                self._index.execute("INSERT OR REPLACE INTO cash VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
+            elif row is not None:
+                self._index.execute(f"DELETE FROM cash WHERE {_OF}", place)  # noqa: S608 - our own words
+        self._changes.clear()
+
+    def _change(
+        self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]], *, is_added: bool
+    ) -> None:
+        joined, one = (total, 1) if is_added else (_less, -1)
+        for standing, account, currency, amount in flows:
+            place = (settles, relationship, str(account), str(currency), str(standing))
+            paid, received, trades, unstated = self._changes.get(place, _NOTHING)
+            if amount is None:
+                unstated += one
+            elif amount.startswith("-"):
+                paid = joined([paid, Decimal(amount[1:])])
+            else:
+                received = joined([received, Decimal(amount)])
+            self._changes[place] = paid, received, trades + one, unstated
+
+
+def read_cash_lines(
+    index: sqlite3.Connection, institution: str, settles: DateRange, funds: AbstractSet[str] | None
+) -> list[CashLine]:
+    """Read an institution's cash totals by day, fund and currency. Raises TooManyDaysError."""
+    if (settles.last - settles.first).days >= DAYS_MAX:
+        raise TooManyDaysError(f"at most {DAYS_MAX} days at once: ask for fewer")
+    found: dict[tuple[int, str, str, str], dict[str, CashTotals]] = {}
+    days = settles.first.toordinal(), settles.last.toordinal()
+    for day, investor, account, currency, standing, *sums in fetch_all(index, _LINES, *days, institution):
+        if funds is not None and account_of(account).code not in funds:
+            continue
+        paid, received, trades, unstated = sums
+        if investor != institution:  # a broker receives what the fund pays
+            paid, received = received, paid
+        line = found.setdefault((day, investor, account, currency), dict.fromkeys(_STANDINGS, CashTotals()))
+        line[standing] += CashTotals(Decimal(paid), Decimal(received), trades, unstated)
+    return [
+        CashLine(date.fromordinal(day), investor, account_of(account), currency, **sums)
+        for (day, investor, account, currency), sums in found.items()
+    ]
+
+
+def _less(pair: list[Decimal]) -> Decimal:
+    return difference(*pair)

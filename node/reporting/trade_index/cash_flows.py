@@ -1,0 +1,159 @@
+"""Compute each fund's cash flow from a trade, as each side sees it.
+
+An agreed trade has one amount, repeated for each side that has instructed or settled it. For an open trade, a
+side's own figure counts, or else the counterparty's.
+"""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
+from typing import NamedTuple
+
+from pydantic_core import from_json
+
+from canonical.amounts import difference, plain, total
+from canonical.contracts.facade import account_key, half_key
+from canonical.message import Role
+from canonical.result import TradeStatus
+from canonical.settlement.next_step import Standing
+from canonical.trade import Side
+from node.core.store.store import fetch_all
+from node.pipeline.history.trade_results import find_current_result
+from node.reporting.inspection.half_outline import HalfOutline
+from node.reporting.inspection.trade_summary import TradeSummary
+from node.reporting.trade_index.settlement_status import InstructionStatuses
+
+Nets = dict[str, dict[str, str]]  # by account, then by currency; none where only a quantity is known
+
+AGREED = "agreed"
+ARE_AGREED = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
+_ARE_OVER = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
+_ABSENT = "\x00"  # in a row of the matching's Lines record
+_RECORDS = f"""
+    SELECT asked.value, class, state.value FROM json_each(?) AS asked CROSS JOIN state
+    WHERE state.key >= '{half_key("")}' || asked.value || '/heard'
+    AND state.key < '{half_key("")}' || asked.value || '/lines0'
+"""  # noqa: S608 - constants; the half's other records are long, and not needed
+
+
+class HalfFunds(NamedTuple):
+    """The funds that one side of a trade states."""
+
+    role: Role
+    nets: Nets
+    references: list[str]  # the side's own references of single funds
+    heard: frozenset[str] | None = None  # the accounts whose nets the other side may know; None: all
+
+    @property
+    def disclosed(self) -> Nets:
+        """The net amounts, without those that the counterparty may not know."""
+        heard = self.heard
+        return {key: net if heard is None or key in heard else {} for key, net in self.nets.items()}
+
+
+class CashFlow(NamedTuple):
+    """A fund's cash flow from a trade: positive if received, negative if paid, None if unstated.
+
+    standing: the total that it belongs to. This is "agreed", or the role of the side whose figures it uses.
+    If some figures are undisclosed, it is the viewer's role plus "open" (own figures) or "theirs". An agreed
+    amount is repeated with a role plus "instructed" or "settled".
+    """
+
+    standing: str
+    account: str
+    currency: str
+    amount: str | None
+
+
+def read_funds(store: sqlite3.Connection, halves: Iterable[HalfOutline]) -> dict[str, HalfFunds]:
+    """Read the funds of many halves at once, by the id of the half."""
+    found = {half.id: HalfFunds(half.role, {}, []) for half in halves}
+    for name, kind, text in fetch_all(store, _RECORDS, json.dumps(list(found))):
+        record = from_json(text)
+        if kind == "Lines":
+            _add_lines(found[name], record["names"], record["rows"])
+        elif kind == "Heard":
+            found[name] = found[name]._replace(heard=frozenset(record.get("accounts", ())))
+    return found
+
+
+def compute_flows(
+    store: sqlite3.Connection, trade: TradeSummary, halves: Sequence[HalfFunds], told: InstructionStatuses
+) -> list[CashFlow]:
+    """Compute a trade's cash flows per fund. told: the status of its settlement instructions."""
+    if trade.status in _ARE_OVER:
+        return []
+    stated = {half.role: half.nets for half in halves}
+    broker, investor = stated.get(Role.BROKER, {}), stated.get(Role.INVESTOR, {})
+    if trade.status in ARE_AGREED:
+        if broker and investor and broker != investor:
+            investor = _held(store, trade.id, investor)
+        agreed = list(_read_by(AGREED, investor, broker, trade))
+        return [*agreed, *_carried_out(agreed, told)]
+    known = {half.role: half.disclosed for half in halves}
+    if known == stated:
+        return [
+            *_read_by(Role.BROKER.value, broker, investor, trade),
+            *_read_by(Role.INVESTOR.value, investor, broker, trade),
+        ]
+    found = []
+    for reader, own, other in (
+        (Role.BROKER.value, broker, known.get(Role.INVESTOR, {})),
+        (Role.INVESTOR.value, investor, known.get(Role.BROKER, {})),
+    ):
+        found += [*_read_by(f"{reader} open", own, other, trade)]
+        found += [*_read_by(f"{reader} theirs", other, own, trade)]
+    return found
+
+
+def _carried_out(agreed: list[CashFlow], told: InstructionStatuses) -> Iterator[CashFlow]:
+    """The agreed amounts that a side has instructed, or that have settled for it."""
+    for (account, role), (standing, _) in told.items():
+        if standing in (Standing.INSTRUCTED, Standing.SETTLED):
+            own = (flow for flow in agreed if flow.account == account)
+            yield from (flow._replace(standing=f"{role} {standing}") for flow in own)
+
+
+def _read_by(standing: str, own: Nets, other: Nets, trade: TradeSummary) -> Iterator[CashFlow]:
+    pays = trade.side is Side.BUY
+    for account in own | other:
+        nets = own.get(account) or other.get(account)
+        if nets:
+            for unit, net in nets.items():
+                yield CashFlow(standing, account, unit, _negated(net) if pays else net)
+        else:
+            yield CashFlow(standing, account, trade.currency or "", None)
+
+
+def _negated(number: str) -> str:
+    """Negate a number in canonical form. Nets stay text, as most are never calculated with."""
+    return number if number == "0" else number[1:] if number.startswith("-") else f"-{number}"
+
+
+def _add_lines(funds: HalfFunds, names: list[str], rows: list[str]) -> None:
+    """Add the rows of one Lines record. A net that names no currency is in that of the price."""
+    places = (names.index("net"), names.index("currency")) if "net" in names else None
+    for row in rows:
+        account, reference, *figures = row.split("\n")
+        nets = funds.nets.setdefault(account, {})
+        if reference != _ABSENT:
+            funds.references.append(reference)
+        if places is not None and figures[places[0]] != _ABSENT:
+            net, _, unit = figures[places[0]].partition(" ")
+            unit = unit or figures[places[1]]
+            nets[unit] = plain(total([Decimal(nets[unit]), Decimal(net)])) if unit in nets else net
+
+
+def _held(store: sqlite3.Connection, trade: str, investor: Nets) -> Nets:
+    """Return the net amounts that prevail where the sides match within tolerance."""
+    result, found = find_current_result(store, trade), dict(investor)
+    for fund in result.funds if result is not None else ():
+        account = account_key(fund.account)
+        for one in fund.differences:
+            nets = found.get(account) or {}
+            if one.field == "net" and one.holds and len(nets) == 1:
+                ((unit, net),) = nets.items()
+                holds, stated = (Decimal(text.partition(" ")[0]) for text in (one.holds, one.investor))
+                found[account] = {unit: plain(total([Decimal(net), difference(holds, stated)]))}
+    return found

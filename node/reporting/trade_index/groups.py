@@ -1,0 +1,91 @@
+"""Trades read from the store, beside the rows that the index has of them: for both writing and showing."""
+
+import json
+import sqlite3
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from typing import Any, NamedTuple
+
+from canonical.result import TradeStatus
+from node.pipeline.history.trade_results import has_cancellation
+from node.reporting.inspection.half_outline import HalfOutline, read_halves
+from node.reporting.inspection.trade_summary import StoredTrade, read_trade, read_trades
+from node.reporting.trade_index.outcome_batch import ResultKey
+
+_ROWS_OF_HALVES = """
+    SELECT half.id, number, shown.id, other, relationship, trade_date, settlement_date, status, isin,
+           japan_code, quantity, amount, would_fail, changed, facts, funds, words
+    FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
+    CROSS JOIN shown ON number = half.trade CROSS JOIN trade USING (number)
+"""
+
+Row = tuple[Any, ...]
+
+
+class HalfGroup(NamedTuple):
+    """Halves (sides of trades) that are or were paired, with their index rows and current trades."""
+
+    halves: AbstractSet[str]
+    before: dict[int, Row]  # the index's rows of their trades, by number
+    trades: list[StoredTrade]  # their trades as the store has them now
+
+    def list_agreed(self) -> list[ResultKey]:
+        """List the agreed trades, each with the position of its last result."""
+        agreed = (trade for trade, _ in self.trades if trade.status is TradeStatus.MATCH_AGREED)
+        return [(trade.id, trade.changed) for trade in agreed if trade.changed is not None]
+
+
+def read_groups(
+    index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
+) -> list[HalfGroup]:
+    """Read the trades of some halves, and of all that these are or were paired with."""
+    found = list(_connect(index, store, names))
+    pairs = [pair for halves, _ in found for pair in _pairs(halves)]
+    trades = {trade.summary.id: trade for trade in read_trades(store, pairs)}
+    for name in (name for halves, _ in found for name, half in halves.items() if half is None):
+        if has_cancellation(store, name) and (cancelled := read_trade(store, name)) is not None:
+            trades[name] = cancelled
+    return [
+        HalfGroup(halves.keys(), before, [trades[name] for name in halves if name in trades])
+        for halves, before in found
+    ]
+
+
+def _connect(
+    index: sqlite3.Connection, store: sqlite3.Connection, names: Iterable[str]
+) -> Iterator[tuple[dict[str, HalfOutline | None], dict[int, Row]]]:
+    """Yield each set of connected halves with its index rows. A half that the store has dropped is None."""
+    halves, rows = dict[str, HalfOutline | None](), dict[str, Row]()
+    near = defaultdict[str, set[str]](set)
+    asked = list(names)
+    while asked:
+        found = read_halves(store, asked)
+        rows |= {name: row for name, *row in index.execute(_ROWS_OF_HALVES, (json.dumps(asked),))}
+        for name in asked:
+            half = halves[name] = found.get(name)
+            paired = (half.other if half is not None else None, *rows.get(name, ())[1:3])
+            for other in paired:
+                if other is not None and other != name:
+                    near[name].add(other)
+                    near[other].add(name)
+        asked = [name for name in near if name not in halves]
+    while halves:
+        together = dict([halves.popitem()])
+        found_last = list(together)
+        while found_last:
+            fresh = [name for name in near[found_last.pop()] if name in halves]
+            together |= {name: halves.pop(name) for name in fresh}
+            found_last += fresh
+        before = {rows[name][0]: tuple(rows[name]) for name in together if name in rows}
+        yield together, before
+
+
+def _pairs(halves: Mapping[str, HalfOutline | None]) -> Iterator[tuple[HalfOutline, ...]]:
+    """Yield the halves of each trade, the earlier one first."""
+    for half in filter(None, halves.values()):
+        other = halves.get(half.other or "")
+        if other is None:
+            yield (half,)
+        elif (half.opened, half.id) < (other.opened, other.id):
+            yield half, other

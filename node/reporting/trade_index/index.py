@@ -1,0 +1,275 @@
+"""List and search an institution's trades in an index file beside the store.
+
+    with TradeIndex(settings.data_folder) as index, reading(settings) as view:
+        index.catch_up(view, 0.2)
+        found = index.search(lei, query)
+
+Every method raises IndexUnusableError if the file cannot be used. The index serves only the two sides of a
+trade; for third parties, see `node.web.api.trades`.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Set as AbstractSet
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from datetime import date, timedelta
+from pathlib import Path
+from types import TracebackType
+from typing import Any, NamedTuple
+
+from canonical.result import TradeStatus
+from node.core.store.store import fetch_all
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import OPEN
+from node.reporting.trade_index.cash import CashLine, DateRange, read_cash_lines
+from node.reporting.trade_index.file import INDEX_FILE, IndexFile, IndexUnusableError
+from node.reporting.trade_index.index_update import catch_up
+from node.reporting.trade_index.near_matches import deduplicate_cash, filter_near_matched
+from node.reporting.trade_index.pending_updates import PendingTrade, PendingUpdates
+from node.reporting.trade_index.row_conversion import COLUMNS, trade_from_row
+from node.reporting.trade_index.rows import PLACES
+from node.reporting.trade_index.search_query import TRADES_MAX, SearchQuery
+from node.reporting.trade_index.trade_search import SearchPage, find_unknown_words, search
+from node.reporting.trade_index.trades import IndexedTrade, IndexProgress
+
+_OF_INSTITUTION = "relationship IN (SELECT relationship FROM relationship WHERE ?1 IN (broker, investor))"
+LATE_DAYS_MAX = 10  # days that an overdue trade stays listed
+KEPT_MAX = 2_000  # the longest list whose parsed rows are cached
+LISTS_MAX = 8  # cached lists of open trades; several institutions may poll in turn
+_IS_OPEN = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # as the index on them has it
+_TRADES = f"SELECT {COLUMNS} FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)"  # noqa: S608 - as above
+
+
+class _OpenTrades(NamedTuple):
+    """The open trades of an institution's day.
+
+    written: as the file has them, by number. mark: of the file then. shown: with what is new, by its version.
+    """
+
+    mark: str
+    written: dict[int, IndexedTrade]
+    version: int
+    shown: list[IndexedTrade]
+
+
+class TradeIndex:
+    """The searchable index of a node's trades, created if missing. Not thread-safe.
+
+    waits: the caller will poll again soon, so recent changes may be deferred
+    (node.reporting.trade_index.pending_updates).
+    """
+
+    def __init__(self, data_folder: Path, *, waits: bool = False) -> None:
+        self._file = IndexFile(data_folder / INDEX_FILE)
+        self._kept_news = PendingUpdates(waits=waits)
+        self._news: PendingUpdates | None = None  # set within with_pending
+        self._open: dict[tuple[str, date], _OpenTrades] = {}  # least recently used first
+        self._known: dict[str, dict[Any, IndexedTrade]] = {}  # by their rows, of each kind's last list
+
+    def __enter__(self) -> "TradeIndex":
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close the index file."""
+        self._file.close()
+
+    def catch_up(self, view: StoreReader, seconds_max: float) -> IndexProgress:
+        """Update the index from the store, newest changes first, for about `seconds_max`."""
+        with suppress(IndexUnusableError), self._file.open() as index:
+            return catch_up(index, view, seconds_max)
+        with self._file.open() as index:  # it may have been damaged, and is empty now
+            return catch_up(index, view, seconds_max)
+
+    @contextmanager
+    def with_pending(self, view: StoreReader, seconds_max: float) -> Iterator[IndexProgress]:
+        """Within the block, make open-trade lists and counts include changes not yet in the file.
+
+        Small updates stay in memory, so searches, cash totals and full lists do not see them.
+        """
+        filled = IndexProgress(None)
+        for is_written in (False, True):
+            with self._file.snapshot():
+                self._news = self._look(view)
+                try:
+                    if self._news is not None or is_written:
+                        yield filled
+                        return
+                finally:
+                    self._news = None
+            filled = self.catch_up(view, seconds_max)
+
+    def _look(self, view: StoreReader) -> PendingUpdates | None:
+        """Refresh the pending changes; None if the file must be updated first."""
+        with suppress(IndexUnusableError), self._file.open() as index:
+            if self._kept_news.refresh(index, view):
+                return self._kept_news
+        return None
+
+    def list_day(self, institution: str, day: date, *, only_open: bool) -> list[IndexedTrade]:
+        """List a trade date's trades, latest first. The open ones are cached until one changes."""
+        where = f"trade_date = ?2 AND {_OF_INSTITUTION}"
+        if not only_open:
+            return list(self._written(where, institution, day).values())
+        rows = self._rows("SELECT value FROM mark WHERE name = 'open'")
+        mark, version = rows[0][0] if rows else "", self._news.version if self._news is not None else 0
+        kept = self._open.pop((institution, day), None)
+        if kept is None or kept.mark != mark:
+            written = self._written(f"{where} AND {_IS_OPEN}", institution, day)
+            kept = _OpenTrades(mark, written, -1, [])
+        if kept.version != version:
+            found = self._joined(
+                kept.written, institution, lambda one: one.trade.trade_date == day and one.trade.is_open
+            )
+            kept = kept._replace(version=version, shown=found)
+        self._open[institution, day] = kept
+        if len(self._open) > LISTS_MAX:
+            del self._open[next(iter(self._open))]
+        return kept.shown
+
+    def counted(self, institution: str, day: date) -> Counter[TradeStatus]:
+        """Count an institution's trades of a trade date by status."""
+        query = f"SELECT status, trades FROM counted WHERE trade_date = ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
+        found = Counter[TradeStatus]()
+        for status, count in self._rows(query, institution, day.toordinal()):
+            found[TradeStatus(status)] += count
+        for status, more in self._news.count_changes(institution, day) if self._news is not None else ():
+            found[TradeStatus(status)] += more
+        return +found
+
+    def open_before(self, institution: str, day: date, limit: int) -> list[IndexedTrade]:
+        """The open trades of earlier trade dates, the latest first, at most so many."""
+        where = f"trade_date < ?2 AND {_IS_OPEN} AND {_OF_INSTITUTION}"
+        more = len(self._news.replaced) if self._news is not None else 0
+        written = self._written(where, institution, day, limit=limit + more)
+        return self._joined(
+            written, institution, lambda one: one.trade.trade_date < day and one.trade.is_open
+        )[:limit]
+
+    def list_open(self, institution: str) -> list[IndexedTrade]:
+        """The open trades of all trade dates, the latest first."""
+        written = self._written(
+            f"trade_date <= ?2 AND {_IS_OPEN} AND {_OF_INSTITUTION}", institution, date.max
+        )
+        return self._joined(written, institution, lambda one: one.trade.is_open)
+
+    def list_failing(self, institution: str, day: date) -> list[IndexedTrade]:
+        """List agreed trades that would fail to settle, the latest first.
+
+        Covers the trade date `day`, and earlier trades unless due over LATE_DAYS_MAX days before it.
+        """
+        since = f"trade_date <= ?2 AND (trade_date = ?2 OR settlement_date >= ?2 - {LATE_DAYS_MAX})"
+        written = self._written(f"would_fail = 1 AND {since} AND {_OF_INSTITUTION}", institution, day)
+        late = timedelta(days=LATE_DAYS_MAX)
+        return self._joined(
+            written,
+            institution,
+            lambda one: (
+                one.would_fail
+                and (
+                    one.trade.trade_date == day
+                    or one.trade.trade_date < day <= one.trade.settlement_date + late
+                )
+            ),
+        )
+
+    def latest_day(self, institution: str, until: date) -> date | None:
+        """The last trade date that has trades, up to a day."""
+        days, replaced = set[int](), 0
+        if self._news is not None:
+            days, replaced = self._news.days(), len(self._news.replaced)
+        query = (
+            f"SELECT DISTINCT trade_date FROM counted WHERE trade_date <= ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
+            f" ORDER BY trade_date DESC LIMIT {replaced + 1}"
+        )
+        days |= {day for (day,) in self._rows(query, institution, until.toordinal())}
+        latest = (date.fromordinal(day) for day in sorted(days, reverse=True) if day <= until.toordinal())
+        return next((day for day in latest if self.counted(institution, day)), None)
+
+    def days(self, institution: str, first: date, last: date) -> Iterator[date]:
+        """The trade dates from one to another that have trades, the earliest first."""
+        query = f"SELECT trade_date FROM counted WHERE trade_date BETWEEN ?2 AND ?3 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
+        days = {day for (day,) in self._rows(query, institution, first.toordinal(), last.toordinal())}
+        if self._news is not None:
+            days |= {day for day in self._news.days() if first.toordinal() <= day <= last.toordinal()}
+        found = (date.fromordinal(day) for day in sorted(days))
+        return (day for day in found if self.counted(institution, day))
+
+    def find_position(self, institution: str, counterparty: str, day: date) -> int | None:
+        """Return the ledger position of any trade between two institutions on a trade date, or None."""
+        between = (
+            "trade_date = ?3 AND relationship IN (SELECT relationship FROM "
+            "relationship WHERE (broker, investor) IN (VALUES (?1, ?2), (?2, ?1)))"
+        )
+        query = f"SELECT number / {PLACES} FROM trade WHERE {between} LIMIT 1"  # noqa: S608 - our own words
+        rows = self._rows(query, institution, counterparty, day.toordinal())
+        if rows or self._news is None:
+            return rows[0][0] if rows else None
+        return self._news.find_position(day, institution, counterparty)
+
+    def search(self, institution: str, asked: SearchQuery) -> SearchPage:
+        """Return a page of trades that match a query, latest first. Raises SearchLimitError."""
+        with self._file.open() as index:
+            return search(index, institution, asked)
+
+    def unknown(self, institution: str, words: Iterable[str]) -> tuple[str, ...]:
+        """Return the search words that match none of the institution's trades."""
+        with self._file.open() as index:
+            return tuple(find_unknown_words(index, institution, words))
+
+    def search_all(self, institution: str, asked: SearchQuery) -> Iterator[IndexedTrade]:
+        """Yield all trades that match a query, for an export. Raises SearchLimitError."""
+        before = asked.before
+        while True:
+            found = self.search(institution, replace(asked, before=before, limit=TRADES_MAX))
+            yield from found.trades
+            if (before := found.next) is None:
+                return
+
+    def cash(
+        self, institution: str, settles: DateRange, funds: AbstractSet[str] | None = None
+    ) -> list[CashLine]:
+        """Return an institution's cash totals by day, fund and currency. Raises TooManyDaysError.
+
+        funds: the only account codes that the user may see; None for all.
+        """
+        with self._file.open() as index:
+            return read_cash_lines(index, institution, settles, funds)
+
+    def deduplicated_cash(self, view: StoreReader, institution: str, settles: DateRange) -> list[CashLine]:
+        """Return the cash totals of all funds, counting two trades that nearly match as one."""
+        with self._file.open() as index:
+            return deduplicate_cash(
+                index, view, institution, read_cash_lines(index, institution, settles, None)
+            )
+
+    def filter_near_matched(
+        self, view: StoreReader, institution: str, among: AbstractSet[str]
+    ) -> frozenset[str]:
+        """Return the ids in `among` of unmatched trades that have a probable counterpart."""
+        with self._file.open() as index:
+            return filter_near_matched(index, view, institution, among)
+
+    def _written(self, where: str, institution: str, day: date, limit: int = -1) -> dict[int, IndexedTrade]:
+        """Trades of the file by number, the latest first."""
+        query = f"{_TRADES} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: by the index on days
+        rows, known = self._rows(query, institution, day.toordinal()), self._known.pop(where, {})
+        found = {row: known.get(row) or trade_from_row(row) for row in rows}
+        if len(found) <= KEPT_MAX:
+            self._known[where] = found
+        return {row[0]: trade for row, trade in found.items()}
+
+    def _joined(
+        self, written: dict[int, IndexedTrade], institution: str, fits: Callable[[PendingTrade], bool]
+    ) -> list[IndexedTrade]:
+        """Merge pending changes into a list from the file."""
+        return list(written.values()) if self._news is None else self._news.merge(written, institution, fits)
+
+    def _rows(self, query: str, *values: object) -> list[Any]:
+        with self._file.open() as index:
+            return fetch_all(index, query, *values)

@@ -1,0 +1,110 @@
+"""What the index keeps of a trade beside its summary: cash flows, search words, and whether it would fail."""
+
+import sqlite3
+from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
+from typing import NamedTuple
+
+from adapters.mapping.short_references import CHARACTERS, fits_swift, make_alias
+from canonical.amounts import plain, total
+from canonical.identifiers import short_form
+from node.pipeline.history.trade_results import filter_differing_details
+from node.reporting.inspection.half_outline import HalfOutline
+from node.reporting.inspection.trade_summary import StoredTrade, TradeSummary
+from node.reporting.trade_index.cash_flows import (
+    AGREED,
+    ARE_AGREED,
+    CashFlow,
+    HalfFunds,
+    compute_flows,
+    read_funds,
+)
+from node.reporting.trade_index.settlement_status import (
+    filter_instructed,
+    read_instruction_statuses,
+    would_fail,
+)
+from node.reporting.trade_index.text_folding import fold_text
+
+_TIME = "SELECT first, entries, time FROM main.archive WHERE first <= ? ORDER BY first DESC LIMIT 1"
+
+
+class IndexEntry(NamedTuple):
+    """A trade's summary with the derived data that the index stores for it."""
+
+    summary: TradeSummary
+    other: str | None  # id of its later half
+    since: int  # ledger time of its first message, in microseconds
+    amount: str | None
+    flows: list[CashFlow]
+    words: str  # what it can be found by, one in a line
+    would_fail: bool  # see node.reporting.trade_index.settlement_status
+
+
+def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> Iterator[IndexEntry]:
+    """Yield the index entry of each trade, in the same order."""
+    times = LedgerTimeCache(store)
+    funds = read_funds(store, (half for trade in trades for half in trade.halves))
+    instructed = filter_instructed(store, (trade.summary for trade in trades))
+    unlike = filter_differing_details(store, (trade.summary.id for trade in trades))
+    for summary, halves in trades:
+        may_settle = summary.status in ARE_AGREED or not halves
+        custodians = (
+            read_instruction_statuses(store, summary) if may_settle and summary.id in instructed else {}
+        )
+        own = [funds[half.id] for half in halves]
+        flows = compute_flows(store, summary, own, custodians)
+        yield IndexEntry(
+            summary=summary,
+            other=halves[1].id if len(halves) > 1 else None,
+            since=times.at(summary.opened),
+            amount=_amount(flows, halves[0], summary.currency) if halves else None,
+            flows=flows,
+            words=_search_words(summary, halves, own),
+            would_fail=would_fail(store, summary, custodians, may_differ=summary.id in unlike),
+        )
+
+
+class LedgerTimeCache:
+    """Look-up of ledger time by position, which caches the last block read."""
+
+    def __init__(self, store: sqlite3.Connection) -> None:
+        self._store = store
+        self._block = (0, 0, 0)
+
+    def at(self, position: int) -> int:
+        """Return the ledger time at a position, in microseconds; 0 if unknown."""
+        first, entries, time = self._block
+        if not first <= position < first + entries:
+            row = self._store.execute(_TIME, (position,)).fetchone()
+            self._block = first, entries, time = tuple(row) if row is not None else (0, 0, 0)
+        return time
+
+
+def _amount(flows: list[CashFlow], first: HalfOutline, currency: str | None) -> str | None:
+    """Return the net of all funds by the side that sent first, else the gross; in the price's currency."""
+    known = [flow for flow in flows if flow.standing in (AGREED, first.role) and flow.amount is not None]
+    unit = currency or next((flow.currency for flow in known), None)
+    if nets := [Decimal(flow.amount or 0) for flow in known if flow.currency == unit]:
+        return plain(abs(total(nets)))
+    block = first.block
+    if "gross" in block and " " not in block["gross"]:
+        return block["gross"]
+    return plain(Decimal(block["quantity"]) * Decimal(block["price"])) if block else None
+
+
+def _search_words(summary: TradeSummary, halves: Sequence[HalfOutline], funds: Iterable[HalfFunds]) -> str:
+    """Return a trade's security codes, accounts and references, with the short forms of long references."""
+    codes = [code for code in (summary.isin, summary.japan_code) if code is not None]
+    references = [] if halves else [*summary.broker_references, *summary.investor_references]
+    for half, own in zip(halves, funds, strict=True):
+        links = [link for statement in half.statements for link in statement.links]
+        references += [link.partition("/")[2] for link in (*links, *half.mentions)]
+        references += own.references
+        codes += [account.partition(":")[2] for account in own.nets]
+    words = [*dict.fromkeys(codes), *dict.fromkeys(references)]
+    for reference in dict.fromkeys(references):
+        is_short = len(reference) <= CHARACTERS and reference.isalnum() and reference.isascii()
+        if not is_short and not fits_swift(reference):
+            words += (make_alias(reference), short_form(reference))
+    return fold_text("\n{}\n".format("\n".join(words)))

@@ -1,0 +1,78 @@
+"""Build an IndexedTrade from an index row, or directly from the store."""
+
+import sqlite3
+from collections.abc import Sequence
+from dataclasses import fields
+from datetime import date
+from decimal import Decimal
+from functools import lru_cache
+from itertools import permutations
+from typing import Any
+
+from pydantic_core import from_json
+
+from canonical.message import Role
+from canonical.result import TradeStatus
+from canonical.trade import Side
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.reporting.inspection.trade_summary import TradeSummary, read_trade
+from node.reporting.trade_index.index_entry import IndexEntry, read_entries
+from node.reporting.trade_index.rows import PLACES
+from node.reporting.trade_index.trades import IndexedTrade
+
+COLUMNS = """
+    trade.number, id, broker, investor, trade_date, settlement_date, status, isin, japan_code, changed, facts
+"""
+
+
+_SIDES = {side.value: side for side in Side}  # calls of an Enum would take a third of a long list's time
+_STATUSES = {status.value: status for status in TradeStatus}
+_SPOKE = {
+    roles: frozenset(map(Role, roles))
+    for roles in ((), *((role.value,) for role in Role), *permutations(role.value for role in Role))
+}
+_day = lru_cache(1_000)(date.fromordinal)
+
+
+def read_indexed_trade(store: sqlite3.Connection, name: str) -> IndexedTrade | None:
+    """Read a trade by id directly from the store, in the index's form; None if there is none."""
+    found = read_trade(store, name)
+    return trade_from_entry(next(read_entries(store, [found]))) if found is not None else None
+
+
+def trade_from_entry(entry: IndexEntry) -> IndexedTrade:
+    """Convert an entry read from the store to an IndexedTrade."""
+    summary = {field.name: getattr(entry.summary, field.name) for field in fields(TradeSummary)}
+    amount = Decimal(entry.amount) if entry.amount is not None else None
+    return IndexedTrade(**summary, amount=amount, since=from_microseconds(entry.since))
+
+
+def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
+    """Convert a row of the index to an IndexedTrade."""
+    number, name, broker, investor, trade_date, settlement_date, status, isin, japan_code, changed, facts = (
+        row
+    )
+    side, quantity, price, currency, amount, spoke, since, matched, funds, ours, theirs = from_json(facts)
+    return IndexedTrade(
+        id=name,
+        broker=broker,
+        investor=investor,
+        trade_date=_day(trade_date),
+        settlement_date=_day(settlement_date),
+        side=_SIDES[side],
+        isin=isin,
+        japan_code=japan_code,
+        quantity=Decimal(quantity) if quantity is not None else None,
+        price=Decimal(price) if price is not None else None,
+        currency=currency,
+        amount=Decimal(amount) if amount is not None else None,
+        status=_STATUSES[status],
+        spoke=_SPOKE[tuple(spoke)],
+        opened=number // PLACES,
+        changed=changed,
+        since=from_microseconds(since),
+        funds_matched=matched,
+        funds_total=funds,
+        broker_references=tuple(ours),
+        investor_references=tuple(theirs),
+    )

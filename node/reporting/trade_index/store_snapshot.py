@@ -1,0 +1,124 @@
+"""A snapshot of the store, and the changes since the trade index last read it."""
+
+import json
+import sqlite3
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from node.core.store.store import fetch_all
+from node.reporting.trade_index.outcome_batch import Halves, OutcomeBatch, ResultKey
+
+StoreMarks = Mapping[str, Any]
+"""High-water marks of a store: its last outcome, block, governance act and custodian message."""
+
+_LAST = "SELECT rowid, id FROM outcome ORDER BY rowid DESC LIMIT 1"
+_BLOCK = "SELECT sequence, hex(digest) FROM main.archive ORDER BY sequence DESC LIMIT 1"
+_ACTS = "SELECT (SELECT MAX(position) FROM act), (SELECT COUNT(*) FROM deferred WHERE day IS NOT NULL)"
+_UNSETTLED = """
+    SELECT position, finality FROM decided WHERE finality IN ('open', 'provisional')
+    UNION ALL SELECT position, finality FROM decided WHERE finality = 'disputed'
+"""
+_CUSTODIANS = """
+    SELECT (SELECT COALESCE(MAX(rowid), 0) FROM instruction),
+        (SELECT COALESCE(MAX(position), 0) FROM custodian_answer)
+"""
+_TOLD_CUSTODIANS = """
+    SELECT trade FROM instruction WHERE rowid > ?1
+    UNION SELECT trade FROM custodian_answer AS said JOIN instruction AS told
+    ON told.institution = said.institution AND said.about IN (told.reference, told.taken_back)
+    WHERE said.position > ?2
+"""
+_TOLD_AT = "SELECT trade FROM outcome WHERE position IN (SELECT value FROM json_each(?)) AND kind = 'result'"
+_HEARD_AT = """
+    SELECT position, kind, trade, outcome FROM outcome
+    WHERE position IN (SELECT value FROM json_each(?)) AND kind IN ('result', 'receipt')
+"""
+_BETWEEN = (
+    "SELECT position, MAX(kind = 'result') FROM outcome WHERE rowid > ? AND rowid <= ? GROUP BY position"
+)
+_BACK_FROM = """
+    SELECT rowid, position, kind, trade, CASE WHEN kind IN ('result', 'receipt') THEN outcome END
+    FROM outcome WHERE rowid <= ? AND rowid > ? ORDER BY rowid DESC LIMIT ?
+"""
+_WITHOUT_RESULT = """
+    SELECT value ->> 0 FROM json_each(?) WHERE NOT EXISTS (
+        SELECT 1 FROM outcome WHERE trade = value ->> 0 AND position = value ->> 1)
+"""
+_MARKS = "SELECT name, value FROM mark WHERE name IN ('last', 'block', 'acts', 'custodians')"
+_WERE_UNSETTLED = "SELECT position, finality FROM unsettled"
+
+
+class StoreSnapshot:
+    """A snapshot of the store. last: its last outcome's rowid. unsettled: non-final decisions."""
+
+    def __init__(self, store: sqlite3.Connection) -> None:
+        self.store = store
+        self.known: StoreMarks = {
+            "last": _first(store, _LAST, [0, ""]),
+            "block": _first(store, _BLOCK, [0, ""]),
+            "acts": _first(store, _ACTS, []),
+            "custodians": _first(store, _CUSTODIANS, []),
+        }
+        self.last: int = self.known["last"][0]
+        self.unsettled: dict[int, str] = dict(fetch_all(store, _UNSETTLED))
+
+    def settled_since(self, before: Mapping[int, str]) -> set[int]:
+        """Return the positions whose finality has changed. before: the earlier non-final decisions."""
+        now = self.unsettled
+        changed = {position for position, finality in before.items() if now.get(position) != finality}
+        return changed | {one for one in now.keys() - before.keys() if now[one] == "disputed"}
+
+    def instructed_since(self, known: StoreMarks) -> dict[str, None]:
+        """Return the trades with an instruction or custodian status newer than the marks `known`."""
+        if known["custodians"] == self.known["custodians"]:
+            return {}
+        return dict.fromkeys(
+            name for (name,) in fetch_all(self.store, _TOLD_CUSTODIANS, *known["custodians"])
+        )
+
+    def trades_at(self, positions: Iterable[int]) -> Halves:
+        """The trades of the results at some positions."""
+        return dict.fromkeys(name for (name,) in fetch_all(self.store, _TOLD_AT, json.dumps(list(positions))))
+
+    def outcomes_at(self, positions: Iterable[int]) -> OutcomeBatch:
+        """The outcomes at some positions."""
+        return OutcomeBatch(fetch_all(self.store, _HEARD_AT, json.dumps(list(positions))))
+
+    def positions_after(self, rowid: int) -> dict[int, bool]:
+        """Return the positions of the outcomes after a row, each with whether it has a result."""
+        return {
+            one: bool(has_result) for one, has_result in fetch_all(self.store, _BETWEEN, rowid, self.last)
+        }
+
+
+def outcomes_back_from(store: sqlite3.Connection, high: int, low: int, limit: int) -> list[Any]:
+    """Return rowid, position, kind, trade and JSON of the outcomes from row `high` down to after `low`."""
+    return fetch_all(store, _BACK_FROM, high, low, limit)
+
+
+def find_missing_results(store: sqlite3.Connection, results: Sequence[ResultKey]) -> list[str]:
+    """Return the trades whose result at the given position the store does not have."""
+    return [name for (name,) in fetch_all(store, _WITHOUT_RESULT, json.dumps(results))]
+
+
+def read_marks(index: sqlite3.Connection) -> StoreMarks:
+    """Read the store's high-water marks as of the last index update; empty for a new index."""
+    return {name: json.loads(value) for name, value in fetch_all(index, _MARKS)}
+
+
+def read_non_final(index: sqlite3.Connection) -> dict[int, str]:
+    """Finality by position, of decisions that were not final when the index was written."""
+    return dict(fetch_all(index, _WERE_UNSETTLED))
+
+
+def has_marks(store: sqlite3.Connection, known: StoreMarks) -> bool:
+    """Return whether the store still has the last block and outcome that the marks name."""
+    (sequence, digest), (rowid, outcome) = known["block"], known["last"]
+    block = store.execute("SELECT hex(digest) FROM main.archive WHERE sequence = ?", (sequence,)).fetchone()
+    told = store.execute("SELECT id FROM outcome WHERE rowid = ?", (rowid,)).fetchone()
+    return (block[0] if block else "", told[0] if told else "") == (digest, outcome)
+
+
+def _first(connection: sqlite3.Connection, query: str, absent: list[Any]) -> list[Any]:
+    row = connection.execute(query).fetchone()
+    return list(row) if row is not None else absent

@@ -1,0 +1,124 @@
+"""The gate that everything passes which a person sends: it goes out, or waits for a second person.
+
+Buttons, bulk actions, uploads, typed rows and the API's actions each build a `PreparedAction` and call
+`submit`. Only node.web.action_handlers.approvals sends past the gate, and only what a second person has
+approved.
+"""
+
+import asyncio
+import sqlite3
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final, NamedTuple
+
+import structlog
+
+from adapters.link import Arrival
+from canonical.encoding import canonical_bytes
+from node.core.store import raw_table
+from node.pipeline.clients.staff import staff_name
+from node.pipeline.trade_notes.user_action import (
+    BYTES_MAX,
+    ID_CHARACTERS,
+    MESSAGES_CHARACTERS,
+    UserAction,
+    queue_proposal,
+    queue_user_action,
+)
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
+from node.web.trade_actions.approval import needs_approval
+from node.web.trade_actions.effect import classify_effects
+from node.web.users.user import User
+
+INTAKE_SECONDS = 5.0
+_POLL_SECONDS: Final = 0.05
+
+log = structlog.get_logger(__name__)
+
+
+class PreparedAction(NamedTuple):
+    """An action on one trade, or an upload, ready to be sent or held for approval as a whole.
+
+    record: the audit record of who sent it. propose: builds the proposal if it is held.
+    """
+
+    arrivals: tuple[Arrival, ...]
+    record: UserAction
+    propose: Callable[[], UserAction]
+
+
+async def submit(tools: HandlerContext, person: User, dispatches: Sequence[PreparedAction]) -> ActionResponse:
+    """Send each dispatch, or propose it where the firm's rules ask for a second person.
+
+    The caller holds the firm's lock for trades. more: "waiting", how many were proposed; or "too_large" where
+    one does not fit into a proposal, and nothing was done.
+    """
+    institution = person.rights.institution
+    rules = tools.settings.page.approvals if tools.settings.page is not None else ()
+    rules = tuple(rule for rule in rules if rule.institution == institution)
+
+    def decide() -> list[UserAction | None]:
+        with tools.view() as view:
+            effects = (
+                classify_effects(view, institution, [a.raw for a in one.arrivals]) for one in dispatches
+            )
+            held = [any(needs_approval(rules, effect) for effect in found) for found in effects]
+        return [one.propose() if is_held else None for one, is_held in zip(dispatches, held, strict=True)]
+
+    decided: Sequence[UserAction | None] = (
+        await asyncio.to_thread(decide) if rules else [None] * len(dispatches)
+    )
+    proposals = [one for one in decided if one is not None]
+    if not all(map(_fits, proposals)):
+        return ActionResponse(ActionStatus.FORBIDDEN, {"too_large": True})
+    free = [one for one, proposal in zip(dispatches, decided, strict=True) if proposal is None]
+    records = [one.record for one in free]
+    await tools.store.write(partial(_queue, proposals=proposals, records=records))  # first: who has sent it
+    tools.queued.set()
+    await asyncio.gather(*(tools.receive(arrival) for one in free for arrival in one.arrivals))
+    for deed in proposals:
+        log.info("page_proposed", person=person.name, act=deed.act, trade=deed.trade)
+    for deed in records:
+        log.info("page_acted", person=person.name, act=deed.act, trade=deed.trade, position=deed.position)
+    return ActionResponse(
+        ActionStatus.PROPOSED if proposals else ActionStatus.DONE, {"waiting": len(proposals)}
+    )
+
+
+def _fits(proposal: UserAction) -> bool:
+    room = BYTES_MAX - ID_CHARACTERS  # a repeated proposal gets a longer id
+    return len(proposal.messages) <= MESSAGES_CHARACTERS and len(canonical_bytes(proposal)) <= room
+
+
+def _queue(
+    connection: sqlite3.Connection, proposals: Sequence[UserAction], records: Sequence[UserAction]
+) -> None:
+    for deed in proposals:
+        queue_proposal(connection, deed)
+    for deed in records:
+        queue_user_action(connection, deed)
+
+
+async def wait_for_intake(tools: HandlerContext, institution: str) -> bool:
+    """Wait until the node has read all that a firm's people have sent; False if that takes too long.
+
+    Until then a row that corrects one of those messages would pass for a new trade.
+    """
+
+    def is_busy() -> bool:
+        with tools.view() as view:
+            return has_unread_messages(view, institution)
+
+    loop = asyncio.get_running_loop()
+    end = loop.time() + INTAKE_SECONDS
+    while await asyncio.to_thread(is_busy):
+        if loop.time() > end:
+            return False
+        await asyncio.sleep(_POLL_SECONDS)
+    return True
+
+
+def has_unread_messages(view: StoreReader, institution: str) -> bool:
+    """Tell whether something that a firm's people have sent is stored and not read yet."""
+    return raw_table.is_unread(view.connection, staff_name(institution))

@@ -1,0 +1,237 @@
+"""Approve or reject a proposal, and send what was approved.
+
+    "answer": {"proposal": its id, "approves": "Y" or "", "words": ...}
+
+A proposal and its answer are recorded on the ledger (node.pipeline.trade_notes.user_action), so all SPs of
+the institution know them. The first answer there counts. The SP that took it sends the messages as soon as
+the ledger has it, however late that is, and only if they are still the ones that were approved.
+"""
+
+import asyncio
+from collections.abc import Mapping
+from datetime import timedelta
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+import structlog
+
+from adapters.link import Arrival
+from node.consortium.network_state.ledger_time import machine_clock, to_local_time
+from node.core.store.internal_errors import RESTART_SECONDS, report_error
+from node.pipeline.clients.permissions import Permission
+from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.trade_notes.user_action import (
+    WORDS_CHARACTERS,
+    StoredUserAction,
+    UserAction,
+    UserActionKind,
+    build_decision_id,
+    iter_user_actions,
+    queue_user_action,
+)
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.approval_gate import has_unread_messages
+from node.web.action_handlers.audit_records import build_user_action
+from node.web.action_handlers.lapses import is_lapse_recorded, is_on_ledger, note_lapse
+from node.web.action_handlers.preparation import ChosenAction, build_arrivals
+from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext, LockScope
+from node.web.trade_actions.approval import (
+    DAYS_BACK,
+    ActionProposal,
+    find_proposal,
+    proposal_mark,
+    proposal_trade,
+)
+from node.web.trade_actions.available_actions import list_taken_actions
+from node.web.trade_actions.party_state import load_party_state
+from node.web.uploads.approval import WHOLE_UPLOAD, ProposedUpload, find_proposed_upload
+from node.web.uploads.arrivals import build_approved_arrival, is_approved_upload_stored
+from node.web.users.user import User
+
+ON_LEDGER_SECONDS = 10.0  # for which the person waits; the node waits without a limit
+_POLL_SECONDS_MIN: Final = 0.02
+_POLL_SECONDS_MAX: Final = 1.0
+
+log = structlog.get_logger(__name__)
+
+
+class _Release(NamedTuple):
+    """The result of an approval. arrivals: to be sent now. is_sent: False where the approval has lapsed."""
+
+    arrivals: tuple[Arrival, ...]
+    is_sent: bool
+
+
+async def handle_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
+    """Approve a proposal and send its messages, or reject it. Only the first answer counts."""
+    if Permission.APPROVE not in person.rights.allowed or person.rights.hears is not None:
+        return ActionResponse(ActionStatus.FORBIDDEN)
+    institution, name, words = person.rights.institution, str(what["proposal"]), str(what.get("words", ""))
+    did = UserActionKind.APPROVED if what["approves"] else UserActionKind.TURNED_DOWN
+    if len(words) > WORDS_CHARACTERS:
+        return ActionResponse(ActionStatus.CHANGED)
+    async with tools.lock(institution, LockScope.TRADES):
+        said = await asyncio.to_thread(_build_answer, tools, person, name, did, words)
+        if isinstance(said, ActionStatus):
+            return ActionResponse(said)
+        is_new = await tools.store.write(partial(queue_user_action, deed=said))
+        completion = _follow(tools, institution, name)
+    if is_new:
+        tools.queued.set()
+        log.info("page_answered", person=person.name, did=said.did, trade=said.trade)
+    await asyncio.wait({completion}, timeout=ON_LEDGER_SECONDS)
+    if not completion.done() or completion.cancelled():
+        return ActionResponse(ActionStatus.LATER)
+    counts = completion.result()
+    is_own = counts is not None and (counts.person, counts.did) == (person.name, did)
+    return ActionResponse(ActionStatus.DONE if is_own else ActionStatus.CHANGED)
+
+
+def _build_answer(
+    tools: HandlerContext, person: User, name: str, did: UserActionKind, words: str
+) -> UserAction | ActionStatus:
+    """Return the person's answer, or the same one given before; else why there can be none."""
+    institution = person.rights.institution
+    with tools.view() as view:
+        if (earlier := _find_answer(view, institution, name)) is not None:
+            return (
+                earlier.deed
+                if (earlier.deed.person, earlier.deed.did) == (person.name, did)
+                else ActionStatus.CHANGED
+            )
+        found = (find_proposed_upload if proposal_trade(name) == WHOLE_UPLOAD else find_proposal)(
+            view, institution, name
+        )
+    if found is None:
+        return ActionStatus.CHANGED
+    proposed = found.deed
+    if proposed.is_by(person.name, person.full_name):
+        return ActionStatus.FORBIDDEN
+    if did is UserActionKind.APPROVED and isinstance(found, ProposedUpload) and not found.is_current:
+        return ActionStatus.CHANGED
+    about = proposed.model_dump(include={"trade", "position", "offer", "act"})
+    return build_user_action(person, did, id=build_decision_id(name), about=name, words=words, **about)
+
+
+def _find_answer(view: StoreReader, institution: str, proposal: str) -> StoredUserAction | None:
+    """Return the answer that counts, or else the one that waits for the ledger."""
+    known = iter_user_actions(view.connection, institution, trade=proposal_trade(proposal))
+    return next((one for one in known if one.deed.id == build_decision_id(proposal)), None)
+
+
+async def resume_approvals(tools: HandlerContext) -> None:
+    """Complete the approvals given here before the node stopped. Nothing is sent twice."""
+    unfinished = await asyncio.to_thread(_list_unfinished, tools)
+    await asyncio.gather(*(_follow(tools, one.institution, one.about) for one in unfinished))
+
+
+def _list_unfinished(tools: HandlerContext) -> list[UserAction]:
+    found = list[UserAction]()
+    with tools.view() as view:
+        first = to_local_time(machine_clock(), view.network.time_zone).date() - timedelta(days=DAYS_BACK)
+        for lei in sorted(view.register.now.served_by(view.settings.sp)):
+            for deed, position, sp, _ in iter_user_actions(view.connection, lei, first=first):
+                if deed.did is UserActionKind.APPROVED and (position is None or sp == view.settings.sp):
+                    release = _release(view, deed) if position is not None else None
+                    is_open = release is None or release.arrivals or not release.is_sent
+                    if is_open and not is_lapse_recorded(view.connection, deed):
+                        found.append(deed)
+    return found
+
+
+def _follow(tools: HandlerContext, institution: str, proposal: str) -> asyncio.Task[UserAction | None]:
+    """Return the one task that completes the answer to a proposal. It outlives the person's request."""
+    key = (institution, proposal)
+    if key not in tools.completions:
+        tools.completions[key] = asyncio.create_task(_complete(tools, *key), name="approval")
+    return tools.completions[key]
+
+
+async def _complete(tools: HandlerContext, institution: str, proposal: str) -> UserAction | None:
+    """Wait for the ledger, and send what was approved. Return the answer that counts; None if it lapsed."""
+    pause = _POLL_SECONDS_MIN
+    try:
+        while True:
+            try:
+                async with tools.locks[institution, LockScope.TRADES]:
+                    found = await asyncio.to_thread(_check, tools, institution, proposal)
+                    if found is not None:
+                        return await _send(tools, *found)
+            except Exception as error:  # noqa: BLE001 - an alarm is raised, and the node goes on
+                consequence = f"The node tries again every {RESTART_SECONDS:g} seconds"
+                report_error(tools.settings.data_folder, "sending what was approved", consequence, error)
+                await asyncio.sleep(RESTART_SECONDS)
+            await asyncio.sleep(pause)
+            pause = min(1.5 * pause, _POLL_SECONDS_MAX)
+    finally:
+        del tools.completions[institution, proposal]
+
+
+def _check(tools: HandlerContext, institution: str, proposal: str) -> tuple[UserAction, _Release] | None:
+    """Return the answer that counts and what follows from it here; None while that is not known."""
+    with tools.view() as view:
+        known = _find_answer(view, institution, proposal)
+        if known is None or known.position is None:
+            return None
+        if known.deed.did is not UserActionKind.APPROVED or known.sp != view.settings.sp:
+            return known.deed, _Release((), is_sent=True)
+        release = _release(view, known.deed)
+        return (known.deed, release) if release is not None else None
+
+
+async def _send(tools: HandlerContext, approval: UserAction, release: _Release) -> UserAction | None:
+    await asyncio.gather(*map(tools.receive, release.arrivals))
+    about = {"person": approval.person, "act": approval.act, "trade": approval.trade}
+    if release.arrivals:
+        log.info("page_acted", **about, position=approval.position)
+    if not release.is_sent:
+        await tools.store.write(partial(note_lapse, approval=approval))
+        log.warning("page_approval_lapsed", **about)
+    return approval if release.is_sent else None
+
+
+def _release(view: StoreReader, approval: UserAction) -> _Release | None:
+    """Decide what an approval sends; None while the firm's own messages on their way may change that."""
+    if is_lapse_recorded(view.connection, approval):
+        return _Release((), is_sent=False)
+    return (_release_list if approval.trade == WHOLE_UPLOAD else _release_action)(view, approval)
+
+
+def _release_action(view: StoreReader, approval: UserAction) -> _Release | None:
+    institution, asked = approval.institution, f"approved-{proposal_mark(approval.about)}"
+    done = list_taken_actions(view, institution, approval.trade)
+    is_sent = any(one.asked == asked for one in done)
+    proposal = find_proposal(view, institution, approval.about)
+    if proposal is None:
+        return _Release((), is_sent or is_on_ledger(view, approval))
+    if not is_sent:
+        if any(one.position == approval.position and not one.is_refused for one in done):
+            return _Release((), is_sent=False)  # a colleague's action on the same trade came first
+        if _is_changing(view, proposal):
+            return None
+    chosen = ChosenAction(approval.trade, proposal.offer, approval.position, asked)
+    return _Release(build_arrivals(institution, approval.person, chosen), is_sent=True)
+
+
+def _is_changing(view: StoreReader, proposal: ActionProposal) -> bool:
+    """Tell whether a message of the firm about the trade waits for the ledger."""
+    institution = proposal.deed.institution
+    standing = load_party_state(view, institution, proposal.deed.trade)
+    names = {one.reference for group in standing.said for one in group} if standing is not None else ()
+    is_waiting = any(any(find_pending_by_name(view.connection, institution, name)) for name in names)
+    return is_waiting or has_unread_messages(view, institution)
+
+
+def _release_list(view: StoreReader, approval: UserAction) -> _Release | None:
+    institution, name = approval.institution, approval.about
+    if is_approved_upload_stored(view, institution, name):
+        return _Release((), is_sent=True)
+    if has_unread_messages(view, institution):
+        return None
+    found = find_proposed_upload(view, institution, name)
+    if found is None or not found.is_current:
+        return _Release((), is_sent=found is not None and found.preview.is_sent)
+    arrival = build_approved_arrival(
+        name, institution, approval.person, found.preview.layout_id, found.preview.raw
+    )
+    return _Release((arrival,), is_sent=True)

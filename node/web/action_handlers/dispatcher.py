@@ -1,0 +1,100 @@
+"""Route users' requests to their action handlers, inside the node."""
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import nullcontext
+from dataclasses import replace
+from typing import Any, Final
+
+from adapters.link import Receive
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.store.internal_errors import report_error
+from node.core.store.store import Store
+from node.web.action_handlers import approvals, notes, ssi_changes, trade_requests, uploads
+from node.web.action_handlers.protocol import (
+    ActionHandler,
+    ActionRequest,
+    ActionResponse,
+    ActionStatus,
+    HandlerContext,
+    LockScope,
+    LockTimeoutError,
+)
+from node.web.users.roster import Roster
+from node.web.users.user import User
+
+HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
+    "act": (trade_requests.handle_action, LockScope.TRADES),
+    "act on many": (trade_requests.handle_bulk_action, LockScope.TRADES),
+    "answer": (approvals.handle_approval, None),  # takes the lock itself, and waits for the ledger without it
+    "answer details": (ssi_changes.handle_ssi_approval, LockScope.DETAILS),
+    "correct": (trade_requests.handle_correction, LockScope.TRADES),
+    "list": (uploads.handle_upload, LockScope.TRADES),
+    "propose details": (ssi_changes.handle_ssi_proposal, LockScope.DETAILS),
+    "word": (notes.handle_note, LockScope.NOTES),
+}
+
+
+async def _resume(tools: HandlerContext) -> None:
+    """Send what was approved before the node stopped."""
+    try:
+        await approvals.resume_approvals(tools)
+    except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
+        consequence = "It is sent at the next start of the node"
+        report_error(tools.settings.data_folder, "sending what was approved", consequence, error)
+
+
+class ActionDispatcher:
+    """Routes each user request to its handler, under a lock per firm so that firms never block."""
+
+    def __init__(self, settings: NodeSettings, network: Network) -> None:
+        self._settings = settings
+        self._network = network
+        self._roster = Roster(settings.data_folder)
+        self._tools: HandlerContext | None = None
+
+    async def run(self, receive: Receive, store: Store, queued: asyncio.Event) -> None:
+        """Resume unfinished approvals, then accept requests until cancelled."""
+        self._tools = tools = HandlerContext(self._settings, self._network, receive, store, queued)
+        try:
+            await _resume(tools)
+            await asyncio.Event().wait()
+        finally:
+            self._tools = None
+            for task in tools.completions.values():
+                task.cancel()
+            await asyncio.gather(*tools.completions.values(), return_exceptions=True)
+
+    def apply_settings(self, settings: NodeSettings) -> None:
+        """Use these settings from now on."""
+        self._settings = settings
+        if self._tools is not None:
+            self._tools = replace(self._tools, settings=settings)
+
+    async def answer(self, asked: ActionRequest) -> ActionResponse:
+        """Look up a request's user and run its handler. Raises KeyError for an unknown handler."""
+        entry = self._roster.entries.get(asked.person)
+        if entry is None and self._tools is not None:
+            return ActionResponse(ActionStatus.FORBIDDEN)
+        return (
+            await self.handle_as(entry.person, asked.about, asked.what)
+            if entry
+            else ActionResponse(ActionStatus.LATER)
+        )
+
+    async def handle_as(self, person: User, about: str, what: Mapping[str, Any]) -> ActionResponse:
+        """Run the handler named `about` for a given user, who may stand for an API client."""
+        (topic, scope), tools = HANDLERS[about], self._tools
+        if tools is None:
+            return ActionResponse(ActionStatus.LATER)
+        try:
+            async with tools.lock(person.rights.institution, scope) if scope else nullcontext():
+                current = self._tools  # the rules may have been reloaded in the meantime
+                return (
+                    await topic(current, person, what)
+                    if current is not None
+                    else ActionResponse(ActionStatus.LATER)
+                )
+        except LockTimeoutError:
+            return ActionResponse(ActionStatus.LATER)

@@ -1,0 +1,58 @@
+"""Turn a chosen trade action into inbound messages, an audit record and, if needed, a proposal."""
+
+from typing import NamedTuple
+
+from adapters.link import Arrival
+from node.pipeline.clients.action_origins import build_action_origin
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
+from node.web.action_handlers.approval_gate import PreparedAction
+from node.web.action_handlers.audit_records import build_user_action
+from node.web.trade_actions.approval import serialize_correction
+from node.web.trade_actions.offers import TradeAction
+from node.web.users.user import User
+
+
+class ChosenAction(NamedTuple):
+    """An action that a user has chosen and may take. position: the ledger position that they saw.
+
+    asked, time: see node.pipeline.clients.action_origins.
+    """
+
+    trade: str
+    offer: TradeAction
+    position: int
+    asked: str
+    time: int = 0
+
+
+def build_dispatch(person: User, one: ChosenAction) -> PreparedAction:
+    """Prepare an action for the gate."""
+    arrivals = build_arrivals(person.rights.institution, person.name, one)
+    about = {"trade": one.trade, "position": one.position, "offer": one.offer.name}
+    record = build_user_action(
+        person, UserActionKind.ACTED, id=arrivals[0].origin, act=one.offer.act.value, **about
+    )
+
+    def propose() -> UserAction:
+        name = f"propose:{one.trade}:{one.position}:{one.offer.name}"
+        return record.model_copy(
+            update={"did": UserActionKind.PROPOSED, "id": name, "messages": serialize_correction(one.offer)}
+        )
+
+    return PreparedAction(arrivals, record, propose)
+
+
+def build_arrivals(institution: str, person: str, one: ChosenAction) -> tuple[Arrival, ...]:
+    """Write an action's messages as a client's arrive. The node stores the same origin once."""
+    offer = one.offer
+    return tuple(
+        Arrival(
+            staff_name(institution),
+            build_action_origin(
+                one.trade, one.position, offer.name, one.time + part, one.asked, offer.act, person
+            ),
+            encode_staff_messages(together),
+        )
+        for part, together in enumerate(offer.said)
+    )

@@ -1,0 +1,120 @@
+"""The requests and responses between the page's process and the node's action handlers.
+
+A handler checks the user's rights and the current state itself: the caller has only authenticated the user.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, closing, contextmanager
+from dataclasses import dataclass, field
+from enum import StrEnum
+from types import MappingProxyType
+from typing import Any, NamedTuple
+
+from adapters.link import Receive
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.output_model import OutputModel
+from node.core.store.store import STORE_FILE, Store, read_store
+from node.pipeline.trade_notes.user_action import UserAction
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.users.user import User
+
+LOCK_SECONDS = 12.0  # less than the page waits for an answer
+REQUEST_BYTES_MAX = 2 * 1024 * 1024  # the largest form, with each byte escaped for JSON
+
+
+class ActionRequest(OutputModel):
+    """A user's request to the node. number: pairs it with its response. person: the sign-in name.
+
+    about: the handler's name. what: the handler's arguments, as JSON types.
+    """
+
+    number: int
+    person: str
+    about: str
+    what: Mapping[str, Any]
+
+
+class ActionStatus(StrEnum):
+    """The status of a user's request."""
+
+    DONE = "done"
+    CHANGED = "changed"  # the trade is not as the person has seen it
+    FORBIDDEN = "forbidden"
+    PROPOSED = "proposed"  # it waits for a colleague's approval
+    LATER = "later"  # the node is unavailable; retry
+
+
+class ActionResponse(NamedTuple):
+    """An action handler's response: the status, and in `more` details for the page as JSON types."""
+
+    told: ActionStatus
+    more: Mapping[str, Any] = MappingProxyType({})
+
+
+class ResponseEnvelope(NamedTuple):
+    """A handler's response with its request's number, as sent to the page's process."""
+
+    number: int
+    told: ActionStatus
+    more: dict[str, Any]
+
+
+class LockScope(StrEnum):
+    """A kind of request that is handled one at a time for each firm. Firms share no lock."""
+
+    TRADES = "trades"
+    NOTES = "notes"
+    DETAILS = "details"
+
+
+class LockTimeoutError(Exception):
+    """A firm's earlier requests have held its lock for too long."""
+
+
+@dataclass(frozen=True, slots=True)
+class HandlerContext:
+    """The node's services that action handlers use.
+
+    receive: accepts a message as from any link. store: the writer. queued: set it after adding to the outbox.
+    completions: tasks that wait for an approval to reach the ledger, by firm and proposal.
+    """
+
+    settings: NodeSettings
+    network: Network
+    receive: Receive
+    store: Store
+    queued: asyncio.Event
+    locks: defaultdict[tuple[str, LockScope], asyncio.Lock] = field(
+        default_factory=lambda: defaultdict(asyncio.Lock)
+    )
+    completions: dict[tuple[str, str], asyncio.Task[UserAction | None]] = field(default_factory=dict)
+
+    @asynccontextmanager
+    async def lock(self, institution: str, scope: LockScope) -> AsyncIterator[None]:
+        """Hold a firm's lock for a request.
+
+        Raises LockTimeoutError, so that none is carried out long after.
+        """
+        lock = self.locks[institution, scope]
+        try:
+            async with asyncio.timeout(LOCK_SECONDS):
+                await lock.acquire()
+        except TimeoutError as error:
+            raise LockTimeoutError from error
+        try:
+            yield
+        finally:
+            lock.release()
+
+    @contextmanager
+    def view(self) -> Iterator[StoreReader]:
+        """Open a read snapshot of the store for the calling thread."""
+        with closing(read_store(self.settings.data_folder / STORE_FILE)) as connection:
+            connection.execute("BEGIN")
+            yield StoreReader(self.settings, self.network, connection)
+
+
+ActionHandler = Callable[[HandlerContext, User, Mapping[str, Any]], Awaitable[ActionResponse]]

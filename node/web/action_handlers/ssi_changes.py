@@ -1,0 +1,140 @@
+"""Handlers for SSI changes: one user proposes a change, and another approves it.
+
+    "propose details": {"details": [StandingDetail, ...]}
+    "answer details": {"change": its id, "approves": "Y" or ""}
+
+Both are private documents of the institution (node.pipeline.settlement.ssi), and both are idempotent.
+DONE or PROPOSED means that the ledger has the document.
+"""
+
+import asyncio
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any, Final
+
+import structlog
+from pydantic import TypeAdapter, ValidationError
+
+from canonical.settlement.standing_details import StandingDetail
+from node.consortium.network_state.ledger_time import machine_clock
+from node.core.ledger.entry import DocumentEntry
+from node.pipeline.clients.permissions import Permission
+from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.settlement.ssi import (
+    DETAILS_MAX,
+    SsiChange,
+    SsiDecision,
+    SsiProposal,
+    build_ssi_entry,
+    list_ssi_changes,
+)
+from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
+from node.web.users.user import User
+
+ON_LEDGER_SECONDS = 10.0
+_LOOK_SECONDS = 0.05
+_DETAILS: Final = TypeAdapter(tuple[StandingDetail, ...])
+
+log = structlog.get_logger(__name__)
+
+_Say = Callable[[tuple[SsiChange, ...]], SsiProposal | SsiDecision | ActionStatus]
+
+
+async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
+    """Propose an SSI change for a colleague to approve."""
+    if not _may(person, Permission.ACT):
+        return ActionResponse(ActionStatus.FORBIDDEN)
+    try:
+        details = _DETAILS.validate_python(what["details"])
+    except ValidationError:
+        return ActionResponse(ActionStatus.CHANGED)
+    if not 1 <= len(details) <= DETAILS_MAX:
+        return ActionResponse(ActionStatus.CHANGED)
+
+    def waiting(known: tuple[SsiChange, ...]) -> SsiChange | None:
+        return next((one for one in known if one.answer is None and one.proposed.details == details), None)
+
+    def say(known: tuple[SsiChange, ...]) -> SsiProposal | ActionStatus:
+        return ActionStatus.PROPOSED if waiting(known) else SsiProposal(**_by(person), details=details)
+
+    return ActionResponse(
+        await _write(tools, person, say, lambda known: waiting(known) and ActionStatus.PROPOSED)
+    )
+
+
+async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
+    """Approve or reject an SSI change. The proposer may not, and only the first answer counts."""
+    name, approves = str(what["change"]), bool(what["approves"])
+    if not _may(person, Permission.APPROVE):
+        return ActionResponse(ActionStatus.FORBIDDEN)
+
+    def say(known: tuple[SsiChange, ...]) -> SsiDecision | ActionStatus:
+        change = next((one for one in known if one.id == name), None)
+        if change is None:
+            return ActionStatus.CHANGED
+        if change.is_by(person.name, person.full_name):
+            return ActionStatus.FORBIDDEN
+        if change.answer is not None:
+            return _told(change.answer, person, approves=approves)
+        number = max((one.answer.number for one in known if one.answer is not None), default=0) + 1
+        return SsiDecision(**_by(person), about=name, approves=approves, number=number)
+
+    def found(known: tuple[SsiChange, ...]) -> ActionStatus | None:
+        answers = (one.answer for one in known if one.id == name and one.answer is not None)
+        return next((_told(one, person, approves=approves) for one in answers), None)
+
+    return ActionResponse(await _write(tools, person, say, found))
+
+
+def _told(counts: SsiDecision, person: User, *, approves: bool) -> ActionStatus:
+    """Return DONE if the answer that counts is this user's; a colleague may have been faster."""
+    return (
+        ActionStatus.DONE
+        if (counts.person, counts.approves) == (person.name, approves)
+        else ActionStatus.CHANGED
+    )
+
+
+def _may(person: User, right: Permission) -> bool:
+    rights = person.rights
+    return right in rights.allowed and rights.hears is None and bool(rights.institution)
+
+
+def _by(person: User) -> dict[str, Any]:
+    return {"person": person.name, "full_name": person.full_name, "at": machine_clock()}
+
+
+async def _write(
+    tools: HandlerContext,
+    person: User,
+    say: _Say,
+    found: Callable[[tuple[SsiChange, ...]], ActionStatus | None],
+) -> ActionStatus:
+    """Queue a user's document, and wait until `found` sees it on the ledger."""
+    lei = person.rights.institution
+
+    def made() -> DocumentEntry | ActionStatus:
+        with tools.view() as view:
+            if lei not in view.register.now.served_by(view.settings.sp) or view.network.shadow:
+                return ActionStatus.FORBIDDEN
+            said = say(list_ssi_changes(view.connection, lei))
+            return said if isinstance(said, ActionStatus) else build_ssi_entry(view.register, lei, said)
+
+    entry = await asyncio.to_thread(made)
+    if isinstance(entry, ActionStatus):
+        return entry
+    await tools.store.write(partial(queue_public, entry=entry))
+    tools.queued.set()
+    log.info("page_standing_details", person=person.name, document=entry.document_id.hex())
+
+    def look() -> ActionStatus | None:
+        with tools.view() as view:
+            return found(list_ssi_changes(view.connection, lei))
+
+    loop = asyncio.get_running_loop()
+    end = loop.time() + ON_LEDGER_SECONDS
+    while loop.time() < end:
+        if (told := await asyncio.to_thread(look)) is not None:
+            return told
+        await asyncio.sleep(_LOOK_SECONDS)
+    return ActionStatus.LATER

@@ -1,0 +1,216 @@
+"""API endpoints that list and take actions on a trade: the same actions as on the page."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Annotated, Final, TypeVar
+
+from pydantic import Field
+
+from adapters.links.http.call import (
+    HttpRequest,
+    HttpResponse,
+    http_error,
+    json_response,
+    parse_body,
+    parse_query,
+)
+from canonical.problems import Problem, Rule, shortened
+from canonical.trade import BlockFigures, FundFigures
+from node.consortium.setup.page_settings import Act
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.endpoints import Endpoint
+from node.web.api.parameters import NoParameters
+from node.web.api.query_runner import QueryRunner
+from node.web.api.trades import load_trade_details
+from node.web.trade_actions.available_actions import find_available_actions
+from node.web.trade_actions.corrections import FigureFault, build_correction
+from node.web.trade_actions.offers import PartyTradeState
+from node.web.trade_actions.party_state import load_party_state
+from node.web.users.user import User
+
+PATH: Final = "/v1/trades/{name:.+}/acts"
+BYTES_MAX: Final = 256 * 1024
+FIGURES_MAX: Final = 9_000  # of a trade with as many funds as there can be
+Text = Annotated[str, Field(max_length=128)]
+Found = TypeVar("Found")
+
+
+class OfferedAct(OutputModel):
+    """An available action. name: send it to take the action. block, funds: the resulting figures."""
+
+    name: str
+    act: Act
+    block: BlockFigures | None = None
+    funds: tuple[FundFigures, ...] = ()
+
+
+class OwnFigure(OutputModel):
+    """One of your figures that can be corrected. field: send another text for it under this name."""
+
+    field: str
+    yours: str
+    theirs: str
+
+
+class TradeActs(OutputModel):
+    """The actions that you can take on a trade now.
+
+    seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
+    and the next one has to wait for it.
+    """
+
+    trade: str
+    seen: int
+    under_way: bool
+    acts: tuple[OfferedAct, ...]
+    figures: tuple[OwnFigure, ...]
+
+
+class ActWanted(OutputModel):
+    """An action to take: its name in `act`, or corrected `figures` together with `seen`."""
+
+    act: Text = ""
+    seen: Annotated[int, Field(ge=0, strict=True)] | None = None
+    figures: Annotated[dict[str, Text], Field(default_factory=dict, max_length=FIGURES_MAX)]
+
+
+class ActTaken(OutputModel):
+    """The action is stored and goes to the ledger once, however often you send it. trade: its id.
+
+    waits: a colleague has to approve it on the page first.
+    """
+
+    trade: str
+    waits: bool
+
+
+class ActionEndpoints:
+    """The handlers of /v1/trades/{name}/acts, which list the available actions and take one."""
+
+    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
+        self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
+
+    def endpoints(self) -> tuple[Endpoint, ...]:
+        """Return the GET and POST endpoints."""
+        seconds = 2 * self._seconds_max + 1
+        return (
+            Endpoint(PATH, Permission.INSTITUTION, self._offered, seconds),
+            Endpoint(PATH, Permission.INSTITUTION, self._act, seconds, BYTES_MAX),
+        )
+
+    async def _offered(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        parse_query(call, NoParameters)
+        name, own = call.names["name"], _speaking(rights)
+        found = await self._questions.ask(lambda view: _acts_of(view, own, name))
+        return json_response(_there(found))
+
+    async def _act(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        name, own = call.names["name"], _speaking(rights)
+        wanted = parse_body(call, ActWanted)
+        if bool(wanted.act) is (wanted.seen is not None):
+            raise http_error(400, "send an act's name, or `seen` and `figures`, and not both")
+        trade, problems = await self._questions.ask(lambda view: _looked_at(view, own, name, wanted))
+        if problems:
+            raise http_error(400, "nothing was sent, as some figures are wrong: correct them", problems)
+        what: Mapping[str, object] = {"trade": trade, "offer": wanted.act}
+        if not wanted.act:
+            what = {"trade": trade, "seen": wanted.seen, "figures": wanted.figures}
+        person = User(
+            name=f"client {rights.client}",
+            full_name=rights.client,
+            rights=own,
+            roles=frozenset({PageRole.ACT}),
+        )
+        answer = await self._desk.handle_as(person, "act" if wanted.act else "correct", what)
+        if answer.told is ActionStatus.LATER:
+            raise http_error(
+                503, "the node takes nothing now: send it again soon", headers={"Retry-After": "5"}
+            )
+        if answer.more.get("too_large"):
+            text = "nothing was sent: a colleague has to approve this, and it is too large for a proposal"
+            raise http_error(409, f"{text}: send the correction as a message")
+        if answer.told not in (ActionStatus.DONE, ActionStatus.PROPOSED):
+            raise http_error(409, "nothing was sent, as the trade has changed: ask again what can be done")
+        return json_response(
+            ActTaken(trade=trade, waits=answer.told is ActionStatus.PROPOSED), HTTPStatus.ACCEPTED
+        )
+
+
+def _speaking(rights: AccessRights) -> AccessRights:
+    """Add the right to act, which every client that sends an institution's messages has."""
+    return replace(rights, allowed=frozenset({*rights.allowed, Permission.ACT}))
+
+
+def _there(found: Found | None) -> Found:
+    if found is None:
+        raise http_error(404, "you have no trade with this reference or id: check it")
+    return found
+
+
+def _trade_of(view: StoreReader, rights: AccessRights, name: str) -> str | None:
+    """Return the id of the latest trade with this reference or id."""
+    shown = load_trade_details(view, rights, name)
+    return shown.trade.trade if shown is not None else None
+
+
+def _looked_at(
+    view: StoreReader, rights: AccessRights, name: str, wanted: ActWanted
+) -> tuple[str, list[Problem]]:
+    """Return the trade's id, and the problems with the figures if the client saw its current state."""
+    trade = _there(_trade_of(view, rights, name))
+    standing = load_party_state(view, rights.institution, trade) if wanted.seen is not None else None
+    is_as_seen = standing is not None and standing.position == wanted.seen
+    return trade, list(_wrong(standing, wanted.figures)) if standing is not None and is_as_seen else []
+
+
+def _wrong(standing: PartyTradeState, figures: Mapping[str, str]) -> Iterator[Problem]:
+    """Yield a problem for each unknown or invalid figure."""
+    funds = build_correction(standing, figures).funds
+    known = {f"{fund.place}/{one.name}": one for fund in funds for one in fund.figures if not one.follows}
+    for name, value in figures.items():
+        if name not in known:
+            text = "no figure that you can correct: take its name from `figures` of this path"
+            yield _problem(name, value, Rule.UNKNOWN_FIELD, text)
+    for name, one in known.items():
+        if one.fault is not None:
+            yield _problem(name, one.typed, *_FAULTS[one.fault])
+
+
+_FAULTS: Final = {
+    FigureFault.NUMBER: (Rule.MALFORMED, 'not a number: write it as "56910"'),
+    FigureFault.DECIMALS: (Rule.DECIMALS, "more decimals than the currency has: round it"),
+    FigureFault.RANGE: (Rule.OUT_OF_RANGE, "negative, nothing or too long: correct it"),
+    FigureFault.SUM: (Rule.SUM, "the funds do not add up to the whole trade any more: correct one of them"),
+}
+
+
+def _problem(name: str, value: str, rule: Rule, text: str) -> Problem:
+    return Problem(field=f"figures.{name}"[:256], value=shortened(value), rule=rule, text=text)
+
+
+def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | None:
+    trade = _trade_of(view, rights, name)
+    if trade is None:
+        return None
+    found = find_available_actions(view, rights, trade)
+    standing = found.standing if not found.is_under_way else None
+    own = build_correction(standing, {}).funds if standing is not None else ()
+    return TradeActs(
+        trade=trade,
+        seen=found.standing.position if found.standing is not None else 0,
+        under_way=found.is_under_way,
+        acts=tuple(
+            OfferedAct(name=one.name, act=one.act, block=one.block, funds=one.funds) for one in found.offers
+        ),
+        figures=tuple(
+            OwnFigure(field=f"{fund.place}/{one.name}", yours=one.own, theirs=one.theirs)
+            for fund in own
+            for one in fund.figures
+            if not one.follows
+        ),
+    )

@@ -1,0 +1,382 @@
+"""The API as an OpenAPI document, made from the models that the handlers use."""
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cache
+from inspect import cleandoc
+from pathlib import Path
+from typing import Any, Literal
+
+from pydantic import BaseModel
+
+from adapters.formats.canonical_json.format import Submitted
+from adapters.links.http.call import JSON, PROBLEM_JSON, ProblemDetails, status_phrase
+from adapters.links.http.link import AnswersQuery, Taken
+from adapters.links.http.streams import EVENT_STREAM
+from canonical.answer import Answer
+from canonical.base import Model
+from canonical.message import NODE_KINDS, Kind, Message
+from node.core.base.output_model import OutputModel
+from node.reporting.breaks.models import Today
+from node.reporting.stats.report import FiguresReport
+from node.web.api.actions import ActTaken, ActWanted, TradeActs
+from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
+from node.web.api.notes import TradeNotes, WrittenNote
+from node.web.api.rules import RelationshipRules, RulesQuery
+from node.web.api.schemas import REF, build_schemas, query_schema, schema_without
+from node.web.api.statistics import CSV, Scorecards, ScorecardsQuery, StatisticsQuery
+from node.web.api.submissions import SubmissionShown
+from node.web.api.today import OverviewQuery
+from node.web.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
+
+VERSION = "1"
+_OF_NODES = (*NODE_KINDS, Kind.TRUST_BANK_AFFIRMATION)  # a trust bank itself sends an affirmation
+_SIDES = {"broker", "investor"}
+_EXAMPLES = Path(__file__).parent / "examples"
+
+
+class ToldAnswer(OutputModel):
+    """One answer or copy delivered to you. id: stable across redelivery. content: answer or message."""
+
+    id: str
+    kind: Literal["result", "refusal", "copy"]
+    content: Answer | Message
+
+
+class ToldAnswers(OutputModel):
+    """Your answers in order, or an empty list. Send the last id as `after` in the next request."""
+
+    answers: tuple[ToldAnswer, ...]
+
+
+class Health(OutputModel):
+    """The node's health status.
+
+    reading: the progress of replaying the ledger after a start. Submissions are accepted once it is done.
+    """
+
+    status: Literal["up"] = "up"
+    reading: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ApiOperation:
+    """One method of one API path, as the OpenAPI document describes it.
+
+    name: the operation id, and its examples file. asked: the query model. named: describes the path
+    parameter. takes: the body. gives: the responses by status. refuses: error statuses beyond the common
+    ones. csv: it also returns CSV. events: its server-sent events by name.
+    """
+
+    name: str
+    method: str
+    path: str
+    summary: str
+    gives: Mapping[int, type[Model]]
+    asked: type[BaseModel] | None = None
+    named: str = ""
+    takes: type[Model] | None = None
+    refuses: tuple[int, ...] = ()
+    is_open: bool = False
+    csv: bool = False
+    events: Mapping[str, type[Model]] = field(default_factory=dict)
+
+
+OPERATIONS = (
+    ApiOperation(
+        "submit",
+        "post",
+        "/v1/submissions",
+        "Send one to four messages in the canonical layout. Either all of them are accepted or none.",
+        {202: Taken},
+        takes=Submitted,
+        refuses=(408, 409, 413, 415),
+    ),
+    ApiOperation(
+        "get_submission",
+        "get",
+        "/v1/submissions/{name}",
+        "The state of a submission and its answers.",
+        {200: SubmissionShown},
+        named="The submission's id.",
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "get_answers",
+        "get",
+        "/v1/answers",
+        "Receive your answers in order: results, rejections and copies of the other side's messages.",
+        {200: ToldAnswers},
+        AnswersQuery,
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "follow_events",
+        "get",
+        "/v1/events",
+        "Follow your answers and your trades live, as server-sent events. This acknowledges no answer.",
+        {},
+        refuses=(404,),
+        events={ANSWER_EVENT: ToldAnswer, TRADE_EVENT: ListedTrade},
+    ),
+    ApiOperation(
+        "list_trades", "get", "/v1/trades", "Your trades, the latest first.", {200: TradePage}, TradeListQuery
+    ),
+    ApiOperation(
+        "get_notes",
+        "get",
+        "/v1/trades/{name}/notes",
+        "What people of both sides have written about a trade, and who has it in hand.",
+        {200: TradeNotes},
+        named="A reference of the trade, or its id.",
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "write_note",
+        "post",
+        "/v1/trades/{name}/notes",
+        "Write a note to both sides of a trade, take it in hand, hand it back, or remind the other side.",
+        {202: TradeNotes},
+        named="A reference of the trade, or its id.",
+        takes=WrittenNote,
+        refuses=(404, 408, 409, 413, 415),
+    ),
+    ApiOperation(
+        "get_acts",
+        "get",
+        "/v1/trades/{name}/acts",
+        "What you can do about a trade now: accept, affirm, consent, refuse, or correct your figures.",
+        {200: TradeActs},
+        named="A reference of the trade, or its id.",
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "act",
+        "post",
+        "/v1/trades/{name}/acts",
+        "Do one of these things. It counts only if the trade is still as you have seen it.",
+        {202: ActTaken},
+        named="A reference of the trade, or its id.",
+        takes=ActWanted,
+        refuses=(404, 408, 409, 413, 415),
+    ),
+    ApiOperation(
+        "get_trade",
+        "get",
+        "/v1/trades/{name}",
+        "One trade: both sides' figures, the differences and their causes.",
+        {200: TradeShown},
+        named="A reference of the trade, or its id.",
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "get_today",
+        "get",
+        "/v1/today",
+        "What is open on a trade date, by cause, and who must act. In English and Japanese.",
+        {200: Today},
+        OverviewQuery,
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "get_statistics",
+        "get",
+        "/v1/statistics",
+        "Statistics on how your trades were confirmed. docs/operators/statistics.md explains them.",
+        {200: FiguresReport},
+        StatisticsQuery,
+        refuses=(404, 409),
+        csv=True,
+    ),
+    ApiOperation(
+        "get_scorecards",
+        "get",
+        "/v1/scorecards",
+        "A scorecard for each counterparty: how quickly and correctly you confirm trades with each other.",
+        {200: Scorecards},
+        ScorecardsQuery,
+        refuses=(404, 409),
+        csv=True,
+    ),
+    ApiOperation(
+        "get_rules",
+        "get",
+        "/v1/rules/{name}",
+        "All versions of the rules that you and a counterparty have agreed on.",
+        {200: RelationshipRules},
+        RulesQuery,
+        named="The counterparty's LEI.",
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "get_health", "get", "/v1/health", "Check that the node is up.", {200: Health}, is_open=True
+    ),
+)
+_EVENTS = (
+    "`answer`: one of your answers, as /v1/answers gives it. `trade`: how one of your institution's trades "
+    "stands, whichever client sent its messages; it can come twice. If there is none, a comment comes every "
+    "15 s. After a break, send the last id as Last-Event-ID."
+)
+_PARAMETERS = {
+    "after": "The id of the last answer that you have taken: it acknowledges all answers up to this one.",
+    "limit": "At most so many. Trades that were opened by one message stay together.",
+    "wait": "How many seconds to wait if there is none.",
+    "trade_date": "Trades of this date only, or the rules that hold for it.",
+    "counterparty": "Trades with this institution only, by its LEI.",
+    "status": "Trades with this status only.",
+    "before": "The `next` of the page before.",
+    "by": "Until when a match is on time, by the clock of the trade's market.",
+    "at": "The entry of the ledger up to which to count.",
+    "format": "JSON with everything, or one table as CSV. The header Accept can ask for text/csv, too.",
+    "table": "Which table, as CSV.",
+}
+_REJECTIONS = {
+    400: "some parameters are wrong: correct them",
+    401: "the token is missing or unknown: send the header `Authorization: Bearer` with your token",
+    404: "there is nothing of this name: check it",
+    408: "the body did not arrive within 30 s",
+    409: "this does not go with what the node has: change the request",
+    413: "the body may have at most 2097152 bytes: split it",
+    415: "send JSON, with Content-Type: application/json",
+    429: "you send more than 50 requests a second: slow down",
+    503: "the server has too many open requests: try again later",
+}
+
+
+@cache
+def openapi_bytes() -> bytes:
+    """Return the OpenAPI document as JSON bytes."""
+    return (json.dumps(build_openapi(), indent=2, ensure_ascii=False) + "\n").encode()
+
+
+def build_openapi() -> dict[str, Any]:
+    """Build the OpenAPI document."""
+    paths: dict[str, dict[str, Any]] = {}
+    for operation in OPERATIONS:
+        paths.setdefault(operation.path, {})[operation.method] = _operation(operation)
+    return {
+        "openapi": "3.1.0",
+        "info": {
+            "title": "Yakujo",
+            "version": VERSION,
+            "description": "The API of a node for its clients, explained in docs/integrators/api.md.",
+            "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
+        },
+        "paths": paths,
+        "components": {
+            "schemas": _schemas(),
+            "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+        },
+        "security": [{"token": []}],
+    }
+
+
+def _schemas() -> dict[str, Any]:
+    """Build all schemas. Requests omit the kinds that only nodes send, and may omit their own side."""
+    told: list[type[Model]] = [ProblemDetails, Answer]
+    for operation in OPERATIONS:
+        told += [*operation.gives.values(), *operation.events.values()]
+    sent = [operation.takes for operation in OPERATIONS if operation.takes is not None]
+    found = build_schemas(tuple(dict.fromkeys(told)), sent)
+    messages = found[Submitted.__name__]["properties"]["messages"]["items"]
+    kinds = messages["discriminator"]["mapping"]
+    for kind in _OF_NODES:
+        name = kinds.pop(kind.value)
+        messages["oneOf"].remove({"$ref": name})
+        del found[name.rpartition("/")[2]]
+    for name in kinds.values():
+        schema = found[name.rpartition("/")[2]]
+        schema["required"] = sorted({"kind", *schema["required"]} - _SIDES)
+        schema["not"] = schema_without(sorted(_SIDES))
+    return found
+
+
+def _operation(operation: ApiOperation) -> dict[str, Any]:
+    examples = json.loads((_EXAMPLES / f"{operation.name}.json").read_text(encoding="utf-8"))
+    replies = {str(status): _reply(model, operation) for status, model in operation.gives.items()}
+    if operation.events:
+        replies["200"] = _events(operation)
+    common = (400,) if operation.is_open else (400, 401, 429, 503)
+    for status in sorted({*operation.refuses, *common}):
+        content = {PROBLEM_JSON: _content(ProblemDetails) | {"example": _rejection(status)}}
+        replies[str(status)] = {"description": status_phrase(status), "content": content}
+    for status, by_type in examples["gives"].items():
+        for kind, example in by_type.items():
+            replies[status]["content"][kind]["example"] = example
+    found: dict[str, Any] = {
+        "operationId": operation.name,
+        "summary": operation.summary,
+        "responses": replies,
+    }
+    if parameters := [*_own_parameters(operation), *_query_parameters(operation)]:
+        found["parameters"] = [one | {"example": examples["asked"][one["name"]]} for one in parameters]
+    if operation.takes is not None:
+        content = {JSON: _content(operation.takes) | {"example": examples["takes"]}}
+        found["requestBody"] = {"required": True, "content": content}
+    if operation.is_open:
+        found["security"] = []
+        found["description"] = "HEAD is answered like GET, without the body."
+    return found
+
+
+def _reply(model: type[Model], operation: ApiOperation) -> dict[str, Any]:
+    text = cleandoc(model.__doc__ or "").split("\n\n")[0].replace("\n", " ")
+    content: dict[str, Any] = {JSON: _content(model)}
+    if operation.csv:
+        content[CSV.partition(";")[0]] = {"schema": {"type": "string"}}
+    return {"description": text, "content": content}
+
+
+def _events(operation: ApiOperation) -> dict[str, Any]:
+    """x-events: the schema of each event's data, for which OpenAPI 3.1 has no word."""
+    by_name = {name: {"$ref": REF.format(model=model.__name__)} for name, model in operation.events.items()}
+    return {
+        "description": _EVENTS,
+        "content": {EVENT_STREAM: {"schema": {"type": "string"}, "x-events": by_name}},
+    }
+
+
+def _content(model: type[Model]) -> dict[str, Any]:
+    return {"schema": {"$ref": REF.format(model=model.__name__)}}
+
+
+def _rejection(status: int) -> dict[str, Any]:
+    details = ProblemDetails(title=status_phrase(status), status=status, detail=_REJECTIONS[status])
+    return details.model_dump(mode="json", exclude_none=True)
+
+
+def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
+    """Yield the path and header parameters."""
+    text = {"type": "string", "maxLength": 128}
+    if operation.named:
+        yield {
+            "name": "name",
+            "in": "path",
+            "required": True,
+            "description": operation.named,
+            "schema": text,
+        }
+    if operation.takes not in (None, ActWanted):  # an act counts once by itself
+        told = "A submission that is sent again with the same key is processed only once."
+        yield {"name": "Idempotency-Key", "in": "header", "description": told, "schema": text}
+    if operation.events:
+        told = "The id of the last event that you have. Without it: your answers that are not acknowledged."
+        schema = {"type": "string", "maxLength": 256}
+        yield {"name": "Last-Event-ID", "in": "header", "description": told, "schema": schema}
+
+
+def _query_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
+    if operation.asked is None:
+        return
+    schema = query_schema(operation.asked)
+    inner = schema.get("$defs", {})
+    for name, told in schema["properties"].items():
+        options = [one for one in told.get("anyOf", [told]) if one.get("type") != "null"]
+        found = {key: value for key, value in options[0].items() if key not in ("title", "default")}
+        if "$ref" in found:
+            found = {k: v for k, v in inner[found["$ref"].rsplit("/", 1)[1]].items() if k in ("type", "enum")}
+        if told.get("default") not in (None, ""):
+            found["default"] = told["default"]
+        text = _PARAMETERS[name]
+        yield {"name": name, "in": "query", "required": False, "description": text, "schema": found}

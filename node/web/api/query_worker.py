@@ -1,0 +1,93 @@
+"""Run a store query with a time limit, in a thread of the node or in a worker process.
+
+Run as a program, this module serves queries for as long as its node lives. See node.web.api.processes.
+"""
+
+import pickle
+import signal
+import sqlite3
+import sys
+import time
+from collections.abc import Callable
+from contextlib import closing, suppress
+from typing import Any, TypeVar
+
+import structlog
+
+from adapters.crash_report import error_location
+from adapters.links.http.call import HttpError, http_error
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.logs import configure_logging
+from node.core.base.priority import lower_priority
+from node.core.store.connections import find_udf_error
+from node.core.store.internal_errors import report_request_error
+from node.core.store.reader_pool import ReaderPool
+from node.core.store.store import STORE_FILE
+from node.reporting.inspection.store_reader import StoreReader
+
+Answer = TypeVar("Answer")
+StoreQuery = Callable[[StoreReader], Answer]
+STEPS_BETWEEN_LOOKS = 20_000  # of SQLite's machine: about a millisecond
+_LESS_URGENT = 5
+
+log = structlog.get_logger(__name__)
+
+
+def run_query(
+    settings: NodeSettings,
+    network: Network,
+    readers: ReaderPool,
+    question: StoreQuery[Answer],
+    seconds_max: float,
+    is_ending: Callable[[], bool] = lambda: False,
+) -> Answer:
+    """Run a query on one snapshot of the store. Raises HttpError if it takes too long."""
+    deadline = time.monotonic() + seconds_max
+
+    def is_over() -> bool:
+        return is_ending() or time.monotonic() > deadline
+
+    with readers.snapshot() as connection:
+        connection.set_progress_handler(is_over, STEPS_BETWEEN_LOOKS)
+        try:
+            return question(StoreReader(settings, network, connection))
+        except sqlite3.OperationalError as error:
+            if known := find_udf_error(error):
+                raise http_error(503, "the file of an old day cannot be read: tell the provider") from known
+            if error.sqlite_errorcode != sqlite3.SQLITE_INTERRUPT:
+                raise
+            text = f"the query takes longer than {seconds_max:g} s: ask for less, or try again later"
+            raise http_error(503, text, headers={"Retry-After": "5"}) from None
+
+
+def main() -> None:
+    """Run the pickled queries that the parent node writes to standard input."""
+    configure_logging()
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # of a terminal: the node ends this process
+    lower_priority(_LESS_URGENT)  # the node's own work comes first
+    replies, sys.stdout = sys.stdout.buffer, sys.stderr
+    with suppress(EOFError):  # the node has ended
+        settings, network, seconds_max = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the node
+        given = settings, Network.model_validate_json(network), seconds_max
+        while True:
+            replies.write(pickle.dumps(_reply(given, pickle.load(sys.stdin.buffer))))  # noqa: S301 - from the node
+            replies.flush()
+
+
+def _reply(given: tuple[NodeSettings, Network, float], question: StoreQuery[Any]) -> tuple[bool, Any]:
+    """Return (True, result), or (False, the error response), or (False, None) after a bug."""
+    settings, network, seconds_max = given
+    try:
+        with closing(ReaderPool(settings.data_folder / STORE_FILE)) as readers:
+            return True, run_query(settings, network, readers, question, seconds_max)
+    except HttpError as error:
+        return False, error.reply
+    except Exception as error:  # noqa: BLE001 - whatever it is, the next question has nothing to do with it
+        log.error("a query failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
+        report_request_error(settings.data_folder, "a query", error)
+        return False, None
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,178 @@
+"""Trades as a third party may see them: only what its drop copies and results contain.
+
+The view is rebuilt result by result, by the rules of node.pipeline.outbound.third_party.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from canonical.contracts.facade import Spoken, Stating, account_of, stated_in
+from canonical.message import Message, Role, whole_reference
+from canonical.result import BlockState, Result, Source
+from node.pipeline.clients.permissions import DropCopyScope
+from node.pipeline.contracts.finality import FINAL
+from node.pipeline.history.short_references import find_aliased_references
+from node.pipeline.history.trade_results import is_reply_only, read_history
+from node.pipeline.outbound.third_party import (
+    build_third_party_answer,
+    filter_for_third_party,
+    is_agreed_by_both,
+    iter_agreed_messages,
+)
+from node.reporting.inspection.released_state import ReleasedState
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import (
+    find_parties,
+    find_trade_ids,
+    find_trade_start,
+    list_mismatched_fields,
+)
+from node.web.api.trade_models import ListedTrade, SaidLine, SaidOfTrade, TradeShown, list_fund_states
+
+
+def build_third_party_trade(
+    view: StoreReader, hears: DropCopyScope, name: str, standing: Sequence[SaidOfTrade]
+) -> TradeShown | None:
+    """Build a third party's view of a trade; None if nothing was reported to it.
+
+    standing: the counterparty's current messages, for a third party that gets its copies immediately.
+    """
+    told, agreed = _told(view, hears, name)
+    if hears.at_once:
+        said = tuple(_without_digest(one) for one in standing if one.message.kind in hears.copies)
+    else:
+        said = tuple(_copied(view, hears, agreed)) if agreed is not None else ()
+    telling = told.last or next(iter(said), None)
+    if telling is None:
+        return None
+    return TradeShown(
+        trade=_listed(view, hears, name, told, said),
+        terms=telling.terms,
+        broker_said=said if hears.role is Role.INVESTOR else (),
+        investor_said=said if hears.role is Role.BROKER else (),
+        block_differences=told.block_differences,
+        funds=list_fund_states(told, view.network.id.hex()),
+        calculation=told.calculation,
+        problems=(),
+        change=None,
+        candidates=(),
+        also=(),
+    )
+
+
+def find_candidate_trades(view: StoreReader, reference: str, of: str) -> list[str]:
+    """List the ids of an institution's trades that a reference, or a per-fund copy's, may name."""
+    names = (reference, whole_reference(reference)[0])
+    return list(dict.fromkeys(trade for name in names for trade in find_trade_ids(view, name, of)))
+
+
+def is_known_reference(view: StoreReader, shown: TradeShown, reference: str) -> bool:
+    """Return whether a third party knows a trade by this reference. Other funds' do not count."""
+    trade = shown.trade
+    heard = {trade.trade, *trade.broker_references, *trade.investor_references}
+    heard |= {whole_reference(name)[0] for name in heard}
+    return not heard.isdisjoint((reference, *find_aliased_references(view.connection, reference)))
+
+
+def _told(view: StoreReader, hears: DropCopyScope, name: str) -> tuple[ReleasedState, Result | None]:
+    """Return the state reported to a third party, and the last result while the sides agree.
+
+    A party that gets only copies learns of the agreement from them, and sees nothing once it ends.
+    """
+    told, agreed = ReleasedState(), None
+    for result, finality in read_history(view.connection, name):
+        known = filter_for_third_party(view.connection, hears, result) if finality == FINAL else None
+        if known is None:
+            continue
+        if agreed is None or not is_reply_only(known):
+            agreed = known if is_agreed_by_both(known) else None
+        if hears.results:
+            told.add(known, FINAL)
+        else:
+            told = ReleasedState()
+            if agreed is not None and not hears.at_once:
+                told.add(_without_results(agreed), FINAL)
+    return told, agreed
+
+
+def _without_results(agreed: Result) -> Result:
+    block = BlockState(status=agreed.block.status)
+    return agreed.model_copy(update={"block": block, "funds": (), "calculation": None})
+
+
+def _copied(view: StoreReader, hears: DropCopyScope, agreed: Result) -> Iterator[SaidOfTrade]:
+    """The other side's messages that an agreed trade rests on."""
+    other = Role.BROKER if hears.role is Role.INVESTOR else Role.INVESTOR
+
+    def wanted(messages: Sequence[Message]) -> Sequence[Message]:
+        return [message for message in messages if message.kind in hears.copies]
+
+    for message in iter_agreed_messages(view.connection, hears, agreed, wanted):
+        if isinstance(message, Stating):
+            source = Source(author=other, kind=message.kind, reference=message.reference, raw="")
+            stated = stated_in(Spoken(message, other, source, "", 0, 0, ""), message)
+            lines = [(account_of(line.account), line.reference, line.figures.values) for line in stated.lines]
+            yield SaidOfTrade(
+                message=source,
+                terms=message.terms,
+                block=stated.statement.block,
+                funds=tuple(SaidLine(account=a, reference=r, values=v) for a, r, v in lines),
+            )
+
+
+def _without_digest(said: SaidOfTrade) -> SaidOfTrade:
+    """Remove the digest of the raw bytes, which a drop copy does not contain."""
+    return said.model_copy(update={"message": said.message.model_copy(update={"raw": ""})})
+
+
+def _listed(
+    view: StoreReader, hears: DropCopyScope, name: str, told: ReleasedState, said: tuple[SaidOfTrade, ...]
+) -> ListedTrade:
+    """A trade in a list. Figures of the block are there as far as a copy has them."""
+    last = told.last
+    terms = last.terms if last is not None else said[0].terms
+    own, others = _references(hears, last)
+    others = tuple(dict.fromkeys(one.message.reference for one in said)) or others
+    block = next((one.block for one in said if one.block), None) or {}
+    sides = find_parties(view, name)
+    assert sides is not None, "something was heard of it"
+    broker, investor = sides
+    opening = find_trade_start(view, name)
+    changed = last.position if last is not None else None
+    named = len({line.account for one in said for line in one.funds})
+    return ListedTrade(
+        trade=name,
+        status=told.status,
+        block=told.block.status,
+        broker=view.name_of(broker),
+        investor=view.name_of(investor),
+        side=terms.side,
+        isin=terms.instrument.isin,
+        japan_code=terms.instrument.japan_code,
+        trade_date=terms.trade_date,
+        settlement_date=terms.settlement_date,
+        quantity=block.get("quantity"),
+        price=block.get("price"),
+        currency=block.get("currency"),
+        funds_matched=last.funds_matched if last is not None else 0,
+        funds_total=(last.funds_total or sum(map(len, told.funds.values()))) if last is not None else named,
+        differing=list_mismatched_fields(told.status, told.block, told.standing),
+        broker_references=others if hears.role is Role.INVESTOR else own,
+        investor_references=own if hears.role is Role.INVESTOR else others,
+        opened=opening[0] if opening is not None else changed or 0,
+        changed=changed,
+        waiting=last.waiting if last is not None else None,
+        broker_lei=broker,
+        investor_lei=investor,
+        finality=told.finality,
+        awaited=False,
+    )
+
+
+def _references(hears: DropCopyScope, last: Result | None) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the institution's and the counterparty's references, as a result reports them."""
+    if last is None or not last.block.sources:
+        return (), ()
+    answer = build_third_party_answer(hears, last)
+    own = dict.fromkeys(source.reference for source in answer.to if source.author is hears.role)
+    others = (source.reference for source in answer.to if source.author is not hears.role)
+    return tuple(own), tuple(dict.fromkeys((*others, *answer.theirs)))

@@ -1,0 +1,26 @@
+"""The API's overview of an institution's open trades on one trade date."""
+
+from datetime import UTC, datetime
+
+from pydantic import BaseModel, ConfigDict
+
+from node.pipeline.clients.permissions import AccessRights
+from node.reporting.breaks.day_summary import summarize_day
+from node.reporting.breaks.models import Today
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.parameters import Day
+
+
+class OverviewQuery(BaseModel):
+    """The parameters of /v1/today. trade_date: by default the latest that has trades."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    trade_date: Day | None = None
+
+
+def load_day_overview(view: StoreReader, rights: AccessRights, asked: OverviewQuery) -> Today:
+    """Load the overview of a trade date for the client's institution."""
+    with TradeIndex(view.settings.data_folder) as index:
+        return summarize_day(view, index, rights.institution, asked.trade_date, datetime.now(UTC))

@@ -1,0 +1,140 @@
+"""The API's models for trades: a paged list, and one trade with all its figures."""
+
+from typing import Annotated
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from canonical.calculation.calculation import Calculation
+from canonical.contracts.facade import Values
+from canonical.identifiers import FundAccount, Lei
+from canonical.problems import Problem
+from canonical.result import (
+    Awaited,
+    ChangeState,
+    Difference,
+    FundState,
+    Partner,
+    Result,
+    Source,
+    Status,
+    TradeStatus,
+)
+from canonical.settlement.identifiers import Uti, uti_of
+from canonical.trade import Terms
+from node.core.base.output_model import OutputModel
+from node.reporting.inspection.released_state import ReleasedState
+from node.reporting.inspection.trades import TradeRow
+from node.web.api.parameters import Day
+from node.web.api.trade_walk import NO_POSITION
+
+TRADES_MAX = 100
+
+
+class TradeListQuery(BaseModel):
+    """The parameters of /v1/trades. before: the previous page's `next`. status: the released one.
+
+    limit: approximate, because trades at one ledger position stay together.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    trade_date: Day | None = None
+    counterparty: Lei | None = None
+    status: TradeStatus | None = None
+    before: Annotated[int, Field(ge=0, lt=NO_POSITION)] | None = None
+    limit: int = Field(default=50, ge=1, le=TRADES_MAX)
+
+
+class ListedTrade(TradeRow):
+    """A trade in a list.
+
+    broker_lei, investor_lei: the two sides. finality: final, or provisional while the other side's node has
+    not confirmed the result. awaited: whether a later result still waits for that node.
+    """
+
+    broker_lei: Lei
+    investor_lei: Lei
+    finality: str
+    awaited: bool
+
+
+class TradePage(OutputModel):
+    """A page of trades, the latest first. next: the `before` of the next page; none on the last.
+
+    A page can have fewer trades than asked for, or none, although more pages follow.
+    """
+
+    trades: tuple[ListedTrade, ...]
+    next: int | None
+
+
+class SaidLine(OutputModel):
+    """One message's figures for a fund, as text. Their names are those of the rules.
+
+    withheld: true while commission, taxes, fees and net amount wait for those of the reader's own side.
+    """
+
+    account: FundAccount
+    reference: str | None
+    values: Values
+    withheld: bool | None = None
+
+
+class SaidOfTrade(OutputModel):
+    """One side's current message about a trade. block: its figures for the block trade, if it has any."""
+
+    message: Source
+    terms: Terms
+    block: Values | None
+    funds: tuple[SaidLine, ...]
+
+
+class FundShown(OutputModel):
+    """The state of a fund. A difference has its cause in English and Japanese, if that is known.
+
+    unaffirmed: the broker's figures that the rules could not reproduce, so the fund was not affirmed.
+    awaits: whose word alone is missing, where both sides agree on the fund.
+    uti: the unique trade identifier, the same for all parties. There is none until the trade has both sides.
+    """
+
+    account: FundAccount
+    status: Status
+    broker_reference: str | None
+    investor_reference: str | None
+    differences: tuple[Difference, ...]
+    unaffirmed: tuple[Difference, ...] = ()
+    awaits: Awaited | None = None
+    uti: Uti | None = None
+
+
+class TradeShown(OutputModel):
+    """One trade. also: ids of other trades with the same reference.
+
+    broker_said, investor_said: the figures of both sides, message by message. block_differences, funds: how
+    they compare. calculation: the figures by the agreed rules, step by step, if the nodes have sent them.
+    problems: why there is no calculation. candidates: trades that fit equally well.
+    partner: where the other side has no message about it, the trade that was probably meant.
+    """
+
+    trade: ListedTrade
+    terms: Terms | None
+    broker_said: tuple[SaidOfTrade, ...]
+    investor_said: tuple[SaidOfTrade, ...]
+    block_differences: tuple[Difference, ...]
+    funds: tuple[FundShown, ...]
+    calculation: Calculation | None
+    problems: tuple[Problem, ...]
+    change: ChangeState | None
+    candidates: tuple[str, ...]
+    also: tuple[str, ...]
+    partner: Partner | None = None
+
+
+def list_fund_states(told: ReleasedState, network: str) -> tuple[FundShown, ...]:
+    """List the states of a trade's funds from its released results. network: its id, for UTIs."""
+    return tuple(_shown(fund, told.last, network) for several in told.funds.values() for fund in several)
+
+
+def _shown(fund: FundState, last: Result | None, network: str) -> FundShown:
+    uti = uti_of(last, fund.account, network) if last is not None else None
+    return FundShown.model_validate({**fund.model_dump(exclude={"sources"}), "uti": uti})

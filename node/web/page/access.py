@@ -1,0 +1,238 @@
+"""Access control for every route of the page: origin, session, rights and CSRF token."""
+
+import hashlib
+import hmac
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
+from contextlib import aclosing
+from dataclasses import replace
+from http import HTTPStatus
+from urllib.parse import parse_qsl, quote
+
+from adapters.links.http.call import FORM, HttpError, HttpRequest, HttpResponse, Route, http_error
+from adapters.links.http.peers import normalize_address
+from adapters.links.http.streams import EVENT_STREAM, encode_event
+from adapters.messages import LANGUAGES
+from node.consortium.setup.page_settings import PageSettings
+from node.pipeline.clients.permissions import Permission
+from node.web.page.multipart import parse_text_fields
+from node.web.page.showing import HEADERS, render_page
+from node.web.page.views import Viewer
+from node.web.users.origins import Origin, list_origins
+from node.web.users.proxy import AuthProxy
+from node.web.users.sessions import SIGN_IN_PATH, PageSessions, Way
+from node.web.users.user import User
+
+FORM_BYTES_MAX = 64 * 1024
+FORM_FIELDS_MAX = 1_000  # a trade's figures, fund by fund
+TOKEN = "token"  # noqa: S105 - the field's name
+_LOOKING = ("GET", "HEAD")
+_HSTS = {"Strict-Transport-Security": "max-age=31536000"}
+
+Form = Mapping[str, str]
+
+
+FormHandler = Callable[[HttpRequest, Viewer, Form], Awaitable[HttpResponse]]
+
+
+class PageAccess:
+    """Authenticates and authorises page requests. Raises SecretFileError without the proxy's secret."""
+
+    def __init__(self, settings: PageSettings, sign_ins: PageSessions) -> None:
+        self.sign_ins = sign_ins
+        self.proxy = AuthProxy(settings.proxy) if settings.proxy else None
+        self._origins = {origin.host: origin for origin in reversed(list_origins(settings))}
+        self._port = settings.port
+
+    def act(
+        self,
+        path: str,
+        right: Permission | None,
+        handler: FormHandler,
+        bytes_max: int = FORM_BYTES_MAX,
+        bodies: tuple[str, ...] = (FORM,),
+    ) -> Route:
+        """Build a POST route that checks the user's right and the form's CSRF token.
+
+        bodies: the accepted content types; include MULTIPART for file uploads.
+        """
+
+        async def answer(call: HttpRequest) -> HttpResponse:
+            reader, form = self.authorize(call, right), self.parse_form(call)
+            if form is None:
+                raise http_error(
+                    403, "this form is not from the page as it is now: open it again, and repeat it"
+                )
+            return await handler(call, reader, form)
+
+        return Route("POST", path, answer, bytes_max, bodies=bodies)
+
+    def greet(self, method: str, headers: Mapping[str, str]) -> None:
+        """Reject a request for an unknown host, or a POST from another origin. See BrowserPolicy."""
+        origin = self._origin(headers)
+        if origin is None:
+            text = "the page has another address: the service provider names it, in `addresses` under [page]"
+            raise http_error(421, text)
+        if method not in _LOOKING and headers.get("Origin") != str(origin):
+            raise http_error(403, f"only a form of the page itself can do this: open {origin}")
+
+    def name_of(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
+        """Return the signed-in user's name, or raise a redirect to sign-in or a 401. See BrowserPolicy."""
+        cookie = self.session_cookie(headers)
+        is_click = headers.get("Sec-Fetch-Mode", "navigate") == "navigate"
+        person = self.sign_ins.find_user(cookie, is_there=is_click)
+        if person is not None and self._is_backed(person, cookie, headers, peer):
+            return person.name
+        if method not in _LOOKING or not is_click:
+            text = "your sign-in has ended, and nothing was done: open the page again, and sign in"
+            raise http_error(401, text, headers={"WWW-Authenticate": "Cookie"})
+        if not cookie and headers.get("Sec-Fetch-Site") == "cross-site":
+            raise HttpError(redirect_page(path, self.choose_language(headers, None)))
+        place = f"{SIGN_IN_PATH}?to={quote(path, safe='')}"
+        raise HttpError(HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place}))
+
+    def place_of(self, headers: Mapping[str, str], peer: str) -> str:
+        """Return the browser's IP address or network, for rate limits. See BrowserPolicy."""
+        address = self.proxy.client_address(headers, peer) if self.proxy else peer
+        return normalize_address(address) if address else ""
+
+    def dressed(self, headers: Mapping[str, str]) -> Mapping[str, str]:
+        """Return the security headers for a response, with HSTS over TLS. See BrowserPolicy."""
+        origin = self._origin(headers)
+        if origin is None or not origin.is_encrypted:
+            return HEADERS
+        if origin.host.startswith("localhost"):  # localhost may also serve other pages without TLS
+            return HEADERS
+        return {**HEADERS, **_HSTS}
+
+    def session_cookie(self, headers: Mapping[str, str]) -> str:
+        """Return the request's session cookie; empty if there is none."""
+        return parse_cookies(headers).get(self._cookie_name(headers), "")
+
+    def browser_cookie(self, headers: Mapping[str, str]) -> str:
+        """Return the cookie that marks a browser in which a user has signed in before."""
+        return parse_cookies(headers).get(f"{self._cookie_name(headers)}-browser", "")
+
+    def session_cookie_header(self, headers: Mapping[str, str], value: str) -> str:
+        """Build the Set-Cookie value for a session, until the browser closes. Empty deletes it."""
+        return self._cookie(self._cookie_name(headers), headers, value, "" if value else "; Max-Age=0")
+
+    def browser_cookie_header(self, headers: Mapping[str, str], value: str, seconds: float) -> str:
+        """Build the Set-Cookie value that marks a browser as known for some seconds."""
+        name = f"{self._cookie_name(headers)}-browser"
+        return self._cookie(name, headers, value, f"; Max-Age={seconds:.0f}")
+
+    def parse_form(self, call: HttpRequest) -> Form | None:
+        """Parse a posted form; None if it is malformed or has the wrong CSRF token."""
+        try:
+            form = parse_text_fields(call) or dict(
+                parse_qsl(
+                    call.body.decode(),
+                    keep_blank_values=True,
+                    max_num_fields=FORM_FIELDS_MAX,
+                    errors="strict",
+                )
+            )
+        except ValueError:
+            return None
+        cookie = self.session_cookie(call.headers)
+        is_ours = bool(cookie) and hmac.compare_digest(
+            form.get(TOKEN, "").encode(), csrf_token(cookie).encode()
+        )
+        return form if is_ours else None
+
+    def choose_language(self, headers: Mapping[str, str], person: User | None) -> str:
+        """Choose the language by the user's cookie, else their settings, else Accept-Language."""
+        if (chosen := parse_cookies(headers).get("language")) in LANGUAGES:
+            return chosen
+        if person is not None and person.language is not None:
+            return person.language
+        asked = [one.strip()[:2].lower() for one in headers.get("Accept-Language", "").split(",")]
+        return next((one for one in asked if one in LANGUAGES), LANGUAGES[0])
+
+    def while_signed_in(self, reply: HttpResponse, call: HttpRequest) -> HttpResponse:
+        """Wrap a streaming response so that it stops when the session ends."""
+        if reply.events is None:
+            return reply
+        is_file = reply.content_type != EVENT_STREAM
+        return replace(
+            reply, events=self._heard(reply.events, self.session_cookie(call.headers), is_file=is_file)
+        )
+
+    def authorize(self, call: HttpRequest, right: Permission | None) -> Viewer:
+        """Return the request's user. Raises HttpError if they lack the right; None needs none."""
+        entry = self.sign_ins.roster.entries.get(call.client)
+        if entry is None:  # removed in this moment
+            raise http_error(401, "the service provider does not know you any more: ask it")
+        person = entry.person
+        if right is not None and not person.may(right):
+            raise http_error(403, _LACKS[right])
+        cookie = self.session_cookie(call.headers)
+        return Viewer(person, self.choose_language(call.headers, person), csrf_token(cookie))
+
+    def _is_backed(self, person: User, cookie: str, headers: Mapping[str, str], peer: str) -> bool:
+        """Return whether the proxy, if there is one, still vouches for the session's user."""
+        if self.proxy is None:
+            return self.sign_ins.sign_in_method(cookie) is not Way.PROXY
+        named = self.proxy.user_name(headers, peer)
+        return named == person.name or (not named and self.sign_ins.sign_in_method(cookie) is not Way.PROXY)
+
+    async def _heard(
+        self, events: AsyncGenerator[bytes, None], cookie: str, *, is_file: bool
+    ) -> AsyncGenerator[bytes, None]:
+        async with aclosing(events):
+            async for one in events:
+                if self.sign_ins.find_user(cookie, is_there=False) is None:
+                    if is_file:
+                        raise ConnectionAbortedError  # the browser reports an incomplete download
+                    yield encode_event("signed-out", b"")
+                    return
+                yield one
+
+    def _origin(self, headers: Mapping[str, str]) -> Origin | None:
+        return self._origins.get(headers.get("Host", "").lower())
+
+    def _cookie_name(self, headers: Mapping[str, str]) -> str:
+        """Return a cookie name with the port in it: browsers send a host's cookies to all ports."""
+        origin = self._origin(headers)
+        return f"__Host-yakujo-{self._port}" if origin and origin.is_encrypted else f"yakujo-{self._port}"
+
+    def _cookie(self, name: str, headers: Mapping[str, str], value: str, lasting: str) -> str:
+        origin = self._origin(headers)
+        secure = "; Secure" if origin and origin.is_encrypted else ""
+        return f"{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{lasting}"
+
+
+_LACKS = {
+    Permission.OWN: "this shows what an institution has sent, and you belong to none",
+    Permission.TRADES: "this shows an institution's trades, and you belong to none",
+    Permission.INSTITUTION: "your institution hears of trades alone: ask the broker or the asset manager",
+    Permission.CASH: "your institution hears of no amounts: ask the broker or the asset manager",
+    Permission.ACT: "your role lets you look alone: ask your service provider for the role `act`",
+    Permission.APPROVE: "your role does not let you approve: ask your service provider for the role `approve`",
+    Permission.NODE: "this is for the service provider's operators",
+}
+
+
+def csrf_token(cookie: str) -> str:
+    """Derive the CSRF token that a form must carry from the session cookie."""
+    return hmac.digest(cookie.encode("utf-8", "replace"), b"form", hashlib.sha256).hex()
+
+
+def parse_cookies(headers: Mapping[str, str]) -> dict[str, str]:
+    """Return all cookies of a request, by name."""
+    pairs = (one.strip().partition("=") for one in headers.get("Cookie", "").split(";"))
+    return {name: value for name, _, value in pairs}
+
+
+def redirect_page(path: str, language: str) -> HttpResponse:
+    """Render an HTML page that redirects at once to a path of this site.
+
+    Browsers send a SameSite=Strict cookie only if the navigation starts on this site.
+    """
+    return render_page("onward.html", language, to=safe_local_path(path))
+
+
+def safe_local_path(path: str) -> str:
+    """Return the path if it stays on this site, and "/" otherwise."""
+    is_own = path.startswith("/") and path[1:2] not in {"/", "\\"} and path.isprintable()
+    return path if is_own and len(path) < 2_000 else "/"  # noqa: PLR2004 - no address is longer

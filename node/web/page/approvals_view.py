@@ -1,0 +1,171 @@
+"""Proposals that await approval, as shown on a trade's screen and on Today."""
+
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from functools import partial
+from http import HTTPStatus
+from urllib.parse import quote
+from zoneinfo import ZoneInfo
+
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.consortium.setup.page_settings import Act
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
+from node.reporting.breaks.models import Words
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.row_conversion import read_indexed_trade
+from node.web.action_handlers.lapses import list_lapses
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.page.access import Form, PageAccess
+from node.web.page.actions_view import Line, list_block_values, tabulate_actions
+from node.web.page.assignments import security_label
+from node.web.page.node_client import ActionClient
+from node.web.page.views import Viewer
+from node.web.trade_actions.approval import DAYS_BACK, ActionProposal, list_proposals
+from node.web.uploads.approval import WHOLE_UPLOAD
+
+ID_CHARACTERS_MAX = 300
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalCard:
+    """A proposed action as displayed. at: in market time. columns, lines, whole: resulting figures.
+
+    can_answer: the user may approve or reject it, which the proposer never may.
+    """
+
+    id: str
+    trade: str
+    security: str
+    act: Act
+    person: str
+    at: datetime
+    whole: tuple[tuple[Words, str], ...]
+    columns: tuple[Words, ...]
+    lines: tuple[Line, ...]
+    can_answer: bool
+
+
+def list_proposal_cards(
+    view: StoreReader, reader: Viewer, *, trade: str | None = None, today: date | None = None
+) -> tuple[ProposalCard, ...]:
+    """List the proposals that await approval at the user's institution; none for third parties."""
+    rights = reader.rights
+    if rights.hears is not None or not rights.institution:
+        return ()
+    found = list_proposals(view, rights.institution, trade=trade, today=today)
+    return tuple(_shown(view, reader, one) for one in found)
+
+
+@dataclass(frozen=True, slots=True)
+class UnsentProposal:
+    """The answer to a trade's last proposal, which was rejected or lapsed. at: in market time."""
+
+    person: str
+    at: datetime
+    has_lapsed: bool = False
+
+
+def find_unsent_proposal(view: StoreReader, reader: Viewer, trade: str, seen: int) -> UnsentProposal | None:
+    """Return who rejected a trade's last proposal, or whose approval lapsed. seen: position shown."""
+    if reader.rights.hears is not None or not reader.rights.institution:
+        return None
+    for _, approval in list_lapses(view, reader.rights.institution, trade=trade):
+        return UnsentProposal(
+            approval.full_name or approval.person, _time_of(view, approval), has_lapsed=True
+        )
+    known = [one.deed for one in iter_user_actions(view.connection, reader.rights.institution, trade=trade)]
+    if not known or (known[-1].did, known[-1].position) != (UserActionKind.TURNED_DOWN, seen):
+        return None
+    last = known[-1]
+    return UnsentProposal(last.full_name or last.person, _time_of(view, last))
+
+
+@dataclass(frozen=True, slots=True)
+class LapseNotice:
+    """An approval that was not carried out. trade: empty for a spreadsheet. name: its file, or the security.
+
+    person, at: who approved it, and when by the market's clock.
+    """
+
+    id: str
+    trade: str
+    name: str
+    person: str
+    at: datetime
+
+
+def list_lapse_notices(view: StoreReader, reader: Viewer, today: date) -> tuple[LapseNotice, ...]:
+    """List the lapsed approvals of the last days that the reader has proposed or approved."""
+    rights, person = reader.rights, reader.person
+    if rights.hears is not None or not rights.institution:
+        return ()
+    return tuple(
+        LapseNotice(
+            id=proposal.id,
+            trade="" if proposal.trade == WHOLE_UPLOAD else proposal.trade,
+            name=proposal.words if proposal.trade == WHOLE_UPLOAD else _security_in(view, proposal),
+            person=approval.full_name or approval.person,
+            at=_time_of(view, approval),
+        )
+        for proposal, approval in list_lapses(
+            view, rights.institution, first=today - timedelta(days=DAYS_BACK)
+        )
+        if any(deed.is_by(person.name, person.full_name) for deed in (proposal, approval))
+    )
+
+
+def _time_of(view: StoreReader, deed: UserAction) -> datetime:
+    return from_microseconds(deed.at).astimezone(ZoneInfo(view.network.time_zone))
+
+
+def _security_in(view: StoreReader, deed: UserAction) -> str:
+    trade = read_indexed_trade(view.connection, deed.trade)
+    return security_label(view, trade) if trade is not None else deed.trade
+
+
+def _shown(view: StoreReader, reader: Viewer, one: ActionProposal) -> ProposalCard:
+    columns, (lines,) = tabulate_actions([one.offer])
+    person, deed = reader.person, one.deed
+    return ProposalCard(
+        id=deed.id,
+        trade=deed.trade,
+        security=_security_in(view, deed),
+        act=one.offer.act,
+        person=deed.full_name or deed.person,
+        at=_time_of(view, deed),
+        whole=tuple(list_block_values(one.offer)),
+        columns=columns,
+        lines=lines,
+        can_answer=_may_approve(reader.rights) and not deed.is_by(person.name, person.full_name),
+    )
+
+
+def _may_approve(rights: AccessRights) -> bool:
+    return Permission.APPROVE in rights.allowed and rights.hears is None
+
+
+def routes(guard: PageAccess, asking: ActionClient | None) -> tuple[Route, ...]:
+    """Return the POST route that approves or rejects. asking: None if no node is connected."""
+    return (guard.act("/trades/{name}/answer", Permission.APPROVE, partial(_answer, asking)),)
+
+
+async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+    """Approve, or turn down, and show the trade again."""
+    told = await submit_approval(asking, reader, form.get("proposal", ""), form)
+    place = f"/trades/{quote(call.names['name'], safe='')}?answered={told}"
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+
+
+async def submit_approval(
+    asking: ActionClient | None, reader: Viewer, proposal: str, form: Form
+) -> ActionStatus:
+    """Send a user's approval or rejection of a proposal to the node, and return the status."""
+    if asking is None:
+        return ActionStatus.LATER
+    if len(proposal) > ID_CHARACTERS_MAX:
+        return ActionStatus.CHANGED
+    what = {"proposal": proposal, "approves": form.get("approves", ""), "words": form.get("words", "")}
+    told, _ = await asking.ask(reader.person.name, "answer", what)
+    return told

@@ -1,0 +1,291 @@
+"""The cash screen: each fund's payments and receipts per settlement date, from open to settled."""
+
+from collections import Counter
+from collections.abc import AsyncIterator, Iterable, Iterator
+from dataclasses import dataclass, replace
+from datetime import date, datetime, timedelta
+from decimal import Decimal
+from functools import partial
+from itertools import groupby
+from zoneinfo import ZoneInfo
+
+from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
+from canonical.amounts import difference, total
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.cash import CashLine, CashTotals, DateRange
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.search_query import SearchQuery
+from node.web.api.parameters import Day
+from node.web.page.export import Rows, csv_response, text
+from node.web.page.showing import get_translator
+from node.web.page.sources import PageData
+from node.web.page.trade_lists import search_trade_lines, wait_for_full_index
+from node.web.page.trades_view import open_trades_url
+from node.web.page.views import PageView, Viewer, ViewResult
+
+DAYS_AHEAD = 30
+LATEST = 20  # trades, most of which settle on the day that people ask for
+SECONDS_MAX = 0.5  # for the index to catch up
+
+
+class CashQuery(OutputModel):
+    """The cash screen's URL parameters. day: the settlement date; by default the latest trades'."""
+
+    day: Day | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class FundCash:
+    """A fund's cash totals in one currency. investor: the manager's name, unless it is the user's.
+
+    theirs: the open trades at the counterparty's figures. instructed, settled: parts of `agreed`.
+    """
+
+    account: str
+    investor: str
+    agreed: CashTotals
+    open: CashTotals
+    theirs: CashTotals
+    instructed: CashTotals
+    settled: CashTotals
+
+    @property
+    def uninstructed(self) -> CashTotals:
+        """The agreed totals that have not been instructed to a custodian."""
+        return self.agreed - self.instructed - self.settled
+
+    @property
+    def whole(self) -> CashTotals:
+        """The totals of agreed and open trades together."""
+        return self.agreed + self.open
+
+    @property
+    def may_change(self) -> Decimal:
+        """The change in net cash if the counterparty's figures are right; negative for less."""
+        return difference(self.theirs.net, self.open.net)
+
+    @property
+    def amounts(self) -> dict[str, Decimal]:
+        """The amounts by column name."""
+        return _amounts(self)
+
+
+@dataclass(frozen=True, slots=True)
+class DayCash:
+    """The cash of all funds for one day and currency. is_held: the user is their trust bank."""
+
+    day: date
+    currency: str
+    funds: tuple[FundCash, ...]
+    is_held: bool = False
+
+    @property
+    def agreed(self) -> CashTotals:
+        """The totals of the agreed trades."""
+        return _sum(fund.agreed for fund in self.funds)
+
+    @property
+    def open(self) -> CashTotals:
+        """The totals of the trades that are not yet agreed."""
+        return _sum(fund.open for fund in self.funds)
+
+    @property
+    def instructed(self) -> CashTotals:
+        """The totals that are instructed to custodians and not yet settled."""
+        return _sum(fund.instructed for fund in self.funds)
+
+    @property
+    def settled(self) -> CashTotals:
+        """The totals of the settled trades."""
+        return _sum(fund.settled for fund in self.funds)
+
+    @property
+    def uninstructed(self) -> CashTotals:
+        """The agreed totals that have not been instructed to a custodian."""
+        return _sum(fund.uninstructed for fund in self.funds)
+
+    @property
+    def whole(self) -> CashTotals:
+        """The totals of agreed and open trades together."""
+        return self.agreed + self.open
+
+    @property
+    def may_change(self) -> Decimal:
+        """The change in net cash if the counterparties' figures are right."""
+        return total([fund.may_change for fund in self.funds])
+
+    @property
+    def amounts(self) -> dict[str, Decimal]:
+        """The amounts by column name."""
+        return _amounts(self)
+
+    @property
+    def with_open(self) -> tuple[FundCash, ...]:
+        """The funds with open trades."""
+        return tuple(fund for fund in self.funds if fund.open.trades)
+
+    @property
+    def without_open(self) -> "DayCash":
+        """A copy with only the funds that have no open trades."""
+        return replace(self, funds=tuple(fund for fund in self.funds if not fund.open.trades))
+
+
+@dataclass(frozen=True, slots=True)
+class CashPage:
+    """The cash screen's data. shown: the chosen day by currency, the busiest first.
+
+    others: the other days from today on. complete_from: see Filled. is_agreed_alone: the user is a third
+    party, which sees no open trades.
+    """
+
+    day: date
+    shown: tuple[DayCash, ...]
+    others: tuple[DayCash, ...]
+    has_investors: bool
+    at: datetime
+    complete_from: date | None
+    is_agreed_alone: bool
+
+    @property
+    def is_instructed(self) -> bool:
+        """Whether any trade shown is instructed or settled."""
+        return any((one.instructed + one.settled).trades for one in self.shown)
+
+    @property
+    def columns_without_figures(self) -> frozenset[str]:
+        """The all-zero columns, which are hidden to save space. The net column always stays."""
+        told = [fund.amounts for one in self.shown for fund in one.funds]
+        names = told[0].keys() - {"cash_net"} if told else ()
+        return frozenset(name for name in names if not any(one[name] for one in told))
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the views of the cash screen and its CSV export."""
+    return (
+        PageView("/cash", Permission.CASH, partial(_cash, sources), tab="cash"),
+        PageView("/cash.csv", Permission.CASH, partial(_file, sources)),
+    )
+
+
+def _amounts(of: FundCash | DayCash) -> dict[str, Decimal]:
+    return {
+        "cash_paid": of.settled.pays,
+        "cash_pays_instructed": of.instructed.pays,
+        "cash_pays": of.uninstructed.pays,
+        "cash_pays_open": of.open.pays,
+        "cash_received": of.settled.receives,
+        "cash_receives_instructed": of.instructed.receives,
+        "cash_receives": of.uninstructed.receives,
+        "cash_receives_open": of.open.receives,
+        "cash_net": of.whole.net,
+        "cash_change": of.may_change,
+    }
+
+
+def _sum(sums: Iterable[CashTotals]) -> CashTotals:
+    return sum(sums, CashTotals())
+
+
+async def _cash(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    asked, rights = parse_query(call, CashQuery), reader.rights
+    question = partial(build_cash_page, rights, asked.day, sources.now())
+    whose = rights.institution, rights.client if rights.hears is not None else ""
+    found = await sources.query_cached(("cash", *whose, asked.day), question)
+    return ViewResult("cash.html", {"page": found, "open_trades": open_trades_url})
+
+
+def build_cash_page(
+    rights: AccessRights, day: date | None, at: datetime, store: StoreReader, index: TradeIndex
+) -> CashPage:
+    """Build an institution's cash screen: one day in detail, and the coming days in summary."""
+    filled = index.catch_up(store, SECONDS_MAX)
+    now = at.astimezone(ZoneInfo(store.network.time_zone))
+    today = now.date()
+    ahead = DateRange(today, today + timedelta(days=DAYS_AHEAD))
+    every = _by_day(store, rights, index, ahead)
+    chosen = day or _day_of_latest(rights, today, store, index) or today
+    is_ahead = ahead.first <= chosen <= ahead.last
+    asked = every if is_ahead else _by_day(store, rights, index, DateRange(chosen, chosen))
+    shown = sorted((one for one in asked if one.day == chosen), key=lambda one: -one.whole.trades)
+    return CashPage(
+        day=chosen,
+        shown=tuple(shown),
+        others=tuple(one for one in every if one.day != chosen),
+        has_investors=any(fund.investor for one in shown for fund in one.funds),
+        at=now,
+        complete_from=filled.complete_from,
+        is_agreed_alone=rights.hears is not None,
+    )
+
+
+def _day_of_latest(rights: AccessRights, today: date, store: StoreReader, index: TradeIndex) -> date | None:
+    """Return the settlement date of most of the latest trades."""
+    asked = SearchQuery(limit=LATEST)
+    if rights.hears is None:
+        latest = index.latest_day(rights.institution, today)
+        if latest is None:
+            return None
+        asked = replace(asked, traded=DateRange(latest, latest))
+    days = Counter(line.settlement_date for line in search_trade_lines(rights, asked, store, index).lines)
+    return next((day for day, _ in days.most_common(1)), None)
+
+
+def _by_day(store: StoreReader, rights: AccessRights, index: TradeIndex, days: DateRange) -> list[DayCash]:
+    found: Iterable[CashLine]
+    if rights.hears is None:
+        found = index.deduplicated_cash(store, rights.institution, days)
+    else:
+        found = _agreed(index.cash(rights.institution, days, funds=rights.hears.funds or None))
+    ordered = sorted(found, key=lambda line: (line.settlement_date, line.currency, line.account.code))
+    return [
+        DayCash(
+            day,
+            currency,
+            tuple(_fund(store, rights.institution, line) for line in of_day),
+            is_held=rights.hears is not None,
+        )
+        for (day, currency), of_day in groupby(
+            ordered, key=lambda line: (line.settlement_date, line.currency)
+        )
+    ]
+
+
+def _agreed(every: Iterable[CashLine]) -> Iterator[CashLine]:
+    """Keep only the agreed totals, without open trades or settlement progress."""
+    for line in every:
+        if line.agreed.trades:
+            yield CashLine(
+                line.settlement_date, line.investor, line.account, line.currency, line.agreed, CashTotals()
+            )
+
+
+def _fund(store: StoreReader, institution: str, line: CashLine) -> FundCash:
+    investor = store.name_of(line.investor) if line.investor != institution else ""
+    sums = (line.agreed, line.open, line.theirs, line.instructed, line.settled)
+    return FundCash(line.account.code, investor, *sums)
+
+
+async def _file(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
+    asked = parse_query(call, CashQuery)
+    header = get_translator(reader.language).texts["cash_columns"].split("|")
+    return csv_response("cash", header, _rows(sources, reader.rights, asked.day))
+
+
+async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> AsyncIterator[Rows]:
+    await wait_for_full_index(sources)
+    page = await sources.ask(partial(build_cash_page, rights, day, sources.now()))
+    for one in page.shown:
+        yield [_row(one, fund) for fund in one.funds]
+
+
+def _row(of: DayCash, fund: FundCash) -> list[object]:
+    """A fund as cells. Figures are plain, so that a spreadsheet counts with them."""
+    agreed, still, whole = fund.agreed, fund.open, fund.whole
+    amounts = (agreed.pays, still.pays, agreed.receives, still.receives, whole.net, fund.may_change)
+    counts = (whole.trades, still.trades, whole.unstated)
+    carried_out = (fund.instructed.pays, fund.settled.pays, fund.instructed.receives, fund.settled.receives)
+    cells = (of.day.isoformat(), text(fund.account), text(fund.investor), of.currency)
+    told = (f"{amount:f}" for amount in carried_out)
+    return [*cells, *(f"{amount:f}" for amount in amounts), *counts, *told]

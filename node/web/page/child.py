@@ -1,0 +1,114 @@
+"""The node's supervisor of the page's process. A failure in that process never stops the node."""
+
+import asyncio
+import pickle
+from contextlib import suppress
+from typing import Final
+
+import structlog
+
+from adapters.crash_report import error_location
+from node.consortium.network.network_file import Network
+from node.consortium.setup.settings import NodeSettings
+from node.core.base.worker_process import start_process, stop_process
+from node.core.store.internal_errors import report_request_error
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.protocol import (
+    REQUEST_BYTES_MAX,
+    ActionRequest,
+    ActionResponse,
+    ActionStatus,
+    ResponseEnvelope,
+)
+from node.web.users.checks import find_page_problems
+
+RESTART_SECONDS_MAX = 10.0
+_PROGRAM: Final = "node.web.page.server"
+
+log = structlog.get_logger(__name__)
+
+
+class PageSupervisor:
+    """Keeps the page's process running, and passes its users' requests to `desk`."""
+
+    def __init__(self, settings: NodeSettings, network: Network) -> None:
+        self._settings = settings
+        self._network = network
+        self.desk = ActionDispatcher(settings, network)
+        self._process: asyncio.subprocess.Process | None = None
+        self._requests: set[asyncio.Task[None]] = set()
+
+    def apply_settings(self, settings: NodeSettings) -> None:
+        """Use these settings from now on, in the page's process too."""
+        self._settings = settings
+        self.desk.apply_settings(settings)
+        if self._process is not None and self._process.stdin is not None:
+            self._process.stdin.write(pickle.dumps(settings))
+
+    async def run(self) -> None:
+        """Run the page's process until cancelled, restarting it whenever it exits."""
+        try:
+            await self._keep_serving()
+        finally:
+            for task in self._requests:
+                task.cancel()
+            await asyncio.gather(*self._requests, return_exceptions=True)
+
+    async def _keep_serving(self) -> None:
+        loop, pause = asyncio.get_running_loop(), 0.1
+        while self._settings.page is not None:
+            if faults := await asyncio.to_thread(list, find_page_problems(self._settings.page)):
+                log.error(
+                    "the page cannot be served",
+                    reason="; ".join(faults),
+                    again_seconds=RESTART_SECONDS_MAX,
+                )
+                await asyncio.sleep(RESTART_SECONDS_MAX)
+                continue
+            began = loop.time()
+            status = await self._serve()
+            pause = 0.1 if loop.time() - began > RESTART_SECONDS_MAX else min(2 * pause, RESTART_SECONDS_MAX)
+            log.error("the page's process has ended", exit_code=status, again_seconds=pause)
+            await asyncio.sleep(pause)
+
+    async def _serve(self) -> int | None:
+        self._process = process = await start_process(_PROGRAM, REQUEST_BYTES_MAX)
+        assert process.stdin is not None
+        try:
+            with suppress(ConnectionError):
+                process.stdin.write(pickle.dumps((self._settings, self._network.model_dump_json())))
+                await process.stdin.drain()
+                await self._hear(process)
+            return await process.wait()
+        finally:
+            self._process = None
+            await stop_process(process)
+
+    async def _hear(self, process: asyncio.subprocess.Process) -> None:
+        """Answer each request in a task of its own, until the process ends. A bad line is skipped."""
+        assert process.stdout is not None
+        while True:
+            try:
+                if not (line := await process.stdout.readline()):
+                    return
+                asked = ActionRequest.model_validate_json(line)
+            except ValueError as error:
+                log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the question
+                continue
+            task = asyncio.create_task(self._reply(process, asked), name="page request")
+            self._requests.add(task)
+            task.add_done_callback(self._requests.discard)
+
+    async def _reply(self, process: asyncio.subprocess.Process, asked: ActionRequest) -> None:
+        assert process.stdin is not None
+        told, more = await self._answer(asked)
+        if not process.stdin.is_closing():
+            process.stdin.write(pickle.dumps(ResponseEnvelope(asked.number, told, dict(more))))
+
+    async def _answer(self, asked: ActionRequest) -> ActionResponse:
+        try:
+            return await self.desk.answer(asked)
+        except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
+            log.error("an act on the page failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
+            report_request_error(self._settings.data_folder, "an action on the page", error)
+            return ActionResponse(ActionStatus.LATER)

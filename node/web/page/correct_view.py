@@ -1,0 +1,94 @@
+"""The form in which users correct their side's figures, validated while typing and on submission.
+
+The input is shown again after any failure, so that nothing has to be typed twice.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from http import HTTPStatus
+from urllib.parse import quote
+
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error
+from node.pipeline.clients.permissions import Permission
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.page.access import TOKEN, Form, PageAccess
+from node.web.page.actions_view import build_action_panel
+from node.web.page.node_client import ActionClient
+from node.web.page.sources import PageData
+from node.web.page.trade_view import TradeScreen, build_trade_page, show_trade_page
+from node.web.page.views import Viewer, ViewResult
+
+FORM_BYTES_MAX = 256 * 1024
+SEEN, SEEN_DIGITS_MAX = "seen", 18
+
+Framed = Callable[[ViewResult, HttpRequest, Viewer], HttpResponse]
+
+
+def routes(
+    guard: PageAccess, asking: ActionClient | None, sources: PageData, framed: Framed
+) -> tuple[Route, ...]:
+    """Return the POST routes that validate and submit the correction form."""
+    view = _Correcting(asking, sources, framed)
+    act = partial(guard.act, right=Permission.ACT, bytes_max=FORM_BYTES_MAX)
+    return (
+        act("/trades/{name}", handler=view.send),
+        act("/trades/{name}/check", handler=view.check),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class _Correcting:
+    asking: ActionClient | None
+    sources: PageData
+    framed: Framed
+
+    async def send(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+        """Send the correction, and show the trade again, with the edits unless they were sent."""
+        found = await self._typed(call, reader, form)
+        own, told = found.acts.own, ActionStatus.LATER.value
+        if own.is_wrong:
+            told = "wrong"
+        elif own.offer is None and found.acts.seen == _seen(form):
+            told = "same"
+        elif self.asking is not None:
+            what = {"trade": found.trade.trade, "seen": _seen(form), "figures": _figures(form)}
+            answer = await self.asking.ask(reader.person.name, "correct", what)
+            told = "too_large" if answer.more.get("too_large") else answer.told
+        if told == ActionStatus.DONE:
+            place = f"/trades/{quote(found.trade.trade, safe='')}?told={told}"
+            return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+        return self.framed(show_trade_page(found, acted=told, is_typed=True), call, reader)
+
+    async def check(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+        """Render the form with its errors and the predicted result."""
+        found = await self._typed(call, reader, form)
+        return self.framed(ViewResult("correct.html", {"page": found, "is_typed": True}), call, reader)
+
+    async def _typed(self, call: HttpRequest, reader: Viewer, form: Form) -> TradeScreen:
+        """The trade, with what was typed over its figures."""
+        name, at, typed = call.names["name"], self.sources.now(), _figures(form)
+
+        def question(store: StoreReader, index: TradeIndex) -> TradeScreen | None:
+            del index
+            page = build_trade_page(store, reader.rights, name, at)
+            return page and replace(
+                page, acts=build_action_panel(store, reader.rights, page.trade.trade, typed)
+            )
+
+        found = await self.sources.ask(question)
+        if found is None:
+            raise http_error(404, "there is no such trade among those that you may see")
+        return found
+
+
+def _figures(form: Form) -> dict[str, str]:
+    return {name: text for name, text in form.items() if name not in (TOKEN, SEEN)}
+
+
+def _seen(form: Form) -> int:
+    """Return the ledger position that the user saw; -1 for a malformed form."""
+    text = form.get(SEEN, "")
+    return int(text) if text.isascii() and text.isdigit() and len(text) <= SEEN_DIGITS_MAX else -1

@@ -1,0 +1,245 @@
+"""Compare both sides' figures of a trade, fund by fund, with the shared calculation beside them."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import zip_longest
+
+from canonical.amounts import FeeKind, plain
+from canonical.calculation.calculation import Calculation
+from canonical.calculation.working import Step, StepName, steps_of_funds
+from canonical.contracts.facade import account_key, figures_of
+from canonical.diagnosis.english import FEES as ENGLISH_FEES
+from canonical.diagnosis.japanese import FEES as JAPANESE_FEES
+from canonical.diagnosis.written import grouped
+from canonical.message import Kind, Role
+from canonical.result import Difference, parting
+from canonical.rules import SETTLEMENT_FIELDS
+from node.reporting.breaks.break_texts import field_name
+from node.reporting.breaks.models import Words
+from node.reporting.breaks.open_trade import OTHER
+from node.reporting.breaks.values import format_value
+from node.web.api.trade_models import FundShown, SaidOfTrade, TradeShown
+from node.web.page.digits import Pieces, highlight_difference
+
+_ORDER = ("quantity", "price", "gross", "commission", "consumption_tax", "fees", "accrued", "net")
+_STEPS = {
+    StepName.GROSS: "gross",
+    StepName.COMMISSION: "commission",
+    StepName.CONSUMPTION_TAX: "consumption_tax",
+}
+_SUM = frozenset("0123456789.x+-/ ")  # the same in every language
+
+Texts = Mapping[str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class FigureRow:
+    """One figure of both sides. calculated: by the agreed rules. working: its arithmetic, if simple."""
+
+    field: str
+    name: Words
+    yours: Pieces
+    theirs: Pieces
+    differs: bool
+    calculated: str = ""
+    working: str = ""
+
+    @property
+    def is_equal(self) -> bool:
+        """Whether both sides state the same value."""
+        return self.yours == self.theirs
+
+
+@dataclass(frozen=True, slots=True)
+class FundComparison:
+    """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed."""
+
+    account: str | None
+    rows: tuple[FigureRow, ...]
+    matched: bool
+
+    def figure(self, field: str) -> str:
+        """Return one figure as text: the user's side's value, or else the counterparty's."""
+        row = next((row for row in self.rows if row.field == field), None)
+        return "".join(piece.text for piece in row.yours or row.theirs) if row is not None else ""
+
+    @property
+    def is_calculated(self) -> bool:
+        """Whether the shared calculation has a value for any of the figures."""
+        return any(row.calculated for row in self.rows)
+
+
+@dataclass(frozen=True, slots=True)
+class _Part:
+    """One side's values for a fund, or for its part at one price, with that part's reference."""
+
+    values: Texts
+    reference: str | None = None
+
+
+_NOTHING = _Part({})
+
+
+def compare_funds(
+    shown: TradeShown, calculation: Calculation | None, reader: Role
+) -> Iterator[FundComparison]:
+    """Yield the comparisons: the block if it differs or no funds are stated, then funds, breaks first."""
+    said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
+    both = said[reader], said[OTHER[reader]]
+    differences = parting(shown.block_differences)
+    if differences or not any(one.funds for side in both for one in side):
+        blocks = [next((_Part(one.block) for one in side if one.block), _NOTHING) for side in both]
+        yield _sheet(None, blocks, differences, reader)
+    found = _funds(shown.funds, both, calculation, reader)
+    yield from sorted(found, key=lambda one: one.matched)
+
+
+def _funds(
+    states: Iterable[FundShown],
+    both: tuple[Sequence[SaidOfTrade], Sequence[SaidOfTrade]],
+    calculation: Calculation | None,
+    reader: Role,
+) -> Iterator[FundComparison]:
+    said, by_rules = [_parts(side) for side in both], _calculated(calculation)
+    codes = {
+        account_key(line.account): line.account.code for one in (*both[0], *both[1]) for line in one.funds
+    }
+    known: dict[str, list[FundShown]] = defaultdict(list)
+    for one in states:
+        known[account_key(one.account)].append(one)
+        codes.setdefault(account_key(one.account), one.account.code)
+    for key, code in codes.items():
+        places: list[FundShown | None] = [*known[key]] or [None]
+        for number, state in enumerate(places):
+            names = _references(state, reader)
+            parts = [_part(side.get(key, ()), number, name) for side, name in zip(said, names, strict=True)]
+            rules = _part(by_rules.get(key, ()), number, None)
+            differences = parting(state.differences) if state is not None else ()
+            is_matched = state is not None and state.status.is_matched
+            yield _sheet(code, parts, differences, reader, rules, is_matched=is_matched)
+
+
+def _references(state: FundShown | None, reader: Role) -> tuple[str | None, str | None]:
+    """Return both sides' references for a fund's part, the user's side first."""
+    if state is None:
+        return None, None
+    both = state.broker_reference, state.investor_reference
+    return both if reader is Role.BROKER else (both[1], both[0])
+
+
+def _part(parts: Sequence[_Part], number: int, reference: str | None) -> _Part:
+    """Find a part by its reference, or else by its position."""
+    named = (part for part in parts if reference is not None and part.reference == reference)
+    return next(named, parts[number] if number < len(parts) else _NOTHING)
+
+
+def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[_Part]]:
+    """Merge one side's values by fund: an instruction has only quantities, other messages have all."""
+    kinds: dict[Kind, dict[str, list[_Part]]] = defaultdict(lambda: defaultdict(list))
+    for one in said:
+        for line in one.funds:
+            kinds[one.message.kind][account_key(line.account)].append(_Part(line.values, line.reference))
+    found: dict[str, list[_Part]] = {}
+    for of_kind in kinds.values():
+        for key, parts in of_kind.items():
+            pairs = zip_longest(found.get(key, ()), parts, fillvalue=_NOTHING)
+            found[key] = [
+                _Part({**old.values, **new.values}, new.reference or old.reference) for old, new in pairs
+            ]
+    return found
+
+
+def _calculated(calculation: Calculation | None) -> dict[str, list[_Part]]:
+    """Return the calculated figures by fund, each one's working under its name plus "*"."""
+    found: dict[str, list[_Part]] = defaultdict(list)
+    if calculation is not None:
+        steps = steps_of_funds(calculation.working, [fund.account for fund in calculation.funds])
+        for fund, of_fund in zip(calculation.funds, steps, strict=True):
+            working = {f"{_STEPS[step.name]}*": _working(step) for step in of_fund if step.name in _STEPS}
+            found[account_key(fund.account)].append(_Part({**figures_of(fund).values, **working}))
+    return found
+
+
+def _working(step: Step) -> str:
+    """Format a calculation step as arithmetic; empty if it needs words or adds nothing."""
+    if not _SUM.issuperset(step.of) or step.exact == plain(step.rounded):
+        return ""
+    return f"{' '.join(map(grouped, step.of.split())).replace('x', '×')} = {grouped(step.exact)}"
+
+
+def _sheet(
+    account: str | None,
+    parts: Sequence[_Part],
+    differences: Iterable[Difference],
+    reader: Role,
+    rules: _Part = _NOTHING,
+    *,
+    is_matched: bool = False,
+) -> FundComparison:
+    yours, theirs = (_spread(part.values) for part in parts)
+    by_rules, parted = _spread(rules.values), set[str]()
+    for each in differences:
+        values = (each.broker, each.investor) if reader is Role.BROKER else (each.investor, each.broker)
+        ours, others = (_spread({each.field: value}) for value in values)
+        yours, theirs = {**yours, **ours}, {**theirs, **others}
+        parted |= {name for name in {**ours, **others} if ours.get(name) != others.get(name)}
+    names = [
+        name for name in sorted({**yours, **theirs}, key=field_order) if yours.get(name) or theirs.get(name)
+    ]
+    rows = tuple(
+        build_figure_row(name, yours.get(name, ""), theirs.get(name, ""), by_rules, differs=name in parted)
+        for name in names
+    )
+    return FundComparison(account, rows, is_matched)
+
+
+def _spread(values: Texts) -> dict[str, str]:
+    """Give each fee its own entry, and drop the currency and zero accrued interest."""
+    found = {name: value for name, value in values.items() if name not in ("fees", "currency")}
+    for fee in filter(None, values.get("fees", "").split(", ")):
+        kind, _, amount = fee.partition(" ")
+        found[f"fee {kind}"] = amount
+    if found.get("accrued") == "0":
+        del found["accrued"]
+    return found
+
+
+def field_order(name: str) -> tuple[int, str]:
+    """Return a field's sort key: terms, then amounts in the order of addition, then settlement."""
+    name = "fees" if name.startswith("fee ") else name
+    if name in SETTLEMENT_FIELDS:
+        return len(_ORDER) + SETTLEMENT_FIELDS.index(name), name
+    return (_ORDER.index(name), name) if name in _ORDER else (-1, name)
+
+
+def build_figure_row(name: str, yours: str, theirs: str, by_rules: Texts, *, differs: bool) -> FigureRow:
+    """Build the row that compares one figure, with the differing digits highlighted."""
+    ours, others = (format_value(name, value) for value in (yours, theirs))
+    pieces = (
+        highlight_difference(ours, others)
+        if differs
+        else (highlight_difference(ours, ours)[0], highlight_difference(others, others)[0])
+    )
+    return FigureRow(
+        field=name,
+        name=field_label(name),
+        yours=pieces[0],
+        theirs=pieces[1],
+        differs=differs,
+        calculated=grouped(by_rules.get(name, "")),
+        working=by_rules.get(f"{name}*", ""),
+    )
+
+
+def field_label(field: str) -> Words:
+    """Return a field's display label in English and Japanese."""
+    if field.startswith("fee "):
+        kind = FeeKind(field.removeprefix("fee "))
+        return Words(en=_upper(ENGLISH_FEES[kind]), ja=JAPANESE_FEES[kind])
+    name = field_name(field)
+    return Words(en=_upper(name.en), ja=name.ja)
+
+
+def _upper(words: str) -> str:
+    return words[:1].upper() + words[1:]

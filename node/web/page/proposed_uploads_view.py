@@ -1,0 +1,106 @@
+"""Uploads that await approval: listed on Today, and previewed as their proposer saw them."""
+
+from dataclasses import dataclass
+from datetime import date, datetime
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+from urllib.parse import quote
+from zoneinfo import ZoneInfo
+
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.pipeline.clients.permissions import Permission
+from node.pipeline.trade_notes.user_action import UserAction
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.page.access import Form, PageAccess
+from node.web.page.approvals_view import submit_approval
+from node.web.page.node_client import ActionClient
+from node.web.page.sources import PageData
+from node.web.page.upload_preview import PreviewPage, build_page
+from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.uploads.approval import find_proposed_upload, list_upload_proposals
+
+PATH: Final = "/lists"
+_ANSWERS: Final = frozenset(ActionStatus) - {ActionStatus.PROPOSED}
+
+
+@dataclass(frozen=True, slots=True)
+class PendingUpload:
+    """An upload that awaits approval. name: its file name. at: in market time.
+
+    can_answer: the user is not its proposer. is_current: it would still send what the proposer saw.
+    """
+
+    id: str
+    name: str
+    person: str
+    at: datetime
+    can_answer: bool
+    is_current: bool = True
+
+    @property
+    def path(self) -> str:
+        """The URL path of the upload's preview."""
+        return f"{PATH}/{quote(self.id, safe='')}"
+
+
+def list_pending_uploads(store: StoreReader, reader: Viewer, today: date) -> tuple[PendingUpload, ...]:
+    """List the uploads of the user's firm that await approval."""
+    return tuple(
+        _named(store, reader, one) for one in list_upload_proposals(store, reader.rights.institution, today)
+    )
+
+
+def _named(store: StoreReader, reader: Viewer, deed: UserAction, *, is_current: bool = True) -> PendingUpload:
+    person = reader.person
+    return PendingUpload(
+        id=deed.id,
+        name=deed.words,
+        person=deed.full_name or deed.person,
+        at=from_microseconds(deed.at).astimezone(ZoneInfo(store.network.time_zone)),
+        can_answer=not deed.is_by(person.name, person.full_name),
+        is_current=is_current,
+    )
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the view that previews a proposed upload."""
+    return (PageView(f"{PATH}/{{name}}", Permission.APPROVE, partial(_show_preview, sources)),)
+
+
+def routes(guard: PageAccess, asking: ActionClient | None) -> tuple[Route, ...]:
+    """Return the POST route that approves or rejects a proposed upload."""
+    return (guard.act(f"{PATH}/{{name}}/answer", Permission.APPROVE, partial(_answer, asking)),)
+
+
+async def _show_preview(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    name, institution = call.names["name"], reader.rights.institution
+
+    def question(store: StoreReader, index: TradeIndex) -> tuple[PendingUpload, PreviewPage, bool] | None:
+        found, now = find_proposed_upload(store, institution, name), sources.now()
+        if found is None:
+            return None
+        named = _named(store, reader, found.deed, is_current=found.is_current)
+        waits = any(one.id == name for one in list_upload_proposals(store, institution, now.date()))
+        return named, build_page(store, index, institution, found.preview, now), waits
+
+    found = await sources.ask(question)
+    if found is None:
+        return ViewResult("no_list.html", status=HTTPStatus.NOT_FOUND)
+    proposal, page, waits = found
+    told = call.query.get("answered", "")
+    if told not in _ANSWERS:
+        told = "" if waits else "before"
+    return page.show(proposal=proposal, answered=told)
+
+
+async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+    """Approve it, or turn it down, and show it again."""
+    name = call.names["name"]
+    told = await submit_approval(asking, reader, name, form)
+    return HttpResponse(
+        HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}/{quote(name, safe='')}?answered={told}"}
+    )

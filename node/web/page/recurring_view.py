@@ -1,0 +1,81 @@
+"""The screen for a recurring difference: the rule change that would fix it, and how to sign that."""
+
+from collections.abc import Mapping
+from datetime import date
+from functools import partial
+from http import HTTPStatus
+
+from adapters.links.http.call import HttpError, HttpRequest, HttpResponse, http_error, parse_query
+from node.core.base.output_model import OutputModel
+from node.operations.governance.documents import format_rules
+from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.recurring_differences import ToleranceProposal, propose_tolerances
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.page.fund_figures import field_label
+from node.web.page.sources import PageData
+from node.web.page.views import PageView, Viewer, ViewResult
+
+_TOML = "application/toml; charset=utf-8"
+
+
+class RecurringQuery(OutputModel):
+    """The URL parameters of the screen for a recurring difference.
+
+    day: the trade date whose trades show it. since: the first trade date of the new rules.
+    """
+
+    day: date | None = None
+    since: date | None = None
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the views of a recurring difference and of its proposed rules as a TOML download."""
+    return (
+        PageView("/habits/{key}", Permission.INSTITUTION, partial(_habit, sources)),
+        PageView("/habits/{key}/rules.toml", Permission.INSTITUTION, partial(_document, sources)),
+    )
+
+
+async def _found(
+    sources: PageData, call: HttpRequest, reader: Viewer
+) -> tuple[ToleranceProposal, RecurringQuery]:
+    """Load the recurring difference. Raises HttpError if it no longer occurs."""
+    asked, institution, key = parse_query(call, RecurringQuery), reader.rights.institution, call.names["key"]
+
+    def question(store: StoreReader, index: TradeIndex) -> ToleranceProposal | None:
+        return propose_tolerances(store, index, (institution, key), asked.day, asked.since, at=sources.now())
+
+    found = await sources.query_cached(("habit", institution, key, asked.day, asked.since), question)
+    if found is None:
+        raise _gone()
+    return found, asked
+
+
+def _gone() -> HttpError:
+    text = "no trade of that day is open for this cause, or your rules compare it by percent"
+    return http_error(HTTPStatus.NOT_FOUND, text)
+
+
+async def _habit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    found, asked = await _found(sources, call, reader)
+    name = f"rules-{found.document.version}"
+    values: Mapping[str, object] = {
+        "habit": found,
+        "asked": asked,
+        "key": call.names["key"],
+        "names": {one.field: field_label(one.field) for one in found.allowed},
+        "since": found.document.from_trade_date,
+        "signing": f"yakujo propose rules IDENTITY {name}.toml --network network.toml"
+        f" --number {found.number} --output {name}.json",
+        "submitting": f"yakujo submit {name}.json --document {name}.document.json",
+        "file": name,
+    }
+    return ViewResult("habit.html", values)
+
+
+async def _document(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
+    found, _ = await _found(sources, call, reader)
+    name = f"rules-{found.document.version}.toml"
+    headers = {"Content-Disposition": f'attachment; filename="{name}"'}
+    return HttpResponse(HTTPStatus.OK, format_rules(found.document), _TOML, headers)

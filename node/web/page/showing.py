@@ -1,0 +1,147 @@
+"""Render the page's HTML: templates, translated text, and formatting of numbers and dates."""
+
+import re
+from collections.abc import Mapping
+from datetime import date, datetime, timedelta
+from decimal import Decimal
+from functools import cache
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any
+
+from jinja2 import DictLoader, Environment, StrictUndefined
+
+from adapters.links.http.call import HttpResponse
+from adapters.messages import LANGUAGES, TEXTS
+from node.reporting.breaks.models import Words
+
+HTML = "text/html; charset=utf-8"
+_FOLDER = Path(__file__).parent
+_DAY = re.compile(r"\d{4}-\d\d-\d\d")
+_FRAME = {"reader": None, "tabs": (), "path": "/", "here": "", "can_search": False}
+HEADERS = {
+    "Content-Security-Policy": (
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+    ),
+    "Referrer-Policy": "same-origin",
+    "Cross-Origin-Opener-Policy": "same-origin",
+}
+
+
+class Translator:
+    """Looks up the page's texts in one language, and formats values for that language."""
+
+    def __init__(self, language: str) -> None:
+        self.language = language
+        self.texts = TEXTS[language]
+
+    def __call__(self, name: str, /, **values: object) -> str:
+        """Return the named text with its placeholders filled by formatted values."""
+        return self.texts[name].format(**{key: self.figure(value) for key, value in values.items()})
+
+    def figure(self, value: object) -> object:
+        """Format a number with thousands separators, or a date; return anything else unchanged."""
+        match value:
+            case bool() | None:
+                return value
+            case int() | Decimal():
+                return f"{value:,}".replace("-", "−")
+            case datetime():
+                return value
+            case date():
+                return self.day(value)
+        return value
+
+    def money(self, amount: str, currency: str | None) -> str:
+        """Format an amount with its currency."""
+        name = f"money_{currency}" if f"money_{currency}" in self.texts else "money"
+        return self.texts[name].format(amount=group_digits(amount), currency=currency or "")
+
+    def place(self, zone: str) -> str:
+        """Return the city name of a time zone."""
+        town = zone.rpartition("/")[2]
+        return self.texts.get(f"zone_{town}", town.replace("_", " "))
+
+    def lasting(self, time: timedelta) -> str:
+        """Format a duration in its largest whole unit."""
+        minutes = int(time.total_seconds()) // 60
+        for name, least in (("days", 24 * 60), ("hours", 60), ("minutes", 1)):
+            if minutes >= least:
+                return self.texts[name].format(count=minutes // least)
+        return self.texts["seconds"]
+
+    def day(self, day: date) -> str:
+        """Format a date with its weekday."""
+        weekday = self.texts["weekdays"].split()[day.weekday()]
+        month = self.texts["months"].split()[day.month - 1]
+        return self.texts["day"].format(weekday=weekday, day=day.day, month=month, year=day.year)
+
+    def cell(self, value: date | str) -> str:
+        """Format a table cell: a date without its weekday, and any other text unchanged."""
+        text = str(value)
+        return text.replace("-", self.texts["day_stroke"]) if _DAY.fullmatch(text) else text
+
+
+@cache
+def get_translator(language: str) -> Translator:
+    """Return the cached translator for a language."""
+    return Translator(language)
+
+
+@cache
+def _environment() -> Environment:
+    files = (_FOLDER / "templates").glob("*.html")
+    found = Environment(
+        loader=DictLoader({file.name: file.read_text(encoding="utf-8") for file in files}),
+        auto_reload=False,
+        autoescape=True,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
+    found.filters["grouped"] = group_digits
+    found.filters["told"] = in_language
+    found.globals["clock"] = format_time
+    return found
+
+
+def load_templates() -> None:
+    """Read all templates now, before an upgrade can replace the files.
+
+    Each is compiled at its first use, because compiling all takes a second.
+    """
+    _environment()
+
+
+def group_digits(text: str) -> str:
+    """Add thousands separators to a numeric string; return any other text unchanged."""
+    try:
+        return f"{Decimal(text):,}"
+    except ArithmeticError:
+        return text
+
+
+def format_time(at: datetime) -> str:
+    """Format a time as HH:MM."""
+    return at.strftime("%H:%M")
+
+
+def in_language(words: Words, language: str) -> str:
+    """Pick the English or the Japanese version of a text."""
+    return words.ja if language == "ja" else words.en
+
+
+def render_page(
+    template: str,
+    language: str,
+    *,
+    status: int = HTTPStatus.OK,
+    headers: Mapping[str, str] | None = None,
+    **values: Any,
+) -> HttpResponse:
+    """Render a template in a language as an HTTP response."""
+    (other,) = (one for one in LANGUAGES if one != language)
+    frame = {"say": get_translator(language), "language": language, "other": other, **_FRAME}
+    text = _environment().get_template(template).render({**frame, **values})
+    return HttpResponse(status, text.encode("utf-8", "replace"), HTML, headers or {})

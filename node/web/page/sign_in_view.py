@@ -1,0 +1,239 @@
+"""Sign-in to the page by password, one-time link or proxy, and sign-out."""
+
+import secrets
+from collections.abc import Mapping
+from dataclasses import replace
+from http import HTTPStatus
+
+import structlog
+
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
+from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
+from node.consortium.setup.page_settings import PageSettings
+from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
+from node.web.page.showing import render_page
+from node.web.page.views import Viewer
+from node.web.users.files import fold_name
+from node.web.users.login_throttle import LoginThrottledError, PasswordLogin, TotpNotEnrolledError
+from node.web.users.passwords import DEFAULT_COST, ScryptCost
+from node.web.users.proxy import AuthProxy
+from node.web.users.second_factor import TotpStore, build_provisioning_uri, new_secret, render_qr_code
+from node.web.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions, Way
+
+SECOND_FACTOR_PATH = "/second-factor"
+_TO_FIRST = HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": "/"})
+
+log = structlog.get_logger(__name__)
+
+
+class SignInPages:
+    """The handlers for sign-in, sign-out and second-factor enrolment. cost: see PasswordLogin."""
+
+    def __init__(
+        self, settings: PageSettings, sign_ins: PageSessions, cost: ScryptCost = DEFAULT_COST
+    ) -> None:
+        self.guard = self._guard = PageAccess(settings, sign_ins)
+        self._sign_ins = sign_ins
+        self._codes = TotpStore(sign_ins.data_folder)
+        self._door = PasswordLogin(sign_ins, self._codes, cost=cost)
+        self._refused = RejectedLogonLog("page_sign_in_refused", "person")
+
+    def routes(self) -> tuple[Route, ...]:
+        """Return the routes. Those for signing in need no session."""
+        once = f"{SIGN_IN_PATH}/{{secret}}"
+        return (
+            Route("GET", SIGN_IN_PATH, self._ask, is_open=True),
+            Route("POST", SIGN_IN_PATH, self._by_password, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
+            Route("GET", once, self._ask_once, is_open=True),
+            Route("POST", once, self._by_address, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
+            self._guard.act("/sign-out", None, self._out),
+            Route("GET", SECOND_FACTOR_PATH, self._ask_for_app),
+            self._guard.act(SECOND_FACTOR_PATH, None, self._keep_app),
+        )
+
+    async def _ask(self, call: HttpRequest) -> HttpResponse:
+        """Show the sign-in form, or sign in a user whom the proxy has authenticated."""
+        to, proxy = safe_local_path(call.query.get("to", "/")), self._guard.proxy
+        name = proxy.user_name(call.headers, call.peer) if proxy else ""
+        if proxy is None or not name:
+            return self._form(call, to)
+        if (before := self._guard.session_cookie(call.headers)) and name in self._sign_ins.roster.entries:
+            person = self._sign_ins.find_user(before)
+            if person is None and proxy.sign_out_url:  # expired: the proxy's session must not renew it
+                return self._leave_proxy(call, proxy)
+            if person is not None and person.name == name:  # a new sign-in would outlast hours_max
+                return redirect_page(to, self._guard.choose_language(call.headers, person))
+        cookie = self._sign_ins.begin(name, Way.PROXY)
+        if cookie is None:
+            self._note_refusal(call, "the proxy has signed somebody in who has no file in people/", None)
+            return self._form(call, to, said="unknown_to_us", status=HTTPStatus.FORBIDDEN)
+        return self._welcomed(call, name, Way.PROXY, cookie, to)
+
+    async def _by_password(self, call: HttpRequest) -> HttpResponse:
+        form = self._guard.parse_form(call)
+        if form is None:
+            return self._form(call, "/", said="form_too_old", status=HTTPStatus.FORBIDDEN)
+        name, to = fold_name(form.get("name", "").strip()), safe_local_path(form.get("to", "/"))
+        known = (
+            name if name in self._sign_ins.roster.entries else None
+        )  # others may have typed a password there
+        try:
+            cookie = await self._door.sign_in(
+                name,
+                form.get("password", ""),
+                self._address(call),
+                self._guard.browser_cookie(call.headers),
+                form.get("code", ""),
+            )
+        except TotpNotEnrolledError:
+            self._note_refusal(call, "the person has yet to set up an app for codes", known)
+            return self._form(call, to, said="no_app_yet", status=HTTPStatus.FORBIDDEN)
+        except LoginThrottledError as error:
+            self._note_refusal(call, "there were too many tries: see docs/operators/page.md", known)
+            wait = {"Retry-After": f"{error.seconds + 1:.0f}"}
+            status = HTTPStatus.TOO_MANY_REQUESTS
+            return self._form(call, to, said="too_many_tries", status=status, headers=wait)
+        if cookie is None:
+            self._note_refusal(call, "name or password is wrong", known)
+            said = "wrong_code" if self._asks_codes else "wrong_password"
+            return self._form(call, to, said=said, status=HTTPStatus.FORBIDDEN)
+        return self._welcomed(call, name, Way.PASSWORD, cookie, to)
+
+    async def _ask_once(self, call: HttpRequest) -> HttpResponse:
+        """Show a self-submitting form, so that link previews do not use up the link."""
+        person = self._sign_ins.find_link_user(call.names["secret"])
+        if person is None:
+            return self._form(call, "/", said="address_used", status=HTTPStatus.GONE)
+        return self._shown(call, "sign_in_once.html", person=person)
+
+    async def _by_address(self, call: HttpRequest) -> HttpResponse:
+        if self._guard.parse_form(call) is None:
+            return self._form(call, "/", said="form_too_old", status=HTTPStatus.FORBIDDEN)
+        person = self._sign_ins.find_link_user(call.names["secret"])
+        cookie = self._sign_ins.redeem_link(call.names["secret"])
+        if cookie is None or person is None:
+            self._note_refusal(call, "the one-time address was used before, or is too old", None)
+            return self._form(call, "/", said="address_used", status=HTTPStatus.GONE)
+        needs_app = self._sign_ins.roster.entries[person.name].second_factor
+        return self._welcomed(
+            call, person.name, Way.ADDRESS, cookie, SECOND_FACTOR_PATH if needs_app else "/"
+        )
+
+    @property
+    def _asks_codes(self) -> bool:
+        """Whether any user needs a TOTP code. The form does not reveal who."""
+        return any(entry.second_factor for entry in self._sign_ins.roster.entries.values())
+
+    async def _ask_for_app(self, call: HttpRequest) -> HttpResponse:
+        """Show the TOTP enrolment form to a user who came by a one-time link."""
+        reader = self._guard.authorize(call, None)
+        return self._app_form(call, reader, new_secret()) if self._may_set_up(call, reader) else _TO_FIRST
+
+    async def _keep_app(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+        if not self._may_set_up(call, reader):
+            return _TO_FIRST
+        secret = form.get("secret", "")
+        if not self._codes.enrol(reader.person, secret, form.get("code", "")):
+            return self._app_form(call, reader, new_secret(), said="second_factor_wrong")
+        log.info("page_second_factor_set_up", person=reader.person.name)
+        return _TO_FIRST
+
+    def _may_set_up(self, call: HttpRequest, reader: Viewer) -> bool:
+        """Allow enrolment only after a one-time link: the password must not be enough."""
+        is_asked = self._sign_ins.roster.entries[reader.person.name].second_factor
+        return (
+            is_asked
+            and self._sign_ins.sign_in_method(self._guard.session_cookie(call.headers)) is Way.ADDRESS
+        )
+
+    def _app_form(self, call: HttpRequest, reader: Viewer, secret: str, said: str = "") -> HttpResponse:
+        key = " ".join(secret[at : at + 4] for at in range(0, len(secret), 4))
+        address = build_provisioning_uri(secret, reader.person.name, "Yakujo")
+        return self._shown(
+            call,
+            "second_factor.html",
+            secret=secret,
+            key=key,
+            address=address,
+            picture=render_qr_code(address),
+            has_one=self._codes.has(reader.person.name),
+            said=said,
+        )
+
+    async def _out(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+        del form
+        self._sign_ins.end(self._guard.session_cookie(call.headers))
+        log.info("page_signed_out", person=reader.person.name)
+        if (proxy := self._guard.proxy) is not None and proxy.user_name(call.headers, call.peer):
+            return self._leave_proxy(call, proxy)
+        ended = self._guard.session_cookie_header(call.headers, "")
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": SIGN_IN_PATH}, cookies=(ended,))
+
+    def _leave_proxy(self, call: HttpRequest, proxy: AuthProxy) -> HttpResponse:
+        """Delete the cookie, and lead to the proxy's sign-out; without one, say that its session remains.
+
+        A page leads there and no redirect: the content security policy keeps a form's redirects on this site.
+        """
+        template = "onward.html" if proxy.sign_out_url else "signed_out.html"
+        shown = render_page(template, self._guard.choose_language(call.headers, None), to=proxy.sign_out_url)
+        return replace(shown, cookies=(self._guard.session_cookie_header(call.headers, ""),))
+
+    def _welcomed(self, call: HttpRequest, name: str, way: Way, cookie: str, to: str) -> HttpResponse:
+        """Complete a sign-in, always with a new session cookie."""
+        log.info("page_signed_in", person=name, way=way.value, peer=self._address(call))
+        self._sign_ins.end(self._guard.session_cookie(call.headers))
+        cookies: tuple[str, ...] = (self._guard.session_cookie_header(call.headers, cookie),)
+        if not self._sign_ins.is_known_browser(self._guard.browser_cookie(call.headers), name):
+            browser = self._sign_ins.remember_browser(name) or ""
+            cookies += (self._guard.browser_cookie_header(call.headers, browser, BROWSER_SECONDS),)
+        if way is Way.PROXY:  # another site has led here
+            return replace(
+                redirect_page(to, self._guard.choose_language(call.headers, None)), cookies=cookies
+            )
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": to}, cookies=cookies)
+
+    def _form(
+        self,
+        call: HttpRequest,
+        to: str,
+        *,
+        said: str = "",
+        status: int = HTTPStatus.OK,
+        headers: Mapping[str, str] | None = None,
+    ) -> HttpResponse:
+        """Render the sign-in form. said: the key of an error text."""
+        return self._shown(
+            call,
+            "sign_in.html",
+            status=status,
+            headers=headers,
+            to=to,
+            said=said,
+            asks_codes=self._asks_codes,
+        )
+
+    def _shown(
+        self,
+        call: HttpRequest,
+        template: str,
+        *,
+        status: int = HTTPStatus.OK,
+        headers: Mapping[str, str] | None = None,
+        **values: object,
+    ) -> HttpResponse:
+        """Render a public form. A browser without a cookie gets one, for the CSRF token."""
+        cookie, cookies = self._guard.session_cookie(call.headers), tuple[str, ...]()
+        if not cookie:
+            cookie = secrets.token_urlsafe(32)
+            cookies = (self._guard.session_cookie_header(call.headers, cookie),)
+        language = self._guard.choose_language(call.headers, None)
+        shown = render_page(
+            template, language, status=status, headers=headers, token=csrf_token(cookie), **values
+        )
+        return replace(shown, cookies=cookies)
+
+    def _note_refusal(self, call: HttpRequest, reason: str, name: str | None) -> None:
+        self._refused.record(self._address(call), LogonRejectedError(reason, name))
+
+    def _address(self, call: HttpRequest) -> str:
+        return self._guard.place_of(call.headers, call.peer)

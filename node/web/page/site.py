@@ -1,0 +1,214 @@
+"""The page's routes: all views, inside their common layout.
+
+To add a view (see node.web.page.views), add its module to `PageSite.views`.
+"""
+
+import asyncio
+import hashlib
+import json
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
+from dataclasses import replace
+from functools import cache
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any
+
+from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
+from adapters.messages import LANGUAGES
+from node.web.page import (
+    accept_view,
+    actions_view,
+    approvals_view,
+    cash_view,
+    correct_view,
+    layouts_view,
+    notes_view,
+    operator_view,
+    proposed_uploads_view,
+    recurring_view,
+    ssi_view,
+    today_view,
+    trade_view,
+    trades_view,
+    upload_view,
+)
+from node.web.page.access import safe_local_path
+from node.web.page.change_watcher import StoreChangeWatcher
+from node.web.page.node_client import ActionClient
+from node.web.page.showing import load_templates, render_page
+from node.web.page.sign_in_view import SignInPages
+from node.web.page.sources import PageData
+from node.web.page.views import PageView, Viewer, ViewResult
+
+LANGUAGE_SECONDS = 365 * 24 * 3_600
+_STATIC = Path(__file__).parent / "static"
+_TYPES = {".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
+
+
+class PageSite:
+    """Joins all views and form handlers into the routes of a node's page."""
+
+    record = "page_request"
+
+    def __init__(
+        self,
+        sources: PageData,
+        changes: StoreChangeWatcher,
+        signing_in: SignInPages,
+        asking: ActionClient | None = None,
+    ) -> None:
+        load_templates()
+        _files()
+        self._asking = asking
+        self._signing_in = signing_in
+        self._guard = guard = signing_in.guard
+        self.greet, self.name_of = guard.greet, guard.name_of
+        self.place_of, self.dressed = guard.place_of, guard.dressed
+        self._sources, self._changes = sources, changes
+        self.views: tuple[PageView, ...] = (
+            *today_view.views(sources),
+            *accept_view.views(sources),
+            *recurring_view.views(sources),
+            *trades_view.views(sources),
+            *trade_view.views(sources),
+            *cash_view.views(sources),
+            *ssi_view.views(sources),
+            *upload_view.views(sources),
+            *layouts_view.views(sources),
+            *proposed_uploads_view.views(sources),
+            *operator_view.views(sources),
+            PageView("/changes", None, self._follow),
+        )
+
+    def routes(self) -> tuple[Route, ...]:
+        """Return all routes of the page."""
+        return (
+            *(Route("GET", one.path, self._served(one), seconds_max=one.seconds_max) for one in self.views),
+            *self._signing_in.routes(),
+            *actions_view.routes(self._guard, self._asking),
+            *approvals_view.routes(self._guard, self._asking),
+            *upload_view.routes(self._guard, self._sources, self._asking),
+            *layouts_view.routes(self._guard, self._sources),
+            *proposed_uploads_view.routes(self._guard, self._asking),
+            *accept_view.routes(self._guard, self._asking),
+            *correct_view.routes(self._guard, self._asking, self._sources, self.render_in_frame),
+            *ssi_view.routes(self._guard, self._sources, self._asking, self.render_in_frame),
+            *notes_view.routes(self._guard, self._asking, self.render_in_frame),
+            Route("GET", "/static/{name}", _static, is_open=True),
+            Route("GET", "/language/{language}", _choose, is_open=True),
+        )
+
+    def refusal(self, reply: HttpResponse, headers: Mapping[str, str]) -> HttpResponse:
+        """Render an error response as an HTML page. See BrowserPolicy."""
+        if reply.status < HTTPStatus.BAD_REQUEST:
+            return reply
+        told = json.loads(reply.body) if reply.body else {}
+        return render_page(
+            "refusal.html",
+            self._guard.choose_language(headers, None),
+            status=reply.status,
+            headers=reply.headers,
+            why=_WHY.get(reply.status, "other"),
+            detail=told.get("detail", ""),
+        )
+
+    def _served(self, view: PageView) -> Callable[[HttpRequest], Awaitable[HttpResponse]]:
+        async def answer(call: HttpRequest) -> HttpResponse:
+            if view.path == "/" and (first := self._first_of(self._guard.authorize(call, None))) != "/":
+                return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": first})
+            reply = await self.shown(view, call, self._guard.authorize(call, view.right))
+            return self._guard.while_signed_in(reply, call)
+
+        return answer
+
+    def _first_of(self, reader: Viewer) -> str:
+        """Return a user's home path: the first tab that they may open."""
+        return next((one.path for one in self.views if one.tab and one.is_open_to(reader.person)), "/")
+
+    async def shown(self, view: PageView, call: HttpRequest, reader: Viewer) -> HttpResponse:
+        """Run a view's handler for an authorised user, and render its result."""
+        found = await view.handler(call, reader)
+        return (
+            found if isinstance(found, HttpResponse) else self.render_in_frame(found, call, reader, view.path)
+        )
+
+    def render_in_frame(
+        self, found: ViewResult, call: HttpRequest, reader: Viewer, here: str = ""
+    ) -> HttpResponse:
+        """Render a view's template in the common layout, with an ETag. here: the view's path."""
+        tabs = [one for one in self.views if one.tab and one.is_open_to(reader.person)]
+        frame: dict[str, Any] = {
+            "reader": reader,
+            "tabs": tabs,
+            "path": call.path,
+            "here": here,
+            "market": self._sources.time_zone,
+            # third parties look for trades by day and state alone
+            "can_search": reader.rights.hears is None and any(one.path == "/trades" for one in tabs),
+        }
+        reply = render_page(
+            found.template, reader.language, status=found.status, **frame | dict(found.values)
+        )
+        return _with_etag(reply, call.headers.get("If-None-Match", ""))
+
+    async def _follow(self, call: HttpRequest, reader: Viewer) -> HttpResponse:
+        """Stream an event whenever the store may have changed."""
+        del call, reader
+        return HttpResponse(200, b"", EVENT_STREAM, {"X-Accel-Buffering": "no"}, self._events())
+
+    async def _events(self) -> AsyncGenerator[bytes, None]:
+        mark = self._changes.mark
+        while True:
+            try:
+                async with asyncio.timeout(HEARTBEAT_SECONDS):
+                    mark = await self._changes.after(mark)
+            except TimeoutError:
+                yield HEARTBEAT
+            else:
+                yield encode_event("changed", str(mark).encode())
+                await asyncio.sleep(self._sources.pause_seconds)
+
+
+_WHY: Mapping[int, str] = {
+    HTTPStatus.BAD_REQUEST: "wrong",
+    HTTPStatus.UNAUTHORIZED: "ended",
+    HTTPStatus.FORBIDDEN: "not_yours",
+    HTTPStatus.NOT_FOUND: "nothing",
+    HTTPStatus.SERVICE_UNAVAILABLE: "later",
+    HTTPStatus.TOO_MANY_REQUESTS: "later",
+}
+"""The key of the error text for each HTTP status."""
+
+
+def _with_etag(reply: HttpResponse, known: str) -> HttpResponse:
+    """Add an ETag, and answer 304 if the browser already has this body."""
+    tag = f'"{hashlib.sha256(reply.body).hexdigest()[:32]}"'
+    headers = {**reply.headers, "ETag": tag}
+    if reply.status == HTTPStatus.OK and known == tag:
+        return HttpResponse(HTTPStatus.NOT_MODIFIED, b"", reply.content_type, headers)
+    return replace(reply, headers=headers)
+
+
+async def _choose(call: HttpRequest) -> HttpResponse:
+    """Store the chosen language in a cookie, and redirect back."""
+    language, to = call.names["language"], call.query.get("to", "/")
+    if language not in LANGUAGES:
+        return HttpResponse(HTTPStatus.NOT_FOUND, b"", "text/plain")
+    cookie = f"language={language}; Path=/; Max-Age={LANGUAGE_SECONDS}; SameSite=Lax"
+    return HttpResponse(
+        HTTPStatus.SEE_OTHER, b"", headers={"Location": safe_local_path(to)}, cookies=(cookie,)
+    )
+
+
+@cache
+def _files() -> Mapping[str, bytes]:
+    return {file.name: file.read_bytes() for file in _STATIC.iterdir()}
+
+
+async def _static(call: HttpRequest) -> HttpResponse:
+    name = call.names["name"]
+    found = _files().get(name)
+    if found is None:
+        return HttpResponse(404, b"", "text/plain")
+    return HttpResponse(200, found, _TYPES[Path(name).suffix], {"Cache-Control": "no-cache"})

@@ -1,0 +1,195 @@
+"""The views' access to the store and the trade index, with a shared cache of results."""
+
+import asyncio
+import sqlite3
+import time
+from collections import deque
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Any, TypeVar
+
+import structlog
+
+from adapters.crash_report import error_location
+from adapters.errors import YakujoError
+from adapters.links.http.call import HttpError, http_error
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.settings import NodeSettings
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.query_runner import QueryRunner
+from node.web.page.change_watcher import StoreChangeWatcher
+
+FILLING_SECONDS, IDLE_SECONDS = 1.0, 60.0
+PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.5, 5.0  # what is new is to be seen within a second
+NEWS_SECONDS = 0.5
+LOOKS = 3  # the quickest of this many recent queries sets the pause
+PAUSE_RATIO = 20  # times a query's CPU time, so refreshes take at most a twentieth of a processor
+_ACTS = "SELECT COUNT(*), COALESCE(MAX(position), 0), COUNT(fault) FROM act"
+KEPT_MAX = 200  # cached results, mostly one per institution and day
+
+log = structlog.get_logger(__name__)
+
+Answer = TypeVar("Answer")
+IndexQuery = Callable[[StoreReader, TradeIndex], Answer]
+
+
+@dataclass(slots=True)
+class _QueryResources:
+    """An index connection and the cached network state, used by one query at a time.
+
+    Daily key announcements do not refresh the cache, because no view shows them.
+    """
+
+    index: TradeIndex
+    mark: tuple[int, ...] = ()
+    register: NetworkState | None = None
+
+    def lend(self, view: StoreReader) -> None:
+        """Give a view the cached network state, reloading it after new governance acts."""
+        mark = view.connection.execute(_ACTS).fetchone()
+        if self.register is None or mark != self.mark:
+            self.register, self.mark = view.register, mark
+        vars(view)["register"] = self.register  # where its cached property keeps it
+
+
+@dataclass(frozen=True, slots=True)
+class _CachedResult:
+    """A running or finished query. when: the change counter and minute that it is valid for."""
+
+    when: tuple[int, int]
+    finding: "asyncio.Task[Any]"
+
+
+class PageData:
+    """Runs the views' queries on the store and the trade index. time_zone: the market's, for display."""
+
+    def __init__(
+        self,
+        settings: NodeSettings,
+        questions: QueryRunner,
+        changes: StoreChangeWatcher,
+        clock: Callable[[], datetime] = lambda: datetime.now(UTC),
+    ) -> None:
+        self.settings = settings
+        self.now = clock
+        self.time_zone = questions.time_zone
+        self._questions = questions
+        self._changes = changes
+        self._desks: list[_QueryResources] = []
+        self._kept: dict[Hashable, _CachedResult] = {}
+        self._took = deque([0.0], LOOKS)
+
+    def close(self) -> None:
+        """Close the index connections, once no query runs any more."""
+        while self._desks:
+            self._desks.pop().index.close()
+
+    async def refresh_while_indexing(self) -> None:
+        """Make open pages refresh while the index is being built, which the store does not show."""
+        is_whole = False
+        while True:
+            was_whole, mark = is_whole, self._changes.mark
+            with suppress(HttpError):  # already logged
+                is_whole = await self.ask(_is_whole)
+            if not (was_whole and is_whole):
+                self._changes.tell()
+                await asyncio.sleep(FILLING_SECONDS)
+            else:
+                await asyncio.sleep(IDLE_SECONDS)
+                await self._changes.after(mark)
+
+    @property
+    def pause_seconds(self) -> float:
+        """The pause between refreshes of open pages, which grows with the cost of queries.
+
+        One or two slow queries do not count: the first reads everything, and so does one after the trade
+        index was written.
+        """
+        return pause_after(min(self._took))
+
+    async def ask(self, question: IndexQuery[Answer]) -> Answer:
+        """Run a query in a thread. Raises HttpError on a timeout or an unreadable store."""
+
+        def answer(view: StoreReader) -> Answer:
+            with self._desk() as desk:
+                desk.lend(view)
+                return question(view, desk.index)
+
+        try:
+            return await self._questions.ask(answer)
+        except (YakujoError, sqlite3.Error, OSError) as error:
+            log.error(
+                "the page cannot read the store", error=type(error).__name__, where=error_location(error)
+            )  # noqa: TRY400 - its text may quote the store
+            text = "the trades cannot be read at the moment: the page shows them as soon as they can"
+            raise http_error(503, text, headers={"Retry-After": "5"}) from error
+
+    async def query_cached(
+        self, key: Hashable, question: IndexQuery[Answer], *, with_news: bool = False
+    ) -> Answer:
+        """Run a query once for all callers with this key, until the store or the minute changes.
+
+        Queries with one key run one at a time, so one may cache data for the next. with_news: the query
+        applies pending index updates itself (TradeIndex.with_pending).
+        """
+        when = (self._changes.mark, int(self.now().timestamp()) // 60)
+        kept = self._kept.pop(key, None)
+        if kept is None or kept.when != when or _has_failed(kept.finding):
+            finding = asyncio.create_task(
+                self._ask_after(kept.finding if kept else None, question, with_news=with_news)
+            )
+            kept = _CachedResult(when, finding)
+        self._kept[key] = kept  # the last one asked for is the last to be forgotten
+        while len(self._kept) > KEPT_MAX:
+            del self._kept[next(iter(self._kept))]
+        found: Answer = await asyncio.shield(kept.finding)
+        return found
+
+    async def _ask_after(
+        self, before: "asyncio.Task[Any] | None", question: IndexQuery[Answer], *, with_news: bool
+    ) -> Answer:
+        if before is not None:
+            await asyncio.wait({before})
+
+        def timed(view: StoreReader, index: TradeIndex) -> Answer:
+            began = time.thread_time()
+            if not with_news:
+                index.catch_up(view, NEWS_SECONDS)
+            try:
+                return question(view, index)
+            finally:
+                self._took.append(time.thread_time() - began)
+
+        return await self.ask(timed)
+
+    @contextmanager
+    def _desk(self) -> Iterator[_QueryResources]:
+        """Borrow an index connection for exclusive use."""
+        desk = None
+        with suppress(IndexError):
+            desk = self._desks.pop()
+        desk = desk or _QueryResources(TradeIndex(self.settings.data_folder, waits=True))
+        try:
+            yield desk
+        except BaseException:
+            desk.index.close()
+            raise
+        self._desks.append(desk)
+
+
+def pause_after(took: float) -> float:
+    """Return the seconds to pause after a query that took this much CPU time."""
+    return min(max(PAUSE_SECONDS, PAUSE_RATIO * took), PAUSE_SECONDS_MAX)
+
+
+def _is_whole(view: StoreReader, index: TradeIndex) -> bool:
+    """Whether the index has all older trades, too."""
+    with index.with_pending(view, 0) as filled:
+        return filled.is_whole
+
+
+def _has_failed(finding: "asyncio.Task[Any]") -> bool:
+    return finding.done() and (finding.cancelled() or finding.exception() is not None)

@@ -1,0 +1,168 @@
+"""A trade's timeline: both sides' messages, rejections and released results, in order.
+
+The original text is shown only for the user's own side's messages.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from itertools import chain, groupby, islice
+from zoneinfo import ZoneInfo
+
+from canonical.message import Kind
+from canonical.result import Rejection, TradeStatus
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.store import outcome_table
+from node.pipeline.clients.permissions import AccessRights
+from node.pipeline.clients.rejection_log import find_rejections
+from node.pipeline.clients.staff import staff_name
+from node.pipeline.history.message_state import format_origin
+from node.reporting.inspection.entry_times import read_entry_time
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trace_models import TracedMessage
+from node.reporting.inspection.trade_trace import list_trade_messages
+
+RAW_MAX = 20  # messages of which the bytes are shown
+
+
+@dataclass(frozen=True, slots=True)
+class OriginalMessage:
+    """An own message as it arrived. file: its file name, if any. whole: the text is not truncated."""
+
+    file: str
+    client: str
+    text: str
+    whole: bool
+
+
+@dataclass(frozen=True, slots=True)
+class TimelineEvent:
+    """One event in a trade's timeline. at: in market time. position: on the ledger, if it is there.
+
+    kinds, who: the messages' kinds and sender; `who` is empty for the user's side. count: of merged messages.
+    status, matched, funds: of a result. refused: why an own message was rejected.
+    """
+
+    at: datetime
+    position: int | None = None
+    kinds: tuple[Kind, ...] = ()
+    who: str = ""
+    count: int = 1
+    references: tuple[str, ...] = ()
+    raw: tuple[OriginalMessage, ...] = ()
+    status: TradeStatus | None = None
+    matched: int = 0
+    funds: int = 0
+    refused: str = ""
+
+
+def build_timeline(
+    view: StoreReader, rights: AccessRights, trade: str, references: Sequence[str]
+) -> tuple[TimelineEvent, ...]:
+    """Build a trade's timeline, newest first. references: of the user's side's messages in force."""
+    own = [
+        client.name
+        for client in view.settings.clients
+        if client.institution == rights.institution and rights.client in ("", client.name)
+    ]
+    own.append(staff_name(rights.institution))
+    zone = ZoneInfo(view.network.time_zone)
+    said = (
+        event
+        for one in list_trade_messages(view, trade, tuple(references))
+        for event in _said(view, one, rights, own)
+    )
+    events = chain(said, _results(view, trade), _refused(view, references, own))
+    ordered = sorted(_one_after_the_other(events), key=_when)
+    joined = (_joined(list(alike)) for _, alike in groupby(ordered, key=_likeness))
+    told = [replace(event, at=event.at.astimezone(zone)) for event in joined]
+    return tuple(reversed(told))
+
+
+def _one_after_the_other(events: Iterable[TimelineEvent]) -> Iterator[TimelineEvent]:
+    """Adjust times to the ledger's order, since the clocks of two SPs can differ a little."""
+    placed, latest = list[TimelineEvent](), None
+    for event in events:
+        if event.position is None:
+            yield event
+        else:
+            placed.append(event)
+    for event in sorted(placed, key=lambda one: one.position or 0):
+        latest = event.at if latest is None else max(latest, event.at)
+        yield replace(event, at=latest)
+
+
+def _when(event: TimelineEvent) -> tuple[datetime, int, bool]:
+    return event.at, event.position or 0, event.status is not None
+
+
+def _likeness(event: TimelineEvent) -> tuple[object, ...]:
+    return event.kinds, event.who, event.status, event.refused
+
+
+def _joined(alike: list[TimelineEvent]) -> TimelineEvent:
+    """Merge consecutive events of one kind."""
+    raws = {(raw.client, raw.file, raw.text): raw for event in alike for raw in event.raw}
+    names = dict.fromkeys(name for event in alike for name in event.references)
+    return replace(
+        alike[-1], count=len(alike), raw=tuple(islice(raws.values(), RAW_MAX)), references=tuple(names)
+    )
+
+
+def _said(
+    view: StoreReader, said: TracedMessage, rights: AccessRights, own: Sequence[str]
+) -> Iterator[TimelineEvent]:
+    """Yield the event of one submission, if it is on the ledger."""
+    if said.place is None or said.canonical is None:
+        return
+    at, position = read_entry_time(view.connection, said.place.position), said.place.position
+    is_own = said.canonical.sender == rights.institution
+    if isinstance(said.entry, Rejection):
+        if is_own:
+            text = " ".join(problem.text for problem in said.entry.problems)
+            yield TimelineEvent(at, position, refused=text, raw=_raws(said, own))
+        return
+    messages = said.canonical.messages
+    yield TimelineEvent(
+        at,
+        position,
+        kinds=tuple(message.kind for message in messages),
+        who="" if is_own else view.name_of(said.canonical.sender),
+        references=tuple(dict.fromkeys(message.reference for message in messages)),
+        raw=_raws(said, own) if is_own else (),
+    )
+
+
+def _raws(said: TracedMessage, own: Sequence[str]) -> tuple[OriginalMessage, ...]:
+    return tuple(
+        OriginalMessage(_file(one.origin), one.client, one.text, one.whole)
+        for one in said.arrivals
+        if one.client in own
+    )
+
+
+def _file(origin: str) -> str:
+    """The name of the file in which a message came; empty where it came in none."""
+    name = format_origin(origin)
+    return name if name != origin else ""
+
+
+def _results(view: StoreReader, trade: str) -> Iterator[TimelineEvent]:
+    """Yield an event for each change of the trade's status."""
+    told = [
+        result for result in outcome_table.released_results(view.connection, trade) if not result.requests
+    ]
+    last_of = {
+        read_entry_time(view.connection, result.position): result for result in told
+    }  # a block is read in one moment
+    for status, alike in groupby(last_of.items(), key=lambda one: one[1].status):
+        at, result = list(alike)[-1]
+        yield TimelineEvent(
+            at, result.position, status=status, matched=result.funds_matched, funds=result.funds_total
+        )
+
+
+def _refused(view: StoreReader, references: Iterable[str], own: Sequence[str]) -> Iterator[TimelineEvent]:
+    """Yield the user's side's rejected messages that used one of the trade's references."""
+    for at, reference, text in find_rejections(view.connection, references, own):
+        yield TimelineEvent(from_microseconds(at), references=(reference,), refused=text)

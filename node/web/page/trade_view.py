@@ -1,0 +1,229 @@
+"""The screen of one trade: why it is open, who must act, both sides' figures, near matches and history."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
+from http import HTTPStatus
+
+from adapters.links.http.call import HttpRequest
+from canonical.message import Role
+from canonical.result import Difference
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
+from node.reporting.breaks.break_texts import describe_deal
+from node.reporting.breaks.day_summary import explain_trade
+from node.reporting.breaks.models import Acts, TradeExplanation, Words
+from node.reporting.breaks.open_trade import OTHER, OpenTrade
+from node.reporting.breaks.reasons import Kind
+from node.reporting.inspection.calculation import calculate_trade
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import agreed_with, find_corrected
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.trade_models import ListedTrade, TradeShown
+from node.web.api.trades import load_trade_details
+from node.web.page.actions_view import ActionPanel, build_action_panel
+from node.web.page.approvals_view import (
+    ProposalCard,
+    UnsentProposal,
+    find_unsent_proposal,
+    list_proposal_cards,
+)
+from node.web.page.fund_figures import FigureRow, FundComparison, build_figure_row, compare_funds, field_order
+from node.web.page.notes_view import NotesPanel, build_notes_panel
+from node.web.page.sources import PageData
+from node.web.page.trade_timeline import TimelineEvent, build_timeline
+from node.web.page.views import PageView, Viewer, ViewResult
+
+CANDIDATES_MAX = 5
+
+
+@dataclass(frozen=True, slots=True)
+class CandidateTrade:
+    """A counterparty's trade that may be the same one, compared field by field, with its references."""
+
+    trade: str
+    references: tuple[str, ...]
+    rows: tuple[FigureRow, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class TradeScreen:
+    """The data of one trade's screen.
+
+    why: None for a third party. sides: the two column headings; the first is empty for the user's own side.
+    said: which sides have submitted. withheld: the counterparty's figures wait for the user's own. beside:
+    the near match if is_meant, else the equally good candidates. corrects: own earlier messages that this one
+    was probably meant to replace.
+    """
+
+    trade: ListedTrade
+    title: Words
+    why: TradeExplanation | None
+    sides: tuple[str, str]
+    said: tuple[bool, bool]
+    withheld: bool
+    sheets: tuple[FundComparison, ...]
+    beside: tuple[CandidateTrade, ...]
+    is_meant: bool
+    corrects: tuple[str, ...]
+    story: tuple[TimelineEvent, ...]
+    also: tuple[str, ...]
+    acts: ActionPanel
+    notes: NotesPanel | None
+    settling: tuple[FundSettlementStatus, ...]
+
+    @property
+    def folded(self) -> tuple[FundComparison, ...]:
+        """The funds shown with one value per figure: agreed, or stated by one side only."""
+        return tuple(one for one in self.sheets if one.matched or (not all(self.said) and one.account))
+
+    @property
+    def columns(self) -> tuple[FigureRow, ...]:
+        """One row for each figure of the folded funds, for their table's header."""
+        rows = {row.field: row for sheet in self.folded for row in sheet.rows}
+        return tuple(sorted(rows.values(), key=lambda row: field_order(row.field)))
+
+    @property
+    def open(self) -> tuple[FundComparison, ...]:
+        """The comparisons that are shown in full, with both sides' values."""
+        return tuple(sheet for sheet in self.sheets if sheet not in self.folded)
+
+    @property
+    def button(self) -> str:
+        """The name of the button that resolves the break; empty if the user has none."""
+        why, acts = self.why, self.acts
+        if why is None or why.acts is Acts.THEY or not (why.cause or "").startswith(f"{Kind.DIFFERS}-"):
+            return ""
+        return next((one.offer.act for one in acts.acts), "correct" if acts.own.funds else "")
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the view of a trade's screen."""
+    return (PageView("/trades/{name}", Permission.TRADES, partial(_trade, sources)),)
+
+
+async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    name, at = call.names["name"], sources.now()
+
+    def question(
+        store: StoreReader, index: TradeIndex
+    ) -> tuple[TradeScreen, tuple[ProposalCard, ...], UnsentProposal | None] | None:
+        del index
+        shown = build_trade_page(store, reader.rights, name, at)
+        if shown is None:
+            return None
+        trade = shown.trade.trade
+        waiting = list_proposal_cards(store, reader, trade=trade)
+        return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen)
+
+    told = await sources.ask(question)
+    if told is None:  # the same for what is not the reader's and for what there is not
+        return ViewResult("no_trade.html", {"name": name}, HTTPStatus.NOT_FOUND)
+    found, waiting, down = told
+    acted, noted, answered = (
+        one if (one := call.query.get(name, "")) in set(ActionStatus) else ""
+        for name in ("told", "noted", "answered")
+    )
+    return show_trade_page(found, acted=acted, noted=noted, answered=answered, waiting=waiting, down=down)
+
+
+def show_trade_page(page: TradeScreen, **told: object) -> ViewResult:
+    """Pair a trade's screen with its template. told: further values, such as an action's status."""
+    return ViewResult(
+        "trade.html",
+        {"page": page, "acted": "", "noted": "", "answered": "", "waiting": (), "down": None, **told},
+    )
+
+
+def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: datetime) -> TradeScreen | None:
+    """Build the screen of the latest trade with this reference or id; None if the user may see none."""
+    shown = load_trade_details(store, rights, name)
+    if shown is None:
+        return None
+    trade, is_whole = shown.trade, rights.hears is None
+    reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
+    names = {Role.BROKER: trade.broker, Role.INVESTOR: trade.investor}
+    said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
+    calculation = shown.calculation or (calculate_trade(store, trade.trade) if is_whole else None)
+    own = trade.broker_references if reader is Role.BROKER else trade.investor_references
+    return TradeScreen(
+        trade=trade,
+        title=_title(store, trade, at),
+        why=explain_trade(store, rights.institution, trade.trade, at) if is_whole else None,
+        sides=("" if is_whole else names[reader], names[OTHER[reader]]),
+        said=(bool(said[reader]), bool(said[OTHER[reader]])),
+        withheld=any(line.withheld for one in said[OTHER[reader]] for line in one.funds),
+        sheets=tuple(compare_funds(shown, calculation, reader)),
+        beside=tuple(_beside(store, rights, shown, reader)),
+        is_meant=shown.partner is not None,
+        corrects=_earlier(store, trade.trade) if is_whole and own else (),
+        story=build_timeline(store, rights, trade.trade, own) if is_whole else (),
+        also=shown.also,
+        acts=build_action_panel(store, rights, trade.trade),
+        notes=build_notes_panel(store, rights, trade.trade),
+        settling=list_settlement_statuses(store.connection, rights.institution, trade.trade)
+        if is_whole
+        else (),
+    )
+
+
+def _earlier(store: StoreReader, trade: str) -> tuple[str, ...]:
+    """Return own messages that this trade may be meant to correct: open ones, else agreed ones."""
+    return find_corrected(store, trade) or agreed_with(store, trade)
+
+
+def _title(store: StoreReader, trade: ListedTrade, at: datetime) -> Words:
+    code = trade.japan_code or trade.isin or ""
+    known = (one for one in store.register.now.securities if code in (one.japan_code, one.isin))
+    named = next((f"{one.japan_code or one.isin} {one.name}".rstrip() for one in known), code)
+    deal = OpenTrade(
+        id=trade.trade,
+        broker=trade.broker_lei,
+        investor=trade.investor_lei,
+        side=trade.side,
+        security=named,
+        trade_date=trade.trade_date,
+        settlement_date=trade.settlement_date,
+        since=at,
+        status=trade.status,
+        quantity=trade.quantity,
+        price=trade.price,
+    )
+    return describe_deal(deal)
+
+
+def _beside(
+    store: StoreReader, rights: AccessRights, shown: TradeShown, reader: Role
+) -> Iterator[CandidateTrade]:
+    """Yield the trades that may be the missing side of an unmatched trade."""
+    partner = shown.partner
+    for name in (partner.trade,) if partner is not None else shown.candidates[:CANDIDATES_MAX]:
+        other = load_trade_details(store, rights, name)
+        if other is not None:
+            is_readers = bool(shown.broker_said if reader is Role.BROKER else shown.investor_said)
+            pair = (shown.trade, other.trade) if is_readers else (other.trade, shown.trade)
+            references = (*other.trade.broker_references, *other.trade.investor_references)
+            rows = _compared(*pair, partner.apart if partner is not None else (), reader)
+            yield CandidateTrade(other.trade.trade, references, tuple(rows))
+
+
+def _compared(
+    yours: ListedTrade, theirs: ListedTrade, apart: Sequence[Difference], reader: Role
+) -> Iterator[FigureRow]:
+    """Compare two trades' terms, the differing fields first."""
+    for each in apart:
+        values = (each.broker, each.investor) if reader is Role.BROKER else (each.investor, each.broker)
+        yield build_figure_row(each.field, *values, {}, differs=True)
+    told = {each.field for each in apart}
+    for field in ("instrument", "side", "quantity", "price", "trade_date", "settlement_date"):
+        ours, others = _value(yours, field), _value(theirs, field)
+        if field not in told:
+            yield build_figure_row(field, ours, others, {}, differs=ours != others)
+
+
+def _value(trade: ListedTrade, field: str) -> str:
+    if field == "instrument":
+        return trade.japan_code or trade.isin or ""
+    return str(getattr(trade, field) or "")

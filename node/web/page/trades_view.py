@@ -1,0 +1,248 @@
+"""The trade search screen: a free-text query and filters, both kept in the URL."""
+
+import unicodedata
+from collections.abc import AsyncIterator, Callable, Mapping
+from dataclasses import dataclass, replace
+from datetime import date, datetime
+from decimal import Decimal
+from functools import lru_cache, partial
+from http import HTTPStatus
+from urllib.parse import urlencode
+from zoneinfo import ZoneInfo
+
+from adapters.links.http.call import HttpRequest, HttpResponse
+from canonical.result import TradeStatus
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.reporting.breaks.action_required import find_action_required
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import OPEN
+from node.reporting.trade_index.cash import DateRange
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.search_query import (
+    TRADES_MAX,
+    SearchLimitError,
+    SearchQuery,
+    parse_typed_amount,
+    typed,
+)
+from node.web.page.export import Rows, csv_response, text
+from node.web.page.facts_cache import FactsCache
+from node.web.page.showing import Translator, get_translator
+from node.web.page.sources import PageData
+from node.web.page.trade_lists import TradeLine, TradeLines, search_trade_lines, wait_for_full_index
+from node.web.page.views import PageView, Viewer, ViewResult
+
+PATH, FILE = "/trades", "/trades.csv"
+SECONDS_MAX = 0.3  # for the index to catch up
+INSTITUTIONS_KEPT = 8
+DIGITS_MAX = 18
+_DAYS = ("first", "last")
+_AMOUNTS = ("amount_from", "amount_to")
+STATES: Mapping[str, frozenset[TradeStatus]] = {
+    "open": frozenset(OPEN),
+    "agreed": frozenset({TradeStatus.MATCH_AGREED}),
+    "cancelled": frozenset({TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED}),
+}
+_CONDITIONS = ("reference", "security", "fund", "counterparty", *_DAYS, "settles", *_AMOUNTS, "state")
+FIELDS = ("words", *_CONDITIONS, "before")
+
+
+FactsCacheLookup = Callable[[str], FactsCache]
+"""Returns the cache for an institution's open trades."""
+
+
+class InvalidFilterError(Exception):
+    """A search filter has an invalid value. The message is the field's name."""
+
+
+@dataclass(frozen=True, slots=True)
+class TradeSearchPage:
+    """The search screen's data. meant: the parsed search. wrong: the key of an error text.
+
+    complete_from: the first day that is fully indexed; None if all are. unknown: if nothing was found, the
+    words that no trade has.
+    """
+
+    found: TradeLines
+    meant: SearchQuery
+    complete_from: date | None = None
+    wrong: str = ""
+    unknown: tuple[str, ...] = ()
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the views of the trade search and its CSV export."""
+
+    @lru_cache(INSTITUTIONS_KEPT)
+    def kept(institution: str) -> FactsCache:
+        del institution
+        return FactsCache()
+
+    return (
+        PageView(PATH, Permission.TRADES, partial(_trades, sources, kept), tab="trades"),
+        PageView(FILE, Permission.TRADES, partial(_file, sources, kept)),
+    )
+
+
+async def _trades(
+    sources: PageData, kept: FactsCacheLookup, call: HttpRequest, reader: Viewer
+) -> ViewResult | HttpResponse:
+    asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
+    if asked != call.query:  # drop empty fields, so that the URL is fit to share
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+    found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
+    values = {
+        "page": found,
+        "asked": asked,
+        "states": tuple(STATES),
+        "has_conditions": bool(asked.keys() - {"words", "before"}),
+        "is_whole": reader.rights.hears is None,
+        "file": _address(FILE, {name: value for name, value in asked.items() if name != "before"}),
+        "newest": _address(PATH, {name: value for name, value in asked.items() if name != "before"}),
+        "older": _address(PATH, {**asked, "before": str(found.found.next)}),
+    }
+    return ViewResult("trades.html", values)
+
+
+def open_trades_url(fund: str, counterparty: str, settles: date) -> str:
+    """Return the search URL for a fund's open trades that settle on a day."""
+    asked = {"fund": fund, "counterparty": counterparty, "settles": settles.isoformat(), "state": "open"}
+    return _address(PATH, {name: value for name, value in asked.items() if value})
+
+
+def _address(path: str, asked: Mapping[str, str]) -> str:
+    return f"{path}?{urlencode(asked)}" if asked else path
+
+
+def _page(
+    rights: AccessRights,
+    asked: Mapping[str, str],
+    at: datetime,
+    kept: FactsCacheLookup,
+    store: StoreReader,
+    index: TradeIndex,
+) -> TradeSearchPage:
+    meant = SearchQuery()
+    try:
+        meant = search_of(asked, at.astimezone(ZoneInfo(store.network.time_zone)).date())
+        filled = index.catch_up(store, SECONDS_MAX)
+        if meant.needs_reader:
+            known = kept(rights.institution)
+            with known.lock:
+                meant = replace(
+                    meant, only=find_action_required(store, index, rights.institution, at, known.facts)
+                )
+        found, unknown = search_trade_lines(rights, meant, store, index), tuple[str, ...]()
+        if not found.lines and rights.hears is None:
+            typed_as = {word.lower(): word for word in _plain(asked.get("words", "")).split()}
+            unknown = tuple(typed_as.get(one, one) for one in index.unknown(rights.institution, meant.words))
+        return TradeSearchPage(found, meant, filled.complete_from, unknown=unknown)
+    except SearchLimitError as error:
+        return TradeSearchPage(TradeLines((), None), meant, wrong=f"refused_{error.reason}")
+    except InvalidFilterError as error:
+        return TradeSearchPage(TradeLines((), None), meant, wrong=f"unclear_{error}")
+
+
+def search_of(asked: Mapping[str, str], today: date) -> SearchQuery:
+    """Parse URL parameters into a search. Raises SearchLimitError, InvalidFilterError."""
+    said = typed(asked.get("words", ""), today)
+    first, last = (_day(asked, name) for name in _DAYS)
+    days = [one for one in (said.traded, _range(first, last)) if one is not None]
+    least, most = (_amount(asked, name) for name in _AMOUNTS)
+    leasts = [one for one in (said.amount_from, least) if one is not None]
+    mosts = [one for one in (said.amount_to, most) if one is not None]
+    state = asked.get("state")
+    if state is not None and state not in STATES:
+        raise InvalidFilterError("state")
+    before = asked.get("before", "")
+    if before and not (before.isascii() and before.isdecimal() and len(before) <= DIGITS_MAX):
+        raise InvalidFilterError("before")
+    found = replace(
+        said,
+        reference=asked.get("reference", ""),
+        security=asked.get("security", ""),
+        fund=asked.get("fund", ""),
+        counterparty=asked.get("counterparty", ""),
+        traded=DateRange(max(d.first for d in days), min(d.last for d in days)) if days else None,
+        settles=_day(asked, "settles"),
+        amount_from=max(leasts, default=None),
+        amount_to=min(mosts, default=None),
+        statuses=STATES[state] if state is not None else said.statuses,
+        before=int(before) if before else None,
+    )
+    found.check()
+    return found
+
+
+def _range(first: date | None, last: date | None) -> DateRange | None:
+    return DateRange(first or date.min, last or date.max) if first or last else None
+
+
+def _day(asked: Mapping[str, str], name: str) -> date | None:
+    try:
+        return date.fromisoformat(asked[name]) if name in asked else None
+    except ValueError:
+        raise InvalidFilterError("day") from None
+
+
+def _amount(asked: Mapping[str, str], name: str) -> Decimal | None:
+    if name not in asked:
+        return None
+    amount = parse_typed_amount(asked[name])
+    if amount is None:
+        raise InvalidFilterError("amount")
+    return amount
+
+
+def _plain(text: str) -> str:
+    """Convert full-width letters and digits to ASCII."""
+    return unicodedata.normalize("NFKC", text)
+
+
+async def _file(
+    sources: PageData, kept: FactsCacheLookup, call: HttpRequest, reader: Viewer
+) -> ViewResult | HttpResponse:
+    asked, say = (
+        {name: value for name, value in call.query.items() if name in FIELDS},
+        get_translator(reader.language),
+    )
+    first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
+    if first.wrong:
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+    return csv_response(
+        "trades", say.texts["trades_columns"].split("|"), _rows(sources, reader.rights, first.meant, say)
+    )
+
+
+async def _rows(
+    sources: PageData, rights: AccessRights, asked: SearchQuery, say: Translator
+) -> AsyncIterator[Rows]:
+    before: int | None = asked.before
+    await wait_for_full_index(sources)
+    while True:
+        some = replace(asked, before=before, limit=TRADES_MAX)
+        found = await sources.ask(partial(search_trade_lines, rights, some))
+        yield [_row(line, say) for line in found.lines]
+        if (before := found.next) is None:
+            return
+
+
+def _row(line: TradeLine, say: Translator) -> list[object]:
+    """A trade as cells. Figures are plain, so that a spreadsheet counts with them."""
+    return [
+        line.trade_date.isoformat(),
+        line.settlement_date.isoformat(),
+        say(f"value_{line.side}"),
+        line.japan_code,
+        line.isin,
+        text(line.security),
+        *(f"{value:f}" if value is not None else "" for value in (line.quantity, line.price, line.amount)),
+        line.currency,
+        text(line.counterparty),
+        say(line.state),
+        line.matched,
+        line.funds,
+        text(" ".join(line.ours)),
+        text(" ".join(line.theirs)),
+        text(line.id),
+    ]

@@ -1,0 +1,141 @@
+"""Send: a reader uploads or types trades, confirms their layout, sees the preview, and sends them."""
+
+import asyncio
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
+from node.pipeline.clients.permissions import Permission
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.page.access import Form, PageAccess
+from node.web.page.multipart import MULTIPART, find_uploaded_file
+from node.web.page.node_client import ActionClient
+from node.web.page.showing import get_translator
+from node.web.page.sources import PageData
+from node.web.page.upload_preview import PreviewPage, build_page
+from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.uploads.changes import Outcome
+from node.web.uploads.limits import BYTES_MAX, ROWS_MAX
+from node.web.uploads.meanings import label_of
+from node.web.uploads.pasted_rows import parse_pasted_rows
+from node.web.uploads.preview import Preview, Upload, preview_upload
+from node.web.uploads.questions import Scope
+from node.web.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
+from node.web.uploads.storage import discard_sent, load_answers, load_upload, save_answers, save_upload
+from node.web.uploads.template import COLUMNS, write_template
+
+PATH: Final = "/send"
+_WORKBOOK: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+_RESULTS: Final = frozenset((*ActionStatus, "too_large"))
+_ANSWERS_BYTES_MAX: Final = 256 * 1024
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the views: the upload form, the template workbook, and an upload's questions or preview."""
+    return (
+        PageView(PATH, Permission.ACT, _show_form, tab="send"),
+        PageView("/template.xlsx", Permission.ACT, partial(_download_template, sources)),
+        PageView(f"{PATH}/{{name}}", Permission.ACT, partial(_show_upload, sources)),
+    )
+
+
+def routes(guard: PageAccess, sources: PageData, asking: ActionClient | None) -> tuple[Route, ...]:
+    """Return the routes of the forms. asking: None where the page runs without a node."""
+    room = BYTES_MAX + 100_000  # for the other fields; the preview reports a file that is too large
+    return (
+        guard.act(PATH, Permission.ACT, partial(_receive, sources), room, bodies=(MULTIPART, FORM)),
+        guard.act(f"{PATH}/{{name}}/answers", Permission.ACT, partial(_answer, sources), _ANSWERS_BYTES_MAX),
+        guard.act(f"{PATH}/{{name}}/now", Permission.ACT, partial(_send, sources, asking)),
+    )
+
+
+async def _show_form(call: HttpRequest, _: Viewer) -> ViewResult:
+    values = {"is_empty": "empty" in call.query, "columns": [label_of(meaning) for meaning in COLUMNS]}
+    return ViewResult("send.html", {**values, "bytes_max": BYTES_MAX // 1_000_000, "rows_max": ROWS_MAX})
+
+
+async def _download_template(sources: PageData, _: HttpRequest, reader: Viewer) -> HttpResponse:
+    institution, say = reader.rights.institution, get_translator(reader.language)
+    workbook = await sources.ask(lambda store, _: write_template(store.register.now, institution, say))
+    headers = {"Content-Disposition": 'attachment; filename="trades.xlsx"'}
+    return HttpResponse(HTTPStatus.OK, workbook, _WORKBOOK, headers)
+
+
+async def _receive(sources: PageData, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+    found = find_uploaded_file(call)
+    upload = Upload(found.file or "", found.content) if found else parse_pasted_rows(form.get("lines", ""))
+    if upload is None:
+        return _redirect(f"{PATH}?empty=1")
+    return _redirect(f"{PATH}/{save_upload(sources.settings.data_folder, reader.rights.institution, upload)}")
+
+
+def _redirect(place: str) -> HttpResponse:
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+
+
+def _preview(store: StoreReader, institution: str, name: str, more: Form | None = None) -> Preview | None:
+    """Read an upload with the answers given so far, and `more`; None where it is unknown or has expired."""
+    folder = store.settings.data_folder
+    upload = load_upload(folder, institution, name)
+    if upload is None:
+        return None
+    answers = {**load_answers(folder, institution, name), **(more or {})}
+    return preview_upload(store, institution, upload, answers, LayoutFolder(folder, institution))
+
+
+async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    name, institution = call.names["name"], reader.rights.institution
+
+    def build(store: StoreReader, index: TradeIndex) -> PreviewPage | None:
+        preview = _preview(store, institution, name)
+        return build_page(store, index, institution, preview, sources.now()) if preview else None
+
+    page = await sources.ask(build)
+    if page is None:
+        return ViewResult("no_list.html", status=HTTPStatus.NOT_FOUND)
+    sent = call.query.get("sent", "")
+    return page.show(name=name, sent=sent if sent in _RESULTS else "", shows_all="layout" in call.query)
+
+
+async def _answer(sources: PageData, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+    """Keep the answers for this file, and those about its layout for the firm's later files."""
+    name, institution, folder = call.names["name"], reader.rights.institution, sources.settings.data_folder
+
+    def save(store: StoreReader, _: TradeIndex) -> None:
+        preview = _preview(store, institution, name, form)
+        if preview is None or preview.layout is None:
+            return
+        answers = {**load_answers(folder, institution, name), **preview.form.answers}
+        if form.get("confirm_all") == preview.changes_digest:
+            answers |= _confirm_all(preview)
+        save_answers(folder, institution, name, answers)
+        confirmed = {"file": preview.upload.name, "person": reader.name, "at": sources.now()}
+        layout = SavedLayout(id=preview.layout_id, answers=answers_to_save(preview.form), **confirmed)
+        LayoutFolder(folder, institution).save(layout)
+
+    await sources.ask(save)
+    return _redirect(f"{PATH}/{name}")
+
+
+def _confirm_all(preview: Preview) -> dict[str, str]:
+    """Answer each open question about a replacement or a cancellation with yes."""
+    first = {one.key: one.options[0].value for one in preview.form.open if one.scope is Scope.CHANGE}
+    return {key: value for key, value in first.items() if value in (Outcome.REPLACE, Outcome.CANCEL)}
+
+
+async def _send(
+    sources: PageData, asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form
+) -> HttpResponse:
+    """Ask the node to send what the reader has seen, and show the upload again with the result."""
+    name, institution, seen = call.names["name"], reader.rights.institution, form.get("seen", "")
+    preview = await sources.ask(lambda store, _: _preview(store, institution, name))
+    result: str = ActionStatus.CHANGED if preview is None else ActionStatus.LATER
+    if asking is not None and preview is not None:
+        request = {"list": name, "told": preview.form.answers, "seen": seen}
+        result, more = await asking.ask(reader.person.name, "list", request)
+        await asyncio.to_thread(discard_sent, sources.settings.data_folder, institution, name, seen)
+        result = "too_large" if more.get("too_large") else result
+    return _redirect(f"{PATH}/{name}?sent={result}")

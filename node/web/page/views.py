@@ -1,0 +1,62 @@
+"""The types that declare a view of the page. node.web.page.site joins the views, and one test walks all.
+
+Each view module declares its views like this:
+
+    def views(sources: Sources) -> tuple[View, ...]:
+        return (PageView("/cash", Permission.CASH, partial(_cash, sources), tab="cash"),)
+"""
+
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+from http import HTTPStatus
+from typing import Any
+
+from adapters.links.http.call import HttpRequest, HttpResponse
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.web.users.user import User
+
+
+@dataclass(frozen=True, slots=True)
+class Viewer:
+    """The user behind a page request, with the page's language and the CSRF token for its forms."""
+
+    person: User
+    language: str
+    token: str = ""
+
+    @property
+    def name(self) -> str:
+        """The user's full name."""
+        return self.person.full_name
+
+    @property
+    def rights(self) -> AccessRights:
+        """The user's rights."""
+        return self.person.rights
+
+
+@dataclass(frozen=True, slots=True)
+class ViewResult:
+    """A view's result: a template and its values. The site adds the common layout."""
+
+    template: str
+    values: Mapping[str, Any] = field(default_factory=dict)
+    status: int = HTTPStatus.OK
+
+
+@dataclass(frozen=True, slots=True)
+class PageView:
+    """A GET path of the page and its handler. right: needed to open it; None for any signed-in user.
+
+    tab: the text key of its navigation tab; empty for none. seconds_max: the handler's time limit.
+    """
+
+    path: str
+    right: Permission | None
+    handler: Callable[[HttpRequest, Viewer], Awaitable[ViewResult | HttpResponse]]
+    tab: str = ""
+    seconds_max: float = 30.0
+
+    def is_open_to(self, person: User) -> bool:
+        """Return whether a user may open the view."""
+        return self.right is None or person.may(self.right)

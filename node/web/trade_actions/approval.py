@@ -1,0 +1,88 @@
+"""Four-eyes approval: which actions need a second user, and which proposals are pending."""
+
+import hashlib
+from collections.abc import Iterable, Iterator
+from datetime import date, timedelta
+from typing import NamedTuple
+
+from pydantic import TypeAdapter
+
+from canonical.message import Message
+from node.consortium.setup.page_settings import Act, ApprovalSettings
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.effect import ActionEffect
+from node.web.trade_actions.offers import TradeAction, build_actions
+from node.web.trade_actions.party_state import load_party_state
+from node.web.trade_actions.restatement import Group, figures_by_account
+
+DAYS_BACK = 7  # in which a proposal can be approved
+_SAID: TypeAdapter[tuple[tuple[Message, ...], ...]] = TypeAdapter(tuple[tuple[Message, ...], ...])
+
+
+class ActionProposal(NamedTuple):
+    """An action on a trade that one user has proposed and another must approve."""
+
+    deed: UserAction
+    offer: TradeAction
+
+
+def needs_approval(rules: Iterable[ApprovalSettings], effect: ActionEffect) -> bool:
+    """Tell whether one of a firm's rules asks for a second person. An unknown amount counts as large."""
+    return any(
+        (not rule.acts or not effect.acts.isdisjoint(rule.acts))
+        and (effect.amount is None or effect.amount >= rule.above)
+        for rule in rules
+    )
+
+
+def proposal_mark(proposal: str) -> str:
+    """Shorten a proposal's id to the mark by which its messages are known once they are sent."""
+    return hashlib.sha256(proposal.encode()).hexdigest()[:16]
+
+
+def serialize_correction(offer: TradeAction) -> str:
+    """Return a correction's messages as JSON; empty for other actions, which follow from the trade."""
+    return _SAID.dump_json(offer.said, exclude_none=True).decode() if offer.act is Act.CORRECT else ""
+
+
+def list_proposals(
+    view: StoreReader, institution: str, *, trade: str | None = None, today: date | None = None
+) -> Iterator[ActionProposal]:
+    """Yield the proposals that can still be approved, oldest first: for one trade or recent days."""
+    first = today - timedelta(days=DAYS_BACK) if today is not None else None
+    known = [one.deed for one in iter_user_actions(view.connection, institution, trade=trade, first=first)]
+    answered = {
+        deed.about for deed in known if deed.did in (UserActionKind.APPROVED, UserActionKind.TURNED_DOWN)
+    }
+    for deed in known:
+        if deed.did is UserActionKind.PROPOSED and deed.id not in answered:
+            offer = _offer(view, deed)
+            if offer is not None:
+                yield ActionProposal(deed, offer)
+
+
+def proposal_trade(proposal: str) -> str:
+    """Extract the trade id from a proposal's id."""
+    return proposal.split(":")[1] if ":" in proposal else proposal
+
+
+def find_proposal(view: StoreReader, institution: str, name: str) -> ActionProposal | None:
+    """Find a proposal by id, answered or not; None if the trade has changed since."""
+    for one in iter_user_actions(view.connection, institution, trade=proposal_trade(name)):
+        if one.deed.id == name and one.deed.did is UserActionKind.PROPOSED:
+            offer = _offer(view, one.deed)
+            return ActionProposal(one.deed, offer) if offer is not None else None
+    return None
+
+
+def _offer(view: StoreReader, deed: UserAction) -> TradeAction | None:
+    """Rebuild the proposed action, if the trade is still as the proposer saw it."""
+    standing = load_party_state(view, deed.institution, deed.trade)
+    if standing is None or standing.position != deed.position:
+        return None
+    if not deed.messages:
+        return next((one for one in build_actions(standing) if one.name == deed.offer), None)
+    said: tuple[Group, ...] = _SAID.validate_json(deed.messages)
+    funds = figures_by_account(message for together in said for message in together)
+    return TradeAction(Act.CORRECT, said, tuple(part for of in funds.values() for part in of))

@@ -1,0 +1,83 @@
+"""The actions that a user may take on a trade now, and those already taken."""
+
+from typing import NamedTuple
+
+from node.consortium.setup.page_settings import Act
+from node.core.store import raw_table
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.clients.staff import staff_name
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.offers import PartyTradeState, TradeAction, build_actions
+from node.web.trade_actions.party_state import load_party_state
+from node.web.trade_actions.simulation import PredictedResult, predict_result
+
+_ANSWERING = (Act.CONSENT, Act.CANCEL, Act.REFUSE)
+
+
+class TakenAction(NamedTuple):
+    """An action taken on a trade. position: the ledger position that the user saw. offer: its name.
+
+    asked: the key by which a repeated request is recognised.
+    """
+
+    position: int
+    offer: str
+    asked: str
+    is_refused: bool
+
+
+class AvailableActions(NamedTuple):
+    """The actions open to a user on a trade. is_under_way: an earlier action is still pending.
+
+    standing: the trade's state; None if the user is no party. falls_short: accepting the counterparty's
+    figures would not resolve the break, so it is not offered.
+    """
+
+    offers: tuple[TradeAction, ...] = ()
+    standing: PartyTradeState | None = None
+    is_under_way: bool = False
+    falls_short: bool = False
+
+
+def may_act(rights: AccessRights) -> bool:
+    """Return whether these rights allow acting for a party to a trade. Third parties may not."""
+    return Permission.ACT in rights.allowed and rights.hears is None
+
+
+def list_taken_actions(view: StoreReader, institution: str, trade: str) -> list[TakenAction]:
+    """List the actions that an institution's users have taken on a trade."""
+    begin = f"page:{trade}:"
+    rows = raw_table.rejections_by_origin(view.connection, staff_name(institution), begin, f"page:{trade};")
+    told = ((origin.removeprefix(begin).split(":"), is_refused) for origin, is_refused in rows)
+    return [TakenAction(int(words[0]), words[1], words[3], bool(is_refused)) for words, is_refused in told]
+
+
+def find_available_actions(view: StoreReader, rights: AccessRights, trade: str) -> AvailableActions:
+    """Return the actions that a user may take on a trade; none while an earlier one is pending."""
+    if not may_act(rights) or not is_served_here(view, rights.institution):
+        return AvailableActions()
+    standing = load_party_state(view, rights.institution, trade)
+    if standing is None:
+        return AvailableActions()
+    done = list_taken_actions(view, rights.institution, trade)
+    if any(one.position == standing.position and not one.is_refused for one in done):
+        return AvailableActions(standing=standing, is_under_way=True)
+    every = build_actions(standing)
+    found = tuple(
+        one for one in every if one.act in _ANSWERING or _resolves_break(view, standing, one, rights)
+    )
+    return AvailableActions(found, standing, falls_short=every != found)
+
+
+def _resolves_break(
+    view: StoreReader, standing: PartyTradeState, offer: TradeAction, rights: AccessRights
+) -> bool:
+    return predict_result(view, rights.institution, standing.trade, offer.said) in (
+        PredictedResult.AGREES,
+        PredictedResult.FITS,
+    )
+
+
+def is_served_here(view: StoreReader, institution: str) -> bool:
+    """Return whether this SP submits messages for an institution now. A shadow node submits none."""
+    return not view.network.shadow and institution in view.register.now.served_by(view.settings.sp)

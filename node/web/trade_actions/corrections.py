@@ -1,0 +1,322 @@
+"""Validate a user's edits to their own side's figures, and build the replacement messages.
+
+Pure. The net amount is calculated from the other figures wherever the gross amount is given.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from decimal import Decimal
+from enum import StrEnum
+from typing import Final
+
+from pydantic import TypeAdapter, ValidationError
+
+from adapters.mapping.human_input import is_dash, normalize_number
+from canonical.amounts import Charge, Fee, FeeKind, Money, Price, Quantity, difference, plain, total
+from canonical.contracts.facade import account_key
+from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message
+from canonical.problems import Rule
+from canonical.trade import Allocation, BlockFigures, FundFigures, Side
+from node.consortium.setup.page_settings import Act
+from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_references, is_valid_message
+from node.web.trade_actions.restatement import UNNAMED, Group, Stating, figures_by_account, last_block
+
+CHARACTERS_MAX = 40
+FEE = "fee "  # before the kind of a fee, as the page names it
+_DIGITS: Final = re.compile(r"-?(?:[0-9]+\.?[0-9]*|\.[0-9]+)")
+_QUANTITY: Final = TypeAdapter[Decimal](Quantity)
+_MAY_BE_NOTHING = ("commission", "consumption_tax", "accrued")
+
+
+class FigureFault(StrEnum):
+    """The reason why an edited figure is invalid."""
+
+    NUMBER = "number"  # not a number
+    DECIMALS = "decimals"  # more than the currency has
+    RANGE = "range"  # negative, or too long
+    SUM = "sum"  # the quantities do not add up to the block's
+
+
+@dataclass(frozen=True, slots=True)
+class EditedFigure:
+    """One figure in the correction form. name: such as "commission" or "fee exchange".
+
+    own, theirs: each side's current value. typed: the user's input. now: the parsed input; empty if invalid.
+    follows: the figure is calculated and cannot be edited.
+    """
+
+    name: str
+    own: str
+    theirs: str
+    typed: str
+    now: str
+    fault: FigureFault | None = None
+    follows: bool = False
+
+    @property
+    def differs(self) -> bool:
+        """Whether the two sides' current values differ."""
+        return self.own != self.theirs
+
+
+@dataclass(frozen=True, slots=True)
+class EditedFund:
+    """The form's figures for a fund, or for its part at one price. place: prefix of the field names."""
+
+    place: str
+    account: str
+    currency: str
+    figures: tuple[EditedFigure, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class CorrectionForm:
+    """A correction form's state. offer: the action to send; None if invalid or unchanged."""
+
+    funds: tuple[EditedFund, ...] = ()
+    offer: TradeAction | None = None
+
+    @property
+    def is_wrong(self) -> bool:
+        """Whether any figure is invalid."""
+        return any(figure.fault for fund in self.funds for figure in fund.figures)
+
+
+def build_correction(standing: PartyTradeState, typed: Mapping[str, str]) -> CorrectionForm:
+    """Apply a user's edits, keyed like "JP:F1/0/commission", to their side's figures of a trade."""
+    if not standing.is_open or standing.asked:
+        return CorrectionForm()
+    theirs = figures_by_account(standing.heard, frozenset())
+    funds, changed = list[EditedFund](), dict[str, FundFigures]()
+    for place, fund, side in _own(standing):
+        number = int(place.rpartition("/")[2])
+        other = theirs.get(account_key(fund.account), ())
+        told = _FundEditor(place, fund, side, other[number] if number < len(other) else None, typed)
+        funds.append(told.shown)
+        if told.fund is not None and told.fund != fund:
+            changed[place] = told.fund
+    own = _own_block(standing) if standing.block_differs else None
+    block = _following(standing, own, changed) if own is not None else None
+    if own is not None and funds:
+        funds.insert(0, _block_shown(standing, own, block or own))
+    found = CorrectionForm(tuple(funds))
+    if found.is_wrong or not changed:
+        return found
+    groups = tuple(_restated(standing, changed, block))
+    if not all(is_valid_message(message) for together in groups for message in together):
+        return replace(found, funds=tuple(map(_not_adding_up, funds)))
+    return replace(
+        found,
+        offer=TradeAction(
+            Act.CORRECT, assign_references(standing, Act.CORRECT, groups), (*changed.values(),)
+        ),
+    )
+
+
+def _own(standing: PartyTradeState) -> Iterator[tuple[str, FundFigures, Side]]:
+    """Yield the party's figures that are not yet agreed, with their form field prefixes."""
+    for message, places in _calculated(standing):
+        for place, fund in zip(places, message.funds, strict=True):
+            if account_key(fund.account) not in standing.matched:
+                yield place, fund, message.terms.side
+
+
+def _calculated(
+    standing: PartyTradeState,
+) -> Iterator[tuple[Confirmation | InvestorCalculation, tuple[str, ...]]]:
+    """Yield own messages with figures, and each fund's field prefix. A fund may have several parts."""
+    counts = Counter[str]()
+    for message in (one for together in standing.said for one in together):
+        if isinstance(message, Confirmation | InvestorCalculation):
+            places = list[str]()
+            for key in (account_key(fund.account) for fund in message.funds):
+                places.append(f"{key}/{counts[key]}")
+                counts[key] += 1
+            yield message, tuple(places)
+
+
+class _FundEditor:
+    """Applies edits to one fund. fund: the result; None if an edit is invalid."""
+
+    def __init__(
+        self, place: str, own: FundFigures, side: Side, theirs: FundFigures | None, typed: Mapping[str, str]
+    ) -> None:
+        self._currency = own.net.currency
+        values, others = _values(own), _values(theirs) if theirs is not None else {}
+        names = [name for name in {**values, **others} if name in values or name.startswith(FEE)]
+        figures, changes = list[EditedFigure](), dict[str, Decimal]()
+        follows = own.gross is not None
+        for name in names:
+            before, other = values.get(name, "0"), others.get(name, "0" if name.startswith(FEE) else "")
+            if name == "net" and follows:
+                continue
+            text = typed.get(f"{place}/{name}", before)
+            now = self._read(name, text)
+            if isinstance(now, FigureFault):
+                figures.append(EditedFigure(name, before, other, text, "", now))
+                continue
+            figures.append(EditedFigure(name, before, other, text, plain(now)))
+            if plain(now) != before:
+                changes[name] = now
+        is_whole = not any(figure.fault for figure in figures)
+        self.fund = _changed(own, changes, side) if is_whole else None
+        if follows:
+            net = plain(self.fund.net.amount) if self.fund is not None else ""
+            figures.append(EditedFigure("net", values["net"], others.get("net", ""), net, net, follows=True))
+        self.shown = EditedFund(place, own.account.code, self._currency, tuple(figures))
+
+    def _read(self, name: str, text: str) -> Decimal | FigureFault:
+        """Parse and validate a typed figure."""
+        is_fee = name in _MAY_BE_NOTHING or name.startswith(FEE)
+        if is_fee and (not text.strip() or is_dash(text, self._currency)):
+            return Decimal(0)
+        if len(text) > CHARACTERS_MAX:
+            return FigureFault.RANGE
+        digits = normalize_number(text, None if name == "quantity" else self._currency)
+        if not _DIGITS.fullmatch(digits):
+            return FigureFault.NUMBER
+        value = Decimal(digits)
+        try:
+            _checked(name, value, self._currency)
+        except ValidationError as error:
+            rules = {fault["type"] for fault in error.errors(include_url=False, include_input=False)}
+            return FigureFault.DECIMALS if Rule.DECIMALS in rules else FigureFault.RANGE
+        return value
+
+
+def _checked(name: str, value: Decimal, currency: str) -> None:
+    """Raise ValidationError for a value that the canonical layout does not allow."""
+    if name == "quantity":
+        _QUANTITY.validate_python(value)
+    elif name == "price":
+        Price(value=value, currency=currency)
+    elif name == "net":
+        Money(amount=value, currency=currency)
+    else:
+        Charge(amount=value, currency=currency)
+
+
+def _values(fund: FundFigures) -> dict[str, str]:
+    """The figures of a fund by name, in the order in which they are added up."""
+    found = {"quantity": plain(fund.quantity), "price": plain(fund.price.value)}
+    if fund.gross is not None:
+        found["gross"] = plain(fund.gross.amount)
+    found["commission"] = plain(fund.commission.amount)
+    found["consumption_tax"] = plain(fund.consumption_tax.amount)
+    for kind in dict.fromkeys(fee.kind for fee in fund.fees):
+        found[f"{FEE}{kind}"] = plain(total(fee.charge.amount for fee in fund.fees if fee.kind == kind))
+    if fund.accrued is not None:
+        found["accrued"] = plain(fund.accrued.amount)
+    found["net"] = plain(fund.net.amount)
+    return found
+
+
+def _changed(fund: FundFigures, changes: Mapping[str, Decimal], side: Side) -> FundFigures:
+    """Apply edits to a fund, and recalculate its net amount."""
+    if not changes:
+        return fund
+    currency, update, fees = fund.net.currency, dict[str, object](), list(fund.fees)
+    for name, value in changes.items():
+        if name.startswith(FEE):
+            kind = FeeKind(name.removeprefix(FEE))
+            fees = [fee for fee in fees if fee.kind != kind]
+            fees += [Fee(kind=kind, charge=Charge(amount=value, currency=currency))] if value else []
+        elif name == "quantity":
+            update[name] = value
+        elif name == "price":
+            update[name] = fund.price.model_copy(update={"value": value})
+        else:
+            kind_of = Money if name == "net" else Charge
+            update[name] = kind_of(amount=value, currency=currency)
+    update["fees"] = tuple(fees)
+    found = fund.model_copy(update=update)
+    net = found.net_of(side)
+    return found if net is None else found.model_copy(update={"net": Money(amount=net, currency=currency)})
+
+
+def _own_block(standing: PartyTradeState) -> BlockFigures | None:
+    return last_block(one for together in standing.said for one in together)
+
+
+def _following(
+    standing: PartyTradeState, own: BlockFigures, changed: Mapping[str, FundFigures]
+) -> BlockFigures | None:
+    """Derive the block's figures from the edited funds; None if they stay the same."""
+    before = {
+        place: fund
+        for message, places in _calculated(standing)
+        for place, fund in zip(places, message.funds, strict=True)
+    }
+    after = {**before, **changed}
+    apart = difference(
+        total(one.quantity for one in after.values()), total(one.quantity for one in before.values())
+    )
+    prices = [{one.price.value for one in funds.values()} for funds in (before, after)]
+    price = (
+        after[next(iter(after))].price
+        if prices[0] == {own.price.value} and len(prices[1]) == 1
+        else own.price
+    )
+    quantity = difference(own.quantity, -apart)
+    if (quantity, price.value) == (own.quantity, own.price.value) or quantity <= 0:
+        return None
+    theirs = last_block(standing.heard)
+    is_theirs = theirs is not None and (quantity, price.value) == (theirs.quantity, theirs.price.value)
+    gross = theirs.gross if own.gross is not None and theirs is not None and is_theirs else None
+    return BlockFigures(quantity=quantity, price=price, gross=gross)
+
+
+def _block_shown(standing: PartyTradeState, own: BlockFigures, now: BlockFigures) -> EditedFund:
+    """Build the form's read-only row for the block."""
+    theirs = last_block(standing.heard)
+    figures = []
+    for name in ("quantity", "price"):
+        values = [_of_block(one, name) if one is not None else "" for one in (own, theirs, now)]
+        figures.append(EditedFigure(name, values[0], values[1], values[2], values[2], follows=True))
+    return EditedFund("block", "", own.price.currency, tuple(figures))
+
+
+def _of_block(block: BlockFigures, name: str) -> str:
+    return plain(block.quantity if name == "quantity" else block.price.value)
+
+
+def _restated(
+    standing: PartyTradeState, changed: Mapping[str, FundFigures], block: BlockFigures | None
+) -> Iterator[Group]:
+    """Yield replacements for the groups that hold a changed fund or the changed block."""
+    places = {message.reference: found for message, found in _calculated(standing)}
+    for together in standing.said:
+        is_changed = any(place in changed for one in together for place in places.get(one.reference, ()))
+        if is_changed or (block is not None and last_block(together) is not None):
+            yield tuple(
+                _with(message, places.get(message.reference, ()), changed, block) for message in together
+            )
+
+
+def _with(
+    message: Message, places: Sequence[str], changed: Mapping[str, FundFigures], block: BlockFigures | None
+) -> Message:
+    changes: dict[str, object] = {"reference": UNNAMED, "replaces": message.reference}
+    if isinstance(message, Confirmation | InvestorCalculation):
+        funds = zip(places, message.funds, strict=True)
+        changes["funds"] = tuple(changed.get(place, fund) for place, fund in funds)
+    elif isinstance(message, AllocationInstruction):
+        changes["allocations"] = tuple(_allocated(part, changed) for part in message.allocations)
+    if block is not None and isinstance(message, Stating) and message.block is not None:
+        changes["block"] = block
+    return message.model_copy(update=changes)
+
+
+def _allocated(part: Allocation, changed: Mapping[str, FundFigures]) -> Allocation:
+    """Return an allocation with its edited quantity."""
+    own = changed.get(f"{account_key(part.account)}/0")
+    is_one = own is not None and part.price is None
+    return part.model_copy(update={"quantity": own.quantity}) if own is not None and is_one else part
+
+
+def _not_adding_up(fund: EditedFund) -> EditedFund:
+    """Mark the quantities as invalid: only their sum can be wrong when each figure is valid."""
+    figures = (replace(one, fault=FigureFault.SUM) if one.name == "quantity" else one for one in fund.figures)
+    return replace(fund, figures=tuple(figures))

@@ -1,0 +1,252 @@
+"""Classify a user's submission for the approval rules: its kinds of action and its amount.
+
+The bytes are parsed and rewritten as the node will do it, so the effect never depends on how they arrived.
+"""
+
+import hashlib
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
+from functools import partial
+from itertools import chain
+from typing import Final, NamedTuple
+
+from canonical.amounts import total
+from canonical.contracts.facade import Change, Half, relationship
+from canonical.message import (
+    Affirmation,
+    AllocationResponse,
+    BlockResponse,
+    Cancellation,
+    ChangeResponse,
+    Message,
+    Role,
+)
+from canonical.submission import Submission
+from node.consortium.setup.page_settings import Act
+from node.core.store.archive_table import count_entries
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.staff import build_staff_client
+from node.pipeline.history.by_reference import find_submissions
+from node.pipeline.history.pending_submissions import has_pending_cancellation, iter_pending_submissions
+from node.pipeline.history.sides import find_pending_change, find_sides_by_reference, load_side
+from node.pipeline.inbound.steps.consent import is_consent
+from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.settlement.ssi import has_ssis
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.party_state import list_messages_in_force
+from node.web.trade_actions.restatement import Group, Parts, figures_by_account, last_block
+from node.web.trade_actions.simulation import MatchSimulation, PredictedResult, simulate
+from node.web.trade_actions.withdrawals import withdrawn_from, withdrawn_references
+
+_Response = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
+
+
+class ActionEffect(NamedTuple):
+    """The kinds of action that a submission amounts to on one trade, and the money involved.
+
+    acts: empty for a new trade. amount: the larger of before and after; None without any net amount.
+    """
+
+    acts: frozenset[Act]
+    amount: Decimal | None
+
+
+_UNKNOWN: Final = ActionEffect(frozenset(Act), None)
+
+
+class _Trade(NamedTuple):
+    """A trade before the messages. own: the sender's statements in force. theirs: the other side's.
+
+    is_bound: the sender has agreed to some of theirs. change: a request that waits for the sender's consent.
+    given_up: the sender's withdrawn statements about accounts for which it has no figures now.
+    """
+
+    role: Role
+    own: tuple[Group, ...]
+    theirs: tuple[Message, ...]
+    is_agreed: bool
+    is_bound: bool
+    change: Change | None
+    given_up: tuple[Group, ...]
+
+
+_Share = tuple[str | None, str | None, str, Decimal]
+"""Broker, investor, account and quantity: what a statement must repeat to agree with the other side's."""
+
+
+def classify_effects(view: StoreReader, institution: str, raws: Sequence[bytes]) -> Iterator[ActionEffect]:
+    """Yield the effect on each trade. raws: one spreadsheet, or the parts of one action on one trade."""
+    network, connection = view.register.now, view.connection
+    contract = view.register.contracts.at(count_entries(connection)).contract
+    parser = MessageParser(MasterDataIndex(network), contract=lambda: contract)
+    client, books = build_staff_client(institution, network), partial(has_ssis, connection)
+    groups = list[Group]()
+    for raw in raws:
+        for item in parser.items(client, hashlib.sha256(raw).hexdigest(), raw):
+            if isinstance(item, ParsedSubmission):
+                meant = apply_rewrites(
+                    RewriteContext(connection, client, item, parser, lambda _: False, books)
+                )
+                if meant is not None:  # a message that would be rejected now may be accepted in a moment
+                    groups.append((meant if isinstance(meant, Submission) else item.submission).messages)
+            elif not isinstance(item, DirectReply):
+                yield _UNKNOWN
+    for said in [groups] if len(raws) > 1 and groups else [[group] for group in groups]:
+        yield _effect(view, institution, said)
+    yield from _effects_of_substitutions(view, institution, groups)
+
+
+def _effects_of_substitutions(
+    view: StoreReader, institution: str, groups: Sequence[Group]
+) -> Iterator[ActionEffect]:
+    """Yield an acceptance where one message withdraws figures from a break, and another states new ones.
+
+    They stand in the same spreadsheet, or one of them waits for the ledger, so no simulation sees both.
+    """
+    cancels = any(isinstance(one, Cancellation) for one in chain.from_iterable(groups))
+    looks_back = cancels or (
+        any(map(_is_new, groups)) and has_pending_cancellation(view.connection, institution)
+    )
+    waiting = list(iter_pending_submissions(view.connection, institution)) if looks_back else []
+    for withdrawing, stating in ((groups, [*groups, *waiting]), (waiting, groups)):
+        new = {share: group for group in stating if _is_new(group) for share in _shares(group)}
+        for group in filter(withdrawn_references, withdrawing) if new else ():
+            trade = _trade_before(view, institution, group, MatchSimulation(None))
+            own = tuple(chain.from_iterable(trade.own))
+            others = [new[share] for share in _shares(trade.theirs) if share in new]
+            if others and figures_by_account(own) and not trade.is_agreed and not figures_by_account(group):
+                taking = Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
+                yield ActionEffect(frozenset({Act.ACCEPT, taking}), max(map(_value, (own, trade.theirs))))
+
+
+def _is_new(messages: Group) -> bool:
+    return bool(figures_by_account(messages)) and not withdrawn_references(messages)
+
+
+def _shares(messages: Group) -> Iterator[_Share]:
+    for key, funds in figures_by_account(messages).items():
+        yield messages[0].broker.lei, messages[0].investor.lei, key, total(fund.quantity for fund in funds)
+
+
+def _effect(view: StoreReader, institution: str, said: Sequence[Group]) -> ActionEffect:
+    messages = tuple(chain.from_iterable(said))
+    simulation = simulate(view, institution, said)
+    trade = _trade_before(view, institution, messages, simulation)
+    foreseen = PredictedResult.AGREES if simulation.agrees else simulation.foreseen
+    acts, amount = frozenset(_classify(trade, messages, foreseen)), _amount(trade, messages)
+    if Act.ACCEPT in acts and amount is not None:
+        taken = (trade.theirs,) if simulation.agrees else ()
+        amount = max((amount, *map(_value, (*trade.given_up, *taken))))
+    return ActionEffect(acts, amount)
+
+
+def _trade_before(
+    view: StoreReader, institution: str, messages: Group, simulation: MatchSimulation
+) -> _Trade:
+    """Find the trade that messages name by a reference, or that the matching would put them into."""
+    connection, first = view.connection, messages[0]
+    is_broker = institution == first.broker.lei
+    role, other = (Role.BROKER, Role.INVESTOR) if is_broker else (Role.INVESTOR, Role.BROKER)
+    between = relationship(first.broker.lei or "", first.investor.lei or "")
+    withdrawn, answered = (
+        withdrawn_references(messages),
+        {m.answers for m in messages if isinstance(m, _Response)},
+    )
+    named = [half for name in withdrawn for half in find_sides_by_reference(connection, between, role, name)]
+    named += (half for name in answered for half in find_sides_by_reference(connection, between, other, name))
+    ids = {name for half in (*named, *simulation.halves) for name in (half.id, half.other) if name}
+    halves: list[Half] = [half for name in sorted(ids) if (half := load_side(connection, name)) is not None]
+    own = [group for half in halves if half.role is role for _, group in list_messages_in_force(view, half)]
+    theirs = [
+        group for half in halves if half.role is other for _, group in list_messages_in_force(view, half)
+    ]
+    for name in withdrawn - {one.reference for group in own for one in group}:  # not on the ledger yet
+        own += (
+            group for group in [next(find_submissions(connection, name, institution, first), ())] if group
+        )
+    change, stated = (
+        find_pending_change(connection, *halves),
+        figures_by_account(chain.from_iterable(own)).keys(),
+    )
+    earlier = (withdrawn_from(connection, institution, half) for half in halves if half.role is other)
+    return _Trade(
+        role=role,
+        own=tuple(own),
+        theirs=tuple(chain.from_iterable(theirs)),
+        is_agreed=any(half.agreed for half in halves),
+        is_bound=any(word.agreed for half in halves if half.role is other for word in half.words),
+        change=change if change is not None and change.by is other else None,
+        given_up=tuple(group for group in chain.from_iterable(earlier) if figures_by_account(group, stated)),
+    )
+
+
+def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> Iterator[Act]:
+    """Yield every kind of action that the messages amount to."""
+    responses = [one for one in messages if isinstance(one, _Response)]
+    own, new = figures_by_account(chain.from_iterable(trade.own)), figures_by_account(messages)
+    is_refusal = not all(map(is_consent, responses))
+    if is_refusal:
+        yield Act.REFUSE
+    if any(isinstance(one, Cancellation) for one in messages):
+        yield Act.CANCEL
+    if withdrawn_references(messages) or own.keys() & new.keys():
+        yield Act.CORRECT
+    if is_refusal:
+        return
+    if trade.change is not None:
+        yield Act.CANCEL if trade.change.cancels else Act.CONSENT
+    elif responses or _takes_their_figures(trade, messages, foreseen):
+        if own or trade.given_up:
+            yield Act.ACCEPT
+        if not own or own.keys() < figures_by_account(trade.theirs).keys():
+            yield Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
+
+
+def _takes_their_figures(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> bool:
+    """Tell whether statements agree with the other side's where the sender has not agreed so far."""
+    if trade.is_agreed:
+        return False
+    if all(isinstance(one, Cancellation) for one in messages):
+        return foreseen is PredictedResult.AGREES  # another message of the sender takes the place
+    own, new, theirs = (
+        _nets(figures_by_account(each)) for each in (chain.from_iterable(trade.own), messages, trade.theirs)
+    )
+    if (new & theirs) - own:
+        return True
+    if withdrawn_references(messages):  # where the matching cannot tell yet, the correction may end the break
+        return bool(trade.theirs) and foreseen is not PredictedResult.DIFFERS
+    return bool(theirs) and (
+        foreseen is PredictedResult.AGREES or (foreseen is PredictedResult.FITS and bool(new))
+    )
+
+
+def _nets(parts: Parts) -> set[tuple[str, str, Decimal]]:
+    return {(key, fund.net.currency, fund.net.amount) for key, funds in parts.items() for fund in funds}
+
+
+def _amount(trade: _Trade, messages: Group) -> Decimal | None:
+    """Return the largest value that the whole trade has for the sender, before or after the messages."""
+    withdrawn, before = withdrawn_references(messages), tuple(chain.from_iterable(trade.own))
+    kept = (group for group in trade.own if not any(one.reference in withdrawn for one in group))
+    versions = [before, (*chain.from_iterable(kept), *messages)]
+    responds = any(isinstance(one, _Response) for one in messages)
+    if responds or trade.is_agreed or trade.is_bound or not any(map(figures_by_account, versions)):
+        versions.append(trade.theirs)
+    if trade.change is not None:
+        replaced = withdrawn_references(trade.change.messages)
+        versions.append((*(m for m in trade.theirs if m.reference not in replaced), *trade.change.messages))
+    return max(map(_value, versions)) if any(map(figures_by_account, versions)) else None
+
+
+def _value(messages: Iterable[Message]) -> Decimal:
+    """Sum the net amounts, by currency, and return the largest; without any, quantity times price."""
+    every, nets = tuple(messages), defaultdict[str, list[Decimal]](list)
+    for fund in chain.from_iterable(figures_by_account(every).values()):
+        nets[fund.net.currency].append(abs(fund.net.amount))
+    if nets:
+        return max(map(total, nets.values()))
+    block = last_block(every)
+    return abs(block.quantity * block.price.value) if block is not None else Decimal(0)

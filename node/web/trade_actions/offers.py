@@ -1,0 +1,203 @@
+"""Build the possible actions on a trade, each with the messages that it would send.
+
+Pure: the same trade state gives the same messages with the same references.
+"""
+
+import base64
+import hashlib
+import string
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from decimal import Decimal
+
+from pydantic import ValidationError
+
+from canonical.amounts import total
+from canonical.contracts.facade import account_key
+from canonical.encoding import canonical_bytes, digest
+from canonical.message import (
+    MESSAGE,
+    Affirmation,
+    ChangeResponse,
+    Confirmation,
+    Kind,
+    Message,
+    Role,
+)
+from canonical.submission import MESSAGES_MAX
+from canonical.trade import BlockFigures, FundFigures, Terms
+from node.consortium.setup.page_settings import Act
+from node.web.trade_actions.restatement import (
+    UNNAMED,
+    Group,
+    Parts,
+    Stating,
+    build_confirmation,
+    figures_by_account,
+    last_block,
+    restate_messages,
+)
+
+REFERENCE_CHARACTERS = 16  # SWIFT MT has room for no more
+ACT_MESSAGES_MAX = 1_000
+_NUMBERS = string.digits + string.ascii_uppercase
+
+
+@dataclass(frozen=True, slots=True)
+class PartyTradeState:
+    """A trade's state as one party sees it. position: of the last ledger entry that it rests on.
+
+    said: the party's own messages in force, grouped by submission. heard: the counterparty's, except those
+    withheld until this party states its figures; waits: whether any are withheld. matched: the agreed
+    accounts, by account_key. is_open: something is left to agree. block_differs: the block differs, not only
+    its funds. asked: the counterparty's change request after match agreed; cancels: it cancels the trade.
+    gives_way: an affirmation overrides the investor's own figures, as from matching/3 on.
+    """
+
+    trade: str
+    position: int
+    role: Role
+    said: tuple[Group, ...] = ()
+    heard: tuple[Message, ...] = ()
+    waits: bool = False
+    matched: frozenset[str] = frozenset()
+    is_open: bool = True
+    block_differs: bool = False
+    asked: tuple[Message, ...] = ()
+    cancels: bool = False
+    gives_way: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class TradeAction:
+    """An action that a user can take on a trade. said: its messages, grouped by submission.
+
+    funds: the figures that will apply, if any. block, terms: the counterparty's, if they will apply.
+    """
+
+    act: Act
+    said: tuple[Group, ...]
+    funds: tuple[FundFigures, ...] = ()
+    block: BlockFigures | None = None
+    terms: Terms | None = None
+
+    @property
+    def name(self) -> str:
+        """The action's id: its first message's reference, which changes with the trade or content."""
+        return self.said[0][0].reference
+
+
+def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
+    """Build the actions that a trade's state allows: accept, affirm, confirm or answer a change."""
+    if standing.asked:
+        consenting = Act.CANCEL if standing.cancels else Act.CONSENT
+        return tuple(_answering(standing, act) for act in (consenting, Act.REFUSE))
+    theirs = figures_by_account(standing.heard, standing.matched)
+    if standing.waits:
+        return ()  # withheld figures cannot be accepted
+    if not standing.is_open or not (theirs or standing.block_differs):
+        return ()
+    ours = figures_by_account(
+        (message for together in standing.said for message in together), standing.matched
+    )
+    groups, act = tuple(_taking(standing, ours, theirs)), Act.ACCEPT if ours else Act.AFFIRM
+    if standing.role is Role.BROKER and not ours:
+        act = Act.CONFIRM
+    messages = [message for together in groups for message in together]
+    if not 0 < len(messages) <= ACT_MESSAGES_MAX or not all(map(is_valid_message, messages)):
+        return ()
+    stating = [one for one in standing.heard if isinstance(one, Stating)]
+    is_whole = bool(stating) and (standing.block_differs or not standing.said)
+    return (
+        TradeAction(
+            act,
+            assign_references(standing, act, groups),
+            tuple(part for of in theirs.values() for part in of),
+            last_block(stating) if is_whole else None,
+            stating[-1].terms if is_whole else None,
+        ),
+    )
+
+
+def _taking(standing: PartyTradeState, ours: Parts, theirs: Parts) -> Iterator[Group]:
+    """Yield the messages that adopt the counterparty's figures."""
+    is_investor, whole = standing.role is Role.INVESTOR, standing.block_differs
+    is_alike = not whole and _quantities(ours) == _quantities(theirs)
+    affirms = is_investor and (not ours or (standing.gives_way and is_alike))
+    if not affirms or not ours:
+        yield from restate_messages(standing.said, standing.heard, standing.matched, with_block=whole)
+    if affirms:
+        yield from ((one,) for one in _affirmations(standing, theirs))
+    if not is_investor and not ours and (told := build_confirmation(standing.said, standing.heard)):
+        yield told
+
+
+def _quantities(parts: Parts) -> dict[str, Decimal]:
+    """Return each fund's total quantity."""
+    return {key: total(part.quantity for part in of) for key, of in parts.items()}
+
+
+def _answering(standing: PartyTradeState, act: Act) -> TradeAction:
+    asking = standing.asked[0]
+    message = ChangeResponse(
+        reference=UNNAMED,
+        broker=asking.broker,
+        investor=asking.investor,
+        answers=asking.reference,
+        agreed=act is not Act.REFUSE,
+    )
+    funds = figures_by_account(standing.asked) if act is not Act.REFUSE else {}
+    told = tuple(part for of in funds.values() for part in of)
+    return TradeAction(act, assign_references(standing, act, ((message,),)), told)
+
+
+def _affirmations(standing: PartyTradeState, theirs: Parts) -> Iterator[Message]:
+    """Affirm the broker's figures: fund by fund if others are agreed and few remain."""
+    confirmations = [one for one in standing.heard if isinstance(one, Confirmation)]
+    are_few = len(theirs) <= MESSAGES_MAX
+    for one in confirmations:
+        waiting = {account_key(fund.account): fund.account for fund in one.funds}
+        meant = [account for key, account in waiting.items() if key in theirs]
+        by_fund = are_few and len(meant) < len(waiting)
+        for account in meant if by_fund else [None] if meant else []:
+            yield Affirmation(
+                reference=UNNAMED,
+                broker=one.broker,
+                investor=one.investor,
+                answers=one.reference,
+                account=account,
+                affirmed=True,
+            )
+
+
+def is_valid_message(message: Message) -> bool:
+    """Return whether a message passes validation: adopted quantities may not add up to the block."""
+    try:
+        MESSAGE.validate_json(canonical_bytes(message))
+    except ValidationError:
+        return False
+    return True
+
+
+def assign_references(standing: PartyTradeState, act: Act, groups: Iterable[Group]) -> tuple[Group, ...]:
+    """Give messages unique references, derived from the trade, its position and their content.
+
+    Groups are merged as far as the size limit of a submission allows.
+    """
+    every = tuple(groups)
+    digests = (digest(message) for together in every for message in together)
+    whole = "\n".join((standing.trade, str(standing.position), act, *digests))
+    name = base64.b32encode(hashlib.sha256(f"yakujo act 1\n{whole}".encode()).digest()).decode()
+    kinds, found = Counter[Kind](), list[list[Message]]()
+    is_long = sum(map(len, every)) > len(_NUMBERS)
+    for together in every:
+        if not found or len(found[-1]) + len(together) > MESSAGES_MAX:
+            found.append([])
+        for message in together:
+            tens, ones = divmod(kinds[message.kind], len(_NUMBERS))
+            number = f"{_NUMBERS[tens] if is_long else ''}{_NUMBERS[ones]}"
+            reference = f"P{name}"[: REFERENCE_CHARACTERS - len(number)] + number
+            found[-1].append(message.model_copy(update={"reference": reference}))
+            kinds[message.kind] += 1
+    return tuple(map(tuple, found))

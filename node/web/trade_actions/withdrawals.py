@@ -1,0 +1,25 @@
+"""Figures that a firm has withdrawn from a trade. Taking the other side's afterwards counts as accepting."""
+
+import sqlite3
+from collections.abc import Iterable, Iterator
+
+from canonical.contracts.facade import Half
+from canonical.message import Cancellation, Message
+from node.core.store import decrypted_table
+from node.pipeline.history.by_reference import find_ledger_submissions
+from node.web.trade_actions.restatement import Group
+
+
+def withdrawn_references(messages: Iterable[Message]) -> set[str]:
+    """Return the references that messages cancel or replace."""
+    names = (one.cancels if isinstance(one, Cancellation) else one.replaces for one in messages)
+    return set(filter(None, names))
+
+
+def withdrawn_from(connection: sqlite3.Connection, institution: str, theirs: Half) -> Iterator[Group]:
+    """Yield the statements that a firm once had against the other side's, and has cancelled or replaced."""
+    for submission in decrypted_table.changes_against(connection, institution, theirs):
+        messages = submission.messages
+        for name in withdrawn_references(messages):
+            for group in find_ledger_submissions(connection, name, institution, messages[0]):
+                yield tuple(one for one in group if one.reference == name)

@@ -1,0 +1,188 @@
+"""Compares each trade of an upload with what the firm has sent, and decides what sending it does.
+
+A trade replaces or cancels an earlier one only after the person has confirmed that change. The messages say
+so themselves, so the node has nothing to infer when they arrive.
+"""
+
+import hashlib
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from functools import partial
+
+from canonical.encoding import canonical_bytes
+from canonical.identifiers import Party
+from canonical.message import Cancellation, Message
+from canonical.problems import Problem
+from canonical.submission import Submission
+from node.core.store.archive_table import count_entries
+from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, EARLIER
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
+from node.pipeline.clients.upload_defaults import generate_reference
+from node.pipeline.history.versions import SentVersions, find_versions
+from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.settlement.ssi import has_ssis
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.uploads.drafts import Draft
+from node.web.uploads.findings import Finding
+from node.web.uploads.layout import Layout
+from node.web.uploads.questions import Question, Scope, options_of
+from node.web.uploads.summary import UploadedTrade, summarise
+from node.web.uploads.unread import AMEND, CANCEL, SKIP
+
+
+class Outcome(StrEnum):
+    """What sending does with a trade."""
+
+    ERROR = "error"
+    UNDECIDED = "undecided"  # it would change an earlier trade, and the person has not confirmed that
+    REPLACE = "replace"
+    CANCEL = CANCEL
+    NEW = "new"
+    SKIP = SKIP
+    SENT = "sent"  # it was sent before, and is not sent again
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewedTrade:
+    """A trade of an upload. before: the trade that it would change. after: what will hold once it is sent.
+
+    messages: what is sent; empty where nothing is. question: what the person decides about it.
+    """
+
+    draft: Draft
+    outcome: Outcome
+    after: UploadedTrade | None = None
+    before: UploadedTrade | None = None
+    messages: tuple[Message, ...] = ()
+    question: Question | None = None
+
+
+class ChangeFinder:
+    """Reads drafts as the node will read them, against the store as it is now."""
+
+    def __init__(self, view: StoreReader, layout: Layout) -> None:
+        self._connection, self._layout, self._own = view.connection, layout, layout.known.own
+        contract = view.register.contracts.at(count_entries(view.connection)).contract
+        self._parser = MessageParser(layout.known.directory, contract=lambda: contract)
+        self._client = build_staff_client(self._own.lei, view.register.now)
+
+    def preview(self, draft: Draft) -> PreviewedTrade:
+        """Return what sending a draft does. An error that the node would find is added to the draft."""
+        stated = self._read(draft, draft.messages) if draft.messages else None
+        if draft.errors:
+            return PreviewedTrade(draft, Outcome.ERROR)
+        own = self._versions(draft, draft.reference)
+        earlier = self._versions(draft, draft.terms[EARLIER]) if EARLIER in draft.terms else own
+        before = self._summarise(earlier.in_force)
+        if draft.cancels:
+            return self._cancellation(
+                draft, own, earlier, PreviewedTrade(draft, Outcome.CANCEL, None, before)
+            )
+        assert stated is not None
+        separate = self._versions(draft, _separate_reference(draft, stated))
+        for versions in (own, separate):
+            latest = versions.in_force or versions.latest
+            if latest and (summary := self._summarise(latest)) == stated:
+                return PreviewedTrade(draft, Outcome.SENT, summary)
+        is_correction = draft.terms[ACTION] == AMEND or EARLIER in draft.terms
+        if not own.sent and not is_correction:
+            return self._sending(PreviewedTrade(draft, Outcome.NEW), draft.messages)
+        return self._replacement(
+            PreviewedTrade(draft, Outcome.UNDECIDED, stated, before), own, earlier, separate
+        )
+
+    def _replacement(
+        self, trade: PreviewedTrade, own: SentVersions, earlier: SentVersions, separate: SentVersions
+    ) -> PreviewedTrade:
+        choices = (Outcome.REPLACE, Outcome.NEW, SKIP) if trade.before else (Outcome.NEW, SKIP)
+        topic = "replace" if trade.before else "no_longer_open" if earlier.sent else "nothing_to_correct"
+        trade = self._ask(trade, topic, choices)
+        if trade.outcome is Outcome.REPLACE:
+            name, kinds = earlier.in_force[0].reference, {message.kind for message in earlier.in_force}
+            messages = [
+                one.model_copy(
+                    update={"reference": own.free, "replaces": name if one.kind in kinds else None}
+                )
+                for one in trade.draft.messages
+            ]
+            return self._sending(trade, messages)
+        if trade.outcome is Outcome.NEW:
+            name = separate.free if own.sent else own.free
+            return self._sending(
+                trade, [one.model_copy(update={"reference": name}) for one in trade.draft.messages]
+            )
+        return trade
+
+    def _cancellation(
+        self, draft: Draft, own: SentVersions, earlier: SentVersions, trade: PreviewedTrade
+    ) -> PreviewedTrade:
+        if any(isinstance(one, Cancellation) for one in own.latest):
+            return PreviewedTrade(draft, Outcome.SENT)
+        stated = self._summarise(draft.messages)
+        if trade.before and stated and _identity(stated) != _identity(trade.before):
+            draft.errors.append(Finding("cancels_other_trade", draft.line))
+            return replace(trade, outcome=Outcome.ERROR)
+        trade = self._ask(
+            trade, *(("cancel", (CANCEL, SKIP)) if trade.before else ("nothing_to_cancel", (SKIP,)))
+        )
+        if trade.outcome is not Outcome.CANCEL:
+            return trade
+        first = earlier.in_force[0]
+        parties = {"broker": Party(lei=first.broker.lei), "investor": Party(lei=first.investor.lei)}
+        message = Cancellation.model_validate({"reference": own.free, "cancels": first.reference, **parties})
+        return self._sending(trade, [message])
+
+    def _ask(self, trade: PreviewedTrade, topic: str, choices: Sequence[str]) -> PreviewedTrade:
+        """Ask what to do. The answer lapses if the earlier trade or the new one changes."""
+        evidence = f"{trade.draft.line} {trade.before!r} {trade.after!r}"
+        options = options_of("change", *choices)
+        question = Question(topic, trade.draft.reference, options, Scope.CHANGE, evidence=evidence)
+        return replace(
+            trade, outcome=Outcome(self._layout.form.ask(question) or "undecided"), question=question
+        )
+
+    def _sending(self, trade: PreviewedTrade, messages: Sequence[Message]) -> PreviewedTrade:
+        after = self._read(trade.draft, tuple(messages), with_store=True)
+        if trade.draft.errors:
+            return replace(trade, outcome=Outcome.ERROR)
+        return replace(trade, after=after, messages=tuple(messages))
+
+    def _read(
+        self, draft: Draft, messages: tuple[Message, ...], *, with_store: bool = False
+    ) -> UploadedTrade | None:
+        """Summarise messages as the node will submit them. with_store: after its look-ups in the store."""
+        raw = encode_staff_messages(messages)
+        [item] = self._parser.items(self._client, hashlib.sha256(raw).hexdigest(), raw)
+        result: object = item
+        if isinstance(item, ParsedSubmission):
+            books = partial(has_ssis, self._connection)
+            sent = RewriteContext(self._connection, self._client, item, self._parser, lambda _: False, books)
+            result = apply_rewrites(sent) if with_store else item.submission
+        if isinstance(result, Submission):
+            return self._summarise(result.messages)
+        problems = result.answer.problems if isinstance(result, DirectReply) else ()
+        problems = (result,) if isinstance(result, Problem) else problems
+        found = [draft.locate(self._layout, problem) for problem in problems]
+        draft.errors += found or [Finding("not_possible", draft.line)]
+        return None
+
+    def _versions(self, draft: Draft, reference: str) -> SentVersions:
+        return find_versions(
+            self._connection, self._own.lei, self._own.role, draft.terms[COUNTERPARTY], reference
+        )
+
+    def _summarise(self, messages: Sequence[Message]) -> UploadedTrade | None:
+        return summarise(messages, self._own.role)
+
+
+def _separate_reference(draft: Draft, stated: UploadedTrade) -> str:
+    """Return the reference for a trade whose number is taken: the same whenever it is uploaded again."""
+    content = canonical_bytes(draft.messages[0].model_copy(update={"remarks": None})).decode()
+    return generate_reference({}, f"{stated.reference} {content}")
+
+
+def _identity(trade: UploadedTrade) -> tuple[object, ...]:
+    return trade.terms.side, trade.terms.instrument.isin, trade.quantity

@@ -1,0 +1,162 @@
+"""Works out a row's commission, tax and net amount, and checks the amounts that it states against them."""
+
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Any, Final, NamedTuple
+
+from adapters.mapping.paths import Tree
+from canonical.amounts import total
+from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded, tax_rate_on
+from canonical.currencies import MINOR_UNITS
+from canonical.message import Role
+from canonical.rules import Rules
+from canonical.trade import Side
+from node.onboarding.mapping_tools.column_guess import CURRENCY
+from node.web.uploads.findings import Finding
+from node.web.uploads.layout import NO_TAX, PERCENT, TAX_INCLUDED, Layout
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    ACCRUED,
+    CHARGES,
+    COMMISSION,
+    FEES,
+    GROSS,
+    NET,
+    PRICE,
+    SIDE,
+    TAX,
+    TRADE_DATE,
+    label_of,
+)
+from node.web.uploads.questions import Question, options_of
+from node.web.uploads.rows import Row
+
+_ZERO: Final = Decimal(0)
+_EXACT_DECIMALS: Final = 2  # a price with fewer is taken as exact; with more, as a rounded average
+_UNSTATED_CHARGES_MAX: Final = Decimal("0.05")  # of the gross amount
+
+
+class Figures(NamedTuple):
+    """What a row's amounts follow from. quantity: the row's. terms: the trade's values by meaning."""
+
+    quantity: Decimal
+    terms: Mapping[str, Any]
+    rules: Rules
+
+    @property
+    def decimals(self) -> int:
+        """The decimals of the currency."""
+        return MINOR_UNITS[self.terms[CURRENCY]]
+
+    def tax_on(self, commission: Decimal) -> Decimal:
+        """Return the consumption tax on a commission, by the rules of the two sides."""
+        rules = self.rules.consumption_tax
+        return rounded(EXACT.multiply(commission, self.tax_rate), self.decimals, rules.rounding)
+
+    @property
+    def tax_rate(self) -> Decimal:
+        """The rate of consumption tax on the trade date."""
+        return tax_rate_on(self.rules.consumption_tax.rates, self.terms[TRADE_DATE]) or _ZERO
+
+
+def sends_amounts(layout: Layout) -> bool:
+    """Tell whether the layout has each fund's commission. Ask before anything else is left unsent.
+
+    A broker's message names funds only together with their amounts.
+    """
+    by_fund = ACCOUNT in layout.columns or (
+        layout.known.own.role is Role.INVESTOR and not layout.fund_columns
+    )
+    if by_fund and COMMISSION in layout.columns:
+        return True
+    meanings = (*CHARGES, ACCRUED, NET, *([ACCOUNT] if layout.known.own.role is Role.BROKER else []))
+    unsent = [layout.table.names[index] for name in meanings for index in layout.columns.get(name, ())]
+    if unsent:
+        names = ", ".join(" / ".join(one) for one in unsent)
+        layout.form.ask(Question("unsent_amounts", names, options_of("unsent_amounts", "confirm")))
+    return False
+
+
+def check_amounts(
+    layout: Layout, row: Row, figures: Figures, errors: list[Finding], warnings: list[Finding]
+) -> Tree:
+    """Return a row's amounts as those of a canonical fund, and add a finding for each that does not fit."""
+    stated = {
+        name: abs(value)
+        for name in (GROSS, *CHARGES, ACCRUED, NET)
+        if (value := row.values.get(name)) is not None
+    }
+    found = _check_cells(layout, row)
+    if COMMISSION in stated:
+        stated |= _split_tax(layout, figures, stated)
+    computed = gross_of(figures.quantity, figures.terms[PRICE], figures.decimals, figures.rules.gross)
+    charges = total(stated.get(name, _ZERO) for name in CHARGES)
+    net = net_of(Side(figures.terms[SIDE]), stated.get(GROSS, computed), charges, stated.get(ACCRUED, _ZERO))
+    checks = [(GROSS, computed)] if GROSS in stated else []
+    checks += [(NET, abs(net))] if NET in stated else []
+    for name, expected in checks if not found else ():
+        finding = Finding(
+            f"{label_of(name).removeprefix('means_fund_')}_differs",
+            row.line,
+            layout.column(name),
+            {"stated": stated[name], "expected": expected},
+        )
+        usual, most = _tolerances(layout, figures, name, stated)
+        if abs(stated[name] - expected) > usual:
+            (found if abs(stated[name] - expected) > most else warnings).append(finding)
+    errors += found
+    stated[NET] = stated[NET].copy_sign(net) if NET in stated else net
+    return _as_canonical(stated, figures.terms[CURRENCY])
+
+
+def _check_cells(layout: Layout, row: Row) -> list[Finding]:
+    """Find empty amounts, which may have been forgotten, and a minus that no net amount explains."""
+    found = []
+    for name in (COMMISSION, TAX, NET):
+        if name in layout.columns and name not in row.values:
+            found.append(Finding("missing_amount", row.line, layout.column(name)))
+    for name in (*CHARGES, ACCRUED):
+        if row.values.get(name, 0) < 0 and NET not in row.values:
+            found.append(Finding("negative", row.line, layout.column(name)))
+    return found
+
+
+def _split_tax(layout: Layout, figures: Figures, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
+    """Return the commission without tax, and the tax."""
+    commission, treatment = stated[COMMISSION], layout.tax_treatment
+    if treatment != TAX_INCLUDED:
+        return {TAX: stated.get(TAX, _ZERO if treatment == NO_TAX else figures.tax_on(commission))}
+    if TAX in stated:
+        return {COMMISSION: commission - stated[TAX]}
+    unit = Decimal(1).scaleb(-figures.decimals)
+    tax = figures.tax_on(EXACT.divide(commission, 1 + figures.tax_rate))
+    tax = next((one for one in (tax, tax - unit, tax + unit) if figures.tax_on(commission - one) == one), tax)
+    return {COMMISSION: commission - tax, TAX: tax}
+
+
+def _tolerances(
+    layout: Layout, figures: Figures, name: str, stated: Mapping[str, Decimal]
+) -> tuple[Decimal, Decimal]:
+    """Return by how much an amount may differ without a word, and with a warning.
+
+    The price in the file may be a rounded average, so the amounts may follow from one with more decimals.
+    """
+    if name == NET and COMMISSION not in stated:
+        unstated = figures.quantity * figures.terms[PRICE] * _UNSTATED_CHARGES_MAX
+        return unstated, unstated
+    if name == NET and GROSS in stated:
+        return _ZERO, _ZERO
+    unit = layout.unit(layout.columns[PRICE][0])
+    exponent = (figures.terms[PRICE] / unit).normalize().as_tuple().exponent
+    decimals = max(0, -int(exponent))
+    half = figures.quantity * min(unit, Decimal(1)) / 2
+    least = Decimal(1).scaleb(-figures.decimals)
+    exact = _EXACT_DECIMALS + (unit == PERCENT)
+    return least + half.scaleb(-max(decimals, exact)), least + half.scaleb(-decimals)
+
+
+def _as_canonical(amounts: Mapping[str, Decimal], currency: str) -> Tree:
+    money = {name: {"amount": amount, "currency": currency} for name, amount in amounts.items()}
+    fund: Tree = {name.removeprefix("fund/"): one for name, one in money.items() if name not in FEES}
+    fees = [{"kind": kind, "charge": money[name]} for name, kind in FEES.items() if amounts.get(name)]
+    return {**fund, "fees": fees} if fees else fund

@@ -1,0 +1,284 @@
+"""Groups an upload's rows into trades, and builds each trade's canonical messages."""
+
+from collections import Counter
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from typing import Any, Final, cast
+
+from adapters.mapping.canonical_errors import validate_document
+from adapters.mapping.free_text import sanitize_remark
+from adapters.mapping.paths import Tree
+from canonical.amounts import total
+from canonical.message import CLASSES, Kind, Message, Role
+from canonical.problems import Problem
+from canonical.rules import Rules
+from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
+from node.pipeline.clients.defaults import DefaultsFiller
+from node.pipeline.clients.upload_defaults import generate_reference
+from node.web.uploads.charges import Figures, check_amounts, sends_amounts
+from node.web.uploads.findings import Finding
+from node.web.uploads.layout import Layout
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    BLOCK_QUANTITY,
+    OF_TRADE,
+    ORDER,
+    PRICE,
+    QUANTITY,
+    QUANTITY_OF,
+    REFERENCE,
+    REMARKS,
+    SETTLEMENT_DATE,
+    SIDE,
+    TRADE_DATE,
+    VENUE,
+    label_of,
+)
+from node.web.uploads.questions import Question, options_of
+from node.web.uploads.rows import Row
+from node.web.uploads.unread import CANCEL
+
+_REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
+_IDENTIFYING: Final = tuple(meaning for meaning in OF_TRADE if meaning != BLOCK_QUANTITY)
+_KINDS: Final = {
+    Role.INVESTOR: (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION),
+    Role.BROKER: (Kind.EXECUTION_NOTICE, Kind.CONFIRMATION),
+}
+_MEANING_OF_FIELD: Final = {
+    **{"account": ACCOUNT, "instrument": SECURITY, "broker": COUNTERPARTY, "investor": COUNTERPARTY},
+    **{"price": PRICE, "links": ORDER, "reference": REFERENCE, "remarks": REMARKS},
+}
+
+
+@dataclass(slots=True)
+class Draft:
+    """The rows of one trade. terms: the values that they share, by meaning.
+
+    shares: each fund's row, code and quantity. messages: empty where there is an error.
+    """
+
+    rows: list[Row]
+    terms: dict[str, Any] = field(default_factory=dict)
+    shares: list[tuple[Row, str, Decimal]] = field(default_factory=list)
+    reference: str = ""
+    messages: tuple[Message, ...] = ()
+    errors: list[Finding] = field(default_factory=list)
+    warnings: list[Finding] = field(default_factory=list)
+
+    @property
+    def line(self) -> int:
+        """The number of its first row."""
+        return self.rows[0].line
+
+    @property
+    def cancels(self) -> bool:
+        """Whether the rows cancel a trade."""
+        return self.terms.get(ACTION) == CANCEL
+
+    def locate(self, layout: Layout, problem: Problem) -> Finding:
+        """Turn a problem at a canonical place into a finding at the cell that the value came from."""
+        name, *steps = problem.path.replace("/", ".").split(".")
+        row, meaning = self.rows[0], _MEANING_OF_FIELD.get(name, "")
+        if name in ("allocations", "funds") and steps[:1] and steps[0].isdecimal():
+            row, code, _ = self.shares[int(steps[0])]
+            inner = "".join(steps[1:2])
+            meaning = {"account": ACCOUNT, "price": PRICE}.get(inner, f"fund/{inner}")
+            meaning = (
+                QUANTITY_OF + code if layout.fund_columns and meaning in (ACCOUNT, QUANTITY) else meaning
+            )
+        elif name in ("terms", "block") and steps:
+            meaning = _MEANING_OF_FIELD.get(steps[0], f"{name}/{steps[0]}")
+        return Finding("", row.line, layout.column(meaning), problem=problem)
+
+
+def build_drafts(layout: Layout, rows: Sequence[Row]) -> list[Draft]:
+    """Return the trades in the order of their first rows."""
+    groups: dict[Hashable, list[Row]] = {}
+    for row in rows:
+        groups.setdefault(_group_key(layout, row), []).append(row)
+    drafts = [Draft(group) for group in groups.values()]
+    for draft in drafts:
+        _merge_terms(layout, draft)
+        _collect_shares(layout, draft)
+    if _are_ratios(layout, drafts):
+        for draft in drafts:
+            _apply_ratios(layout, draft)
+    seen = Counter[str]()
+    for draft in drafts:
+        draft.reference = draft.terms.get(REFERENCE, "")
+        if not (draft.cancels and draft.reference and _states_no_trade(draft)):
+            _complete(layout, draft, seen)
+        elif COUNTERPARTY not in draft.terms and not draft.errors:
+            draft.errors += _missing(layout, draft.rows[0], COUNTERPARTY)
+    return drafts
+
+
+def _group_key(layout: Layout, row: Row) -> Hashable:
+    """Rows are one trade if they have one number or, with a row for each fund, agree in all terms."""
+    if REFERENCE in row.values:
+        return str(row.values[REFERENCE])
+    return tuple(map(row.values.get, _IDENTIFYING)) if ACCOUNT in layout.columns else (row.line,)
+
+
+def _merge_terms(layout: Layout, draft: Draft) -> None:
+    for row in draft.rows:
+        draft.errors += row.errors
+        for meaning in OF_TRADE:
+            value = row.values.get(meaning)
+            if value is not None and draft.terms.setdefault(meaning, value) != value:
+                values = {"line": str(draft.line)}
+                draft.errors.append(Finding("differs_in_trade", row.line, layout.column(meaning), values))
+        if REFERENCE in layout.columns and REFERENCE not in row.values:
+            draft.errors += _missing(layout, row, REFERENCE)
+
+
+def _collect_shares(layout: Layout, draft: Draft) -> None:
+    for row in draft.rows:
+        for code in layout.fund_columns.values():
+            if quantity := row.values.get(QUANTITY_OF + code):
+                draft.shares.append((row, code, quantity))
+        if ACCOUNT in row.values and QUANTITY in row.values:
+            draft.shares.append((row, row.values[ACCOUNT], row.values[QUANTITY]))
+
+
+def _are_ratios(layout: Layout, drafts: Sequence[Draft]) -> bool:
+    """Ask whether the funds' figures are ratios, where they add up to 1 or 100 and not to the block."""
+    for draft in drafts:
+        figures = [quantity for _, _, quantity in draft.shares]
+        block = draft.terms.get(BLOCK_QUANTITY)
+        if block and total(figures) in (1, 100) and total(figures) != block:
+            example = f"{' + '.join(f'{one.normalize():f}' for one in figures[:5])} / {block.normalize():,f}"
+            question = Question("ratios", "", options_of("ratios", "quantities", "ratios"), example=example)
+            return layout.form.ask(question) == "ratios"
+    return layout.form.known_answer(Question("ratios", "", ())) == "ratios" and (
+        layout.form.ask(Question("ratios", "", options_of("ratios", "quantities", "ratios"))) == "ratios"
+    )
+
+
+def _apply_ratios(layout: Layout, draft: Draft) -> None:
+    whole, block = total(ratio for _, _, ratio in draft.shares), draft.terms.get(BLOCK_QUANTITY)
+    if block is None or whole not in (1, 100):
+        draft.errors.append(Finding("bad_ratios", draft.line, layout.column(BLOCK_QUANTITY)))
+        return
+    draft.shares = [(row, code, block * ratio / whole) for row, code, ratio in draft.shares]
+
+
+def _states_no_trade(draft: Draft) -> bool:
+    return not draft.terms.keys() >= {SECURITY, SIDE, PRICE, TRADE_DATE}
+
+
+def _missing(layout: Layout, row: Row, meaning: str) -> Iterator[Finding]:
+    """Yield a finding for an empty cell, unless the cell has one already."""
+    index = layout.column(meaning)
+    if not any(error.column == index or index is None for error in row.errors):
+        yield Finding("missing", row.line, index, {"meaning": label_of(meaning)})
+
+
+def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
+    """Check that the rows describe a whole trade, and build its messages."""
+    has_funds = layout.known.own.role is Role.INVESTOR or ACCOUNT in layout.columns
+    for meaning in _REQUIRED:
+        if meaning not in draft.terms and not (meaning == CURRENCY and draft.errors):
+            draft.errors += _missing(layout, draft.rows[0], meaning)
+    for row in draft.rows if not layout.fund_columns else ():
+        needed = (ACCOUNT, QUANTITY) if has_funds else () if BLOCK_QUANTITY in row.values else (QUANTITY,)
+        draft.errors += (
+            one for name in needed if name not in row.values for one in _missing(layout, row, name)
+        )
+    quantity = None if draft.errors else _block_quantity(layout, draft)
+    if quantity is None:
+        return
+    document = _document(layout, draft, quantity)
+    rules = layout.known.directory.find_rules(document) or Rules()
+    _add_shares(layout, draft, document, rules)
+    DefaultsFiller(layout.known.directory)(document)
+    if not draft.reference:
+        name = generate_reference(document)
+        seen[name] += 1
+        draft.reference = name if seen[name] == 1 else generate_reference(document, str(seen[name]))
+    document["reference"] = draft.reference
+    if not draft.errors:
+        draft.messages = _validate(layout, draft, document)
+
+
+def _block_quantity(layout: Layout, draft: Draft) -> Decimal | None:
+    """Return the trade's quantity; None, with an error, where its rows do not agree on one."""
+    stated: Decimal | None = draft.terms.get(BLOCK_QUANTITY)
+    if not draft.shares and not layout.fund_columns and len(draft.rows) > 1:
+        draft.errors.append(Finding("number_twice", draft.rows[1].line, layout.column(REFERENCE)))
+        return None
+    parts = [quantity for _, _, quantity in draft.shares] or [draft.rows[0].values.get(QUANTITY, Decimal(0))]
+    summed = total(parts)
+    if not summed and (layout.fund_columns or not stated):
+        draft.errors.append(Finding("no_quantity", draft.line))
+        return None
+    if stated is not None and summed and stated != summed:
+        values = {"stated": stated.normalize() + 0, "sum": summed.normalize() + 0}
+        draft.errors.append(Finding("funds_differ", draft.line, layout.column(BLOCK_QUANTITY), values))
+        return None
+    codes = set[str]()
+    for row, code, _ in draft.shares:
+        if code in codes:
+            draft.errors.append(Finding("fund_twice", row.line, layout.column(ACCOUNT), {"fund": code}))
+        codes.add(code)
+    return summed or stated
+
+
+def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
+    terms, known = draft.terms, layout.known
+    optional = {"settlement_date": terms.get(SETTLEMENT_DATE), "venue": terms.get(VENUE)}
+    document: Tree = {
+        known.own.role.value: {"lei": known.own.lei},
+        known.other.value: {"lei": terms[COUNTERPARTY]},
+        "terms": {
+            "side": terms[SIDE],
+            "instrument": {"isin": terms[SECURITY]},
+            "trade_date": terms[TRADE_DATE],
+            **{name: value for name, value in optional.items() if value},
+        },
+        "block": {"quantity": quantity, "price": {"value": terms[PRICE], "currency": terms[CURRENCY]}},
+    }
+    if ORDER in terms:
+        document["links"] = [{"kind": "client_order", "value": terms[ORDER]}]
+    if remarks := sanitize_remark(" ".join(dict.fromkeys(row.values[REMARKS] for row in draft.rows))):
+        document["remarks"] = remarks
+    return document
+
+
+def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: Rules) -> None:
+    """Add the allocations and the funds' amounts. Amounts that cannot be sent are checked all the same."""
+    is_sent = sends_amounts(layout) and not draft.cancels
+    shares = list[Tree]()
+    for row, code, quantity in draft.shares:
+        reference = {"reference": row.values[ALLOCATION_ID]} if ALLOCATION_ID in row.values else {}
+        shares.append({"account": {"code": code}, "quantity": quantity, **reference})
+    if layout.known.own.role is Role.INVESTOR:
+        document["allocations"] = shares
+    amounts = list[Tree]()
+    for row in draft.rows if not draft.cancels else ():
+        own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
+        figures = Figures(total(own) or document["block"]["quantity"], draft.terms, rules)
+        amounts.append(check_amounts(layout, row, figures, draft.errors, draft.warnings))
+    if is_sent:
+        price = document["block"]["price"]
+        document["funds"] = [
+            {**one, "price": price, **more} for one, more in zip(shares, amounts, strict=True)
+        ]
+
+
+def _validate(layout: Layout, draft: Draft, document: Tree) -> tuple[Message, ...]:
+    messages, problems = list[Message](), dict[tuple[str, str], Problem]()
+    for kind in _KINDS[layout.known.own.role][: 1 + ("funds" in document)]:
+        own = {name: value for name, value in document.items() if name in CLASSES[kind].model_fields}
+        faults = list(validate_document(kind, own))
+        for place, rule, text in faults:
+            path = place.replace("/", ".")
+            problems[path.replace("funds.", "allocations."), text] = Problem(
+                field=path, path=path, rule=rule, text=text
+            )
+        if not faults:
+            messages.append(cast("Message", CLASSES[kind].model_validate(own)))
+    draft.errors += (draft.locate(layout, problem) for problem in problems.values())
+    return () if problems else tuple(messages)

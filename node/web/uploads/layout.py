@@ -1,0 +1,301 @@
+"""The layout of an upload as the person confirms it: columns, decimal mark, date order and units."""
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from datetime import date
+from decimal import Decimal
+from functools import cached_property, partial
+from typing import Final
+
+from canonical.message import Role
+from canonical.problems import shortened
+from node.onboarding.mapping_tools.column_guess import SECURITY, format_examples, is_date
+from node.onboarding.mapping_tools.hints import FigureHints, find_format_hints, find_hints, is_status_name
+from node.web.uploads.findings import Finding
+from node.web.uploads.master_data import MasterDataLookup
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    BLOCK_QUANTITY,
+    COMMISSION,
+    IGNORED,
+    MEANINGS,
+    PRICE,
+    QUANTITY,
+    QUANTITY_OF,
+    REPEATABLE,
+    SECURITY_NAME,
+    SETTLEMENT_DATE,
+    SIDE,
+    TAX,
+    TRADE_DATE,
+    is_numeric,
+    is_quantity,
+    label_of,
+)
+from node.web.uploads.notes import Note, read_notes
+from node.web.uploads.proposals import propose_meanings
+from node.web.uploads.questions import Option, Question, Questionnaire, Scope, options_of
+from node.web.uploads.table import Table, column_letter
+from node.web.uploads.values import (
+    COMMA,
+    DAY_FIRST,
+    MONTH_FIRST,
+    POINT,
+    YEAR_FIRST,
+    read_date,
+    read_number_text,
+)
+
+TAX_ADDED, TAX_INCLUDED, NO_TAX = "added", "included", "none"
+PERCENT: Final = Decimal("0.01")
+"""The unit of a price in percent of the face amount."""
+
+_SCALES: Final = ("1", "100", "1000", "10000", "1000000", "100000000")
+_PRICE_UNITS: Final = {"1": "unit", "0.01": "percent", "0.0001": "per_10000", "1000": "thousands"}
+_FACE_WORDS: Final = ("額面", "face", "nominal", "par amount", "par value", "clean price")
+_THREE_DECIMALS: Final = re.compile(r"-?[1-9]\d{0,2}([.,])\d{3}")  # as a quantity, more likely thousands
+_TAX_WORD: Final = re.compile(r"税|\b(?:tax(?:es)?|vat|jct|gst|mwst)\b", re.IGNORECASE)
+_BROKERS_SIDE: Final = re.compile(r"broker|dealer|street|counterparty|証券会社|業者|相手", re.IGNORECASE)
+_OWN_SIDE: Final = re.compile(r"\b(?:our|own|firm|house|we)\b|自社|当社|弊社|自己", re.IGNORECASE)
+_FUND_OPTIONS_MAX: Final = 200  # beyond that, a fund's column has to be named by the fund's code
+
+
+class Layout:
+    """Answers how the cells of a table are read, and asks the person where the file leaves doubt."""
+
+    def __init__(
+        self, table: Table, known: MasterDataLookup, form: Questionnaire, uploaded: date | None
+    ) -> None:
+        self.table, self.known, self.form, self.uploaded = table, known, form, uploaded
+        sheet = Note(0, table.grid.sheet)
+        self.notes = (*read_notes(table.notes), *([sheet] if sheet.states_terms else []))
+        self.meanings = self._ask_meanings()
+        self.columns: dict[str, list[int]] = defaultdict(list)
+        for index, meaning in self.meanings.items():
+            self.columns[meaning or IGNORED].append(index)
+        self.columns = dict(self.columns)
+        self._units: dict[int, Decimal] = {}
+
+    def column(self, meaning: str) -> int | None:
+        """Return the first column with a meaning; None where there is none."""
+        return self.columns.get(meaning, [None])[0]
+
+    @cached_property
+    def fund_columns(self) -> dict[int, str]:
+        """The columns that each hold one fund's quantities, with the fund's code."""
+        return {
+            index: meaning.removeprefix(QUANTITY_OF)
+            for index, meaning in self.meanings.items()
+            if meaning.startswith(QUANTITY_OF)
+        }
+
+    def faults(self) -> Iterator[Finding]:
+        """Yield what keeps the columns from describing trades: a missing one, or two with one meaning."""
+        has = self.columns.keys()
+        if not has & {SECURITY, SECURITY_NAME}:
+            yield Finding("column_missing", values={"meaning": label_of(SECURITY)})
+        if PRICE not in has:
+            yield Finding("column_missing", values={"meaning": label_of(PRICE)})
+        has_block = BLOCK_QUANTITY in has and ACCOUNT not in has
+        if QUANTITY not in has and not self.fund_columns and not has_block:
+            yield Finding("column_missing", values={"meaning": label_of(QUANTITY)})
+        if self.fund_columns and has & {ACCOUNT, QUANTITY}:
+            yield Finding("funds_twice")
+        for meaning, columns in self.columns.items():
+            if len(columns) > 1 and meaning not in REPEATABLE:
+                yield Finding("column_twice", values={"columns": ", ".join(map(column_letter, columns))})
+
+    def _ask_meanings(self) -> dict[int, str]:
+        def question(index: int, name: str, proposed: str = "") -> Question:
+            return Question("column", name, options, Scope.COLUMN, proposed, evidence=str(index))
+
+        common = tuple(Option(meaning, label_of(meaning)) for meaning in MEANINGS)
+        funds = self.known.funds if self.known.own.role is Role.INVESTOR else ()
+        options: tuple[Option, ...] = ()
+        columns = self.table.columns
+        chosen = {one.index: self.form.known_answer(question(one.index, one.name)) for one in columns}
+        proposed = chosen if all(chosen.values()) else propose_meanings(columns, self.known)
+        found = {}
+        for column in columns:
+            likely = {chosen[column.index], proposed[column.index]}
+            offered = (
+                code for code in funds if len(funds) <= _FUND_OPTIONS_MAX or QUANTITY_OF + code in likely
+            )
+            options = (*common, *(Option(QUANTITY_OF + code, "means_quantity_of", code) for code in offered))
+            found[column.index] = self.form.ask(question(column.index, column.name, proposed[column.index]))
+        return found
+
+    @cached_property
+    def decimal_mark(self) -> str:
+        """The decimal mark of numbers that are stored as text."""
+        columns = [index for index, meaning in self.meanings.items() if is_numeric(meaning)]
+        cells = (row.cells[index] for row in self.table.trade_rows for index in columns)
+        texts = [cell.text for cell in cells if not cell.is_number]
+        readers = {mark: partial(read_number_text, mark=mark) for mark in (POINT, COMMA)}
+        counted = (index for index in columns if is_quantity(self.meanings[index]))
+        cells = (row.cells[index] for index in counted for row in self.table.trade_rows)
+        marks = (_THREE_DECIMALS.fullmatch(cell.text) for cell in cells if not cell.is_number)
+        unlikely = {POINT if found[1] == "." else COMMA for found in marks if found}
+        return self._ask_notation("decimal_mark", texts, readers, unlikely) or POINT
+
+    @cached_property
+    def date_order(self) -> str:
+        """The order of day, month and year in dates such as 12/01/2026; empty where there are none."""
+        texts = []
+        for meaning in (TRADE_DATE, SETTLEMENT_DATE):
+            texts += [text for note in self.notes for text in note.dates(meaning)]
+            if (index := self.column(meaning)) is not None:
+                texts += [row.cells[index].text for row in self.table.trade_rows]
+        readers = {
+            order: partial(read_date, order=order, uploaded=self.uploaded)
+            for order in (MONTH_FIRST, DAY_FIRST, YEAR_FIRST)
+        }
+        return self._ask_notation("date_order", texts, readers)
+
+    def _ask_notation(
+        self,
+        topic: str,
+        texts: Sequence[str],
+        readers: Mapping[str, Callable[[str], object]],
+        unlikely: Collection[str] = (),
+    ) -> str:
+        """Ask which notation a file uses, unless all read it alike. The one that reads most is proposed.
+
+        unlikely: notations that can read the file, and are asked about again even if they were saved.
+        """
+        readings = {text: [read(text) for read in readers.values()] for text in dict.fromkeys(texts) if text}
+        telling = {text: values for text, values in readings.items() if len(set(values)) > 1}
+        if not telling:
+            return ""
+        scores = Counter(dict.fromkeys(readers, 0))
+        for values in telling.values():
+            scores.update(name for name, value in zip(readers, values, strict=True) if value is not None)
+        (best, most), (_, second) = scores.most_common(2)
+        doubtful = sorted(telling, key=lambda text: telling[text].count(None))
+        proposed = best if most > second and best not in unlikely else ""
+        question = Question(
+            topic, "", options_of(topic, *readers), Scope.LAYOUT, proposed, format_examples(doubtful)
+        )
+        saved = self.form.known_answer(question)
+        is_plain = proposed == POINT and all(one[1] is None for one in telling.values())
+        if is_plain and not saved:  # 2845.5 has one meaning
+            return POINT
+        return self.form.ask(question, is_contradicted=scores[saved] < most or saved in unlikely)
+
+    def hints(self, index: int) -> FigureHints:
+        """Return the currency and units that a column's header states."""
+        return self._hints[index]
+
+    @cached_property
+    def _hints(self) -> list[FigureHints]:
+        headers = ((*names[:1], *(f"({name})" for name in names[1:])) for names in self.table.names)
+        return [find_hints(" ".join(names)) for names in headers]
+
+    def _statements(self, index: int) -> Iterator[tuple[str, FigureHints]]:
+        """Yield what may apply to a column, the nearest first: header, cell formats, then the titles."""
+        yield " ".join(self.table.names[index]), self.hints(index)
+        formats = dict.fromkeys(row.cells[index].number_format for row in self.table.trade_rows)
+        yield from ((code, find_format_hints(code)) for code in formats if code)
+        yield from ((note.text, note.hints) for note in self.notes)
+
+    def unit(self, index: int) -> Decimal:
+        """Return the factor by which the numbers of a column are multiplied."""
+        if index not in self._units:
+            meaning = self.meanings[index]
+            answer = self._ask_price_unit(index) if meaning == PRICE else self._ask_scale(index, meaning)
+            self._units[index] = Decimal(answer or 1)
+        return self._units[index]
+
+    def _ask_scale(self, index: int, meaning: str) -> str:
+        topic = "quantity_unit" if is_quantity(meaning) else "amount_unit"
+        stated = {
+            scale: text
+            for text, hints in reversed([*self._statements(index)])
+            for scale in (hints.scale, hints.quantity_scale if is_quantity(meaning) else hints.money_scale)
+            if scale != 1
+        }
+        if not stated:
+            return ""
+        scales = sorted({*_SCALES, *map(str, filter(None, stated))}, key=int)
+        options = tuple(Option(scale, "answer_times", f"{int(scale):,}") for scale in scales)
+        proposed = str(min(stated)) if len(stated) == 1 and min(stated) else ""
+        example = shortened(" · ".join(stated.values()))
+        return self.form.ask(
+            Question(topic, "", options, Scope.LAYOUT, proposed, example, evidence=str(sorted(stated)))
+        )
+
+    def _ask_price_unit(self, index: int) -> str:
+        """Ask for the unit of prices where the file speaks of percent, face amounts or thousands."""
+        (name, own), *others = self._statements(index)
+        quantities = (i for i, meaning in self.meanings.items() if is_quantity(meaning))
+        names = " ".join(" ".join(self.table.names[i]) for i in (index, *quantities)).casefold()
+        scaled = [text for text, hints in others if hints.scale != 1 or hints.money_scale != 1]
+        if own.is_percent or any(word in names for word in _FACE_WORDS):
+            evidence, proposed, example = "percent", str(PERCENT), name
+        elif {own.scale, own.quantity_scale, own.money_scale} != {1}:
+            evidence, proposed, example = "own", "", name
+        elif scaled:
+            evidence, proposed, example = "title", "", scaled[0]
+        else:
+            return ""
+        options = tuple(Option(value, f"answer_price_unit_{word}") for value, word in _PRICE_UNITS.items())
+        return self.form.ask(
+            Question("price_unit", "", options, Scope.LAYOUT, proposed, shortened(example), evidence)
+        )
+
+    @cached_property
+    def tax_treatment(self) -> str:
+        """Whether consumption tax is added to the commission, is included in it, or is not charged."""
+        index = self.column(COMMISSION)
+        if index is None:
+            return TAX_ADDED
+        statements = [
+            *self._statements(index),
+            *(next(self._statements(i)) for i in self.columns.get(TAX, ())),
+        ]
+        stated = {hints.includes_tax: text for text, hints in statements if hints.includes_tax is not None}
+        unclear = [
+            one.text for one in self.notes if _TAX_WORD.search(one.text) and one.hints.includes_tax is None
+        ]
+        usual = TAX_ADDED if TAX in self.columns else ""
+        proposed = {(True,): TAX_INCLUDED, (False,): TAX_ADDED, (): "" if unclear else usual}.get(
+            (*stated,), ""
+        )
+        options = options_of("tax", TAX_ADDED, TAX_INCLUDED, *([] if TAX in self.columns else [NO_TAX]))
+        evidence = re.sub(r"\d+", "#", f"{sorted(stated)} {TAX in self.columns} {unclear}")
+        example = shortened(" · ".join((*stated.values(), *unclear)))
+        return self.form.ask(Question("tax", "", options, Scope.LAYOUT, proposed, example, evidence))
+
+    @cached_property
+    def reverses_side(self) -> bool:
+        """Whether the file states the broker's side, which is the opposite of the fund's."""
+        index = self.column(SIDE)
+        name = " ".join(self.table.names[index]) if index is not None else ""
+        is_broker = self.known.own.role is Role.BROKER
+        is_doubtful = bool(_BROKERS_SIDE.search(name) or (is_broker and _OWN_SIDE.search(name)))
+        if not is_doubtful and not is_broker:
+            return False
+        options = options_of("whose_side", "fund", "broker")
+        question = Question("whose_side", "", options, Scope.LAYOUT, "" if is_doubtful else "fund", name)
+        return self.form.ask(question) == "broker"
+
+    @cached_property
+    def status_columns(self) -> frozenset[int]:
+        """The columns that are not sent, and that look like a status or a flag."""
+        return frozenset(
+            one.index
+            for one in self.table.columns
+            if self.meanings[one.index] == IGNORED
+            and is_status_name(one.name)
+            and not _mostly_dates(one.values)
+        )
+
+    def read_date(self, text: str) -> date | None:
+        """Read a date in the confirmed order; None where it is none."""
+        return read_date(text, self.date_order, self.uploaded)
+
+
+def _mostly_dates(values: Sequence[str]) -> bool:
+    filled = [value for value in values if value]
+    return 2 * sum(map(is_date, filled)) > len(filled)

@@ -1,0 +1,194 @@
+"""Looks up the counterparties, securities and funds that an institution's uploads name."""
+
+import re
+import unicodedata
+from collections import Counter, defaultdict
+from collections.abc import Iterable
+from datetime import date
+from enum import StrEnum
+from functools import cached_property
+from typing import Final
+
+from adapters.mapping.human_input import restore_code
+from canonical.calendar import calendar_named
+from canonical.identifiers import FundAccount
+from canonical.market import market_for
+from canonical.message import Role
+from node.consortium.network.network_file import Institution, Network, Security
+from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
+
+_CODE: Final = r"(?P<code>[0-9][0-9A-Za-z]{3}|[A-Z]{2}[0-9A-Z]{10})"
+_CODE_AND_NAME: Final = (
+    re.compile(rf"[(\[<]?{_CODE}(?:0|(?![0-9A-Za-z])[)\]> :/]*(?P<name>.{{0,100}}))"),
+    re.compile(rf"(?P<name>.{{1,100}}?) ?[(\[<]{_CODE}[)\]>]"),
+)
+_VENDOR_SUFFIX: Final = re.compile(r"(?:[.\- ]?(?:T|JP|JT|TYO|TSE|OS))?(?: equity)?", re.IGNORECASE)
+_LEGAL_FORM: Final = re.compile(
+    r"株式会社|有限会社|\(株\)|\b(?:co|ltd|inc|corp|corporation|company|limited|plc|kk|ag)\b\.?",
+    re.IGNORECASE,
+)
+_TRADE_OF_FIRM: Final = re.compile(
+    r"証券|アセットマネジメント|投信|\b(?:securities|asset management)\b", re.IGNORECASE
+)
+_GROUP: Final = re.compile(r"(?<=[^\x00-\x7f])(?:G|HD)$|(?<=.)(?:グループ|ホールディングス)$")
+_LETTERS_MIN: Final = 2  # of a part of a name that tells it from others
+
+
+class NameCheck(StrEnum):
+    """How a security's name in a file compares with the master data."""
+
+    AGREES = "agrees"
+    OTHER_SECURITY = "other_security"
+    DIFFERS = "differs"
+    UNKNOWN = "unknown"  # the master data has no name, or one in another script
+
+
+class MasterDataLookup:
+    """Resolves the names in an institution's uploads to its counterparties, securities and funds."""
+
+    def __init__(self, network: Network, institution: str) -> None:
+        self.own = network.by_lei[institution]
+        directory = self.directory = MasterDataIndex(network)
+        self.partners = tuple(
+            sorted((network.by_lei[lei] for lei in directory.partners(institution)), key=lambda one: one.name)
+        )
+        self._securities = {
+            name: one for one in network.securities for name in (one.isin, one.japan_code) if name
+        }
+        self._network = network
+        self._parties: dict[str, str] = {}
+        self._funds: dict[str, str] = {}
+        self.funds = tuple(one.account.code for one in network.funds if one.investor == institution)
+        in_markets = network.markets and all(
+            market_for(network.markets, one.isin, date.max) for one in network.securities
+        )
+        self.finds_settlement = bool(in_markets) or all(
+            calendar_named(directory.calendars, rules.settlement.calendar) is not None
+            for pair, rules in network.rules.items()
+            if institution in pair
+        )
+
+    @cached_property
+    def _by_name(self) -> dict[str, Security]:
+        """The securities whose names are unique."""
+        stems = [(_stem(one.name), one) for one in self._network.securities]
+        counts = Counter(stem for stem, _ in stems)
+        return {stem: one for stem, one in stems if stem and counts[stem] == 1}
+
+    @cached_property
+    def _stems(self) -> dict[str, list[str]]:
+        """The names of securities, by their first letters."""
+        found = defaultdict[str, list[str]](list)
+        for stem in self._by_name:
+            found[stem[:_LETTERS_MIN]].append(stem)
+        return dict(found)
+
+    @property
+    def other(self) -> Role:
+        """The role of the institution's counterparties."""
+        return Role.INVESTOR if self.own.role is Role.BROKER else Role.BROKER
+
+    def party(self, text: str) -> str:
+        """Return the LEI of the counterparty that a code or a whole name identifies; empty for none."""
+        if text not in self._parties:
+            by_code = _only(one.lei for one in self.partners if text.upper() in _codes(one))
+            name = _without_legal_form(text)
+            by_name = _only(one.lei for one in self.partners if name == _without_legal_form(one.name))
+            self._parties[text] = by_code or by_name
+        return self._parties[text]
+
+    def similar_party(self, text: str) -> str:
+        """Return the only counterparty whose name resembles a text, for the person to confirm."""
+        short = _short(text)
+        names = ((one.lei, _short(one.name)) for one in self.partners)
+        return _only(
+            lei
+            for lei, name in names
+            if min(len(short), len(name)) >= _LETTERS_MIN and (short in name or name in short)
+        )
+
+    def is_own_name(self, text: str) -> bool:
+        """Tell whether a text names the institution itself."""
+        return text in _codes(self.own) or _without_legal_form(text) == _without_legal_form(self.own.name)
+
+    def security(self, text: str) -> str:
+        """Return the ISIN that a code, a code with a name, or a name identifies; empty for none."""
+        return self.split_security(text)[0]
+
+    def split_security(self, text: str) -> tuple[str, str]:
+        """Return the ISIN that a cell identifies, and the name that stands beside its code."""
+        whole = self._securities.get(restore_code(text).upper()) or self._by_name.get(_stem(text))
+        if whole is not None:
+            return whole.isin, ""
+        plain = unicodedata.normalize("NFKC", text)
+        for pattern in _CODE_AND_NAME:
+            if (found := pattern.fullmatch(plain)) and (one := self._securities.get(found["code"].upper())):
+                name = found["name"] or ""
+                return one.isin, "" if _VENDOR_SUFFIX.fullmatch(name) else name
+        return "", ""
+
+    def compare_name(self, name: str, isin: str) -> NameCheck:
+        """Compare a security's name in a file with the master data of the security that its code names."""
+        stated, own = _stem(name), _stem(self._securities[isin].name)
+        if stated == own or self.security(name) == isin:
+            return NameCheck.AGREES
+        if self.security(name):
+            return NameCheck.OTHER_SECURITY
+        if _is_abbreviation(stated, own):
+            return NameCheck.AGREES
+        if any(_is_abbreviation(stated, other) for other in self._stems.get(stated[:_LETTERS_MIN], ())):
+            return NameCheck.OTHER_SECURITY
+        return NameCheck.DIFFERS if own and stated.isascii() == own.isascii() else NameCheck.UNKNOWN
+
+    def describe_security(self, isin: str) -> str:
+        """Return a security's code and name."""
+        one = self._securities.get(isin)
+        return f"{one.japan_code or one.isin} {one.name}".strip() if one is not None else isin
+
+    def fund(self, text: str) -> str:
+        """Return the code by which a text names a fund that the institution trades for; empty for none."""
+        if text not in self._funds:
+            investors = self.partners if self.own.role is Role.BROKER else (self.own,)
+            account = try_validate(FundAccount, {"code": text.strip()})
+            is_known = account and any(self.directory.fund(one.lei, account) for one in investors)
+            self._funds[text] = text.strip() if is_known else ""
+        return self._funds[text]
+
+    def own_fund(self, text: str) -> str:
+        """Return the ledger's code for one of the institution's own funds; empty for none."""
+        account = try_validate(FundAccount, {"code": text.strip()})
+        found = self.directory.fund(self.own.lei, account) if account else None
+        return found.code if found else ""
+
+
+def _codes(one: Institution) -> tuple[str, ...]:
+    return (one.lei, *([one.bic, one.bic[:8]] if one.bic else []), *(code.code for code in one.codes))
+
+
+def _only(found: Iterable[str]) -> str:
+    """Return the single distinct value; empty if there are none or several."""
+    names = set(found)
+    return names.pop() if len(names) == 1 else ""
+
+
+def _plain(name: str) -> str:
+    """A name without marks, and differences of width and letter case."""
+    return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
+
+
+def _without_legal_form(name: str) -> str:
+    return _plain(_LEGAL_FORM.sub(" ", unicodedata.normalize("NFKC", name)))
+
+
+def _short(name: str) -> str:
+    """Return the part of a firm's name that other firms do not have."""
+    return _without_legal_form(_TRADE_OF_FIRM.sub(" ", unicodedata.normalize("NFKC", name)))
+
+
+def _stem(name: str) -> str:
+    """Return a security's name without the endings that people abbreviate or leave out."""
+    return _without_legal_form(_GROUP.sub("", unicodedata.normalize("NFKC", name).strip()))
+
+
+def _is_abbreviation(one: str, other: str) -> bool:
+    return min(len(one), len(other)) >= _LETTERS_MIN and (one.startswith(other) or other.startswith(one))

@@ -1,0 +1,72 @@
+"""The meanings that a column of an upload can have.
+
+Most are the names of node.onboarding.mapping_tools.column_names.
+"""
+
+import re
+from typing import Final
+
+from node.onboarding.mapping_tools.column_guess import (
+    ACTION,
+    BUY,
+    COUNTERPARTY,
+    CURRENCY,
+    EARLIER,
+    FUND,
+    SECURITY,
+    SELL,
+)
+
+IGNORED: Final = "ignored"
+REFERENCE: Final = "reference"
+ORDER: Final = "links[kind=client_order]/value"
+SIDE: Final = "terms/side"
+SECURITY_NAME: Final = "security_name"
+TRADE_DATE: Final = "terms/trade_date"
+SETTLEMENT_DATE: Final = "terms/settlement_date"
+VENUE: Final = "terms/venue"
+PRICE: Final = "block/price"
+BLOCK_QUANTITY: Final = "block/quantity"
+REMARKS: Final = "remarks"
+ACCOUNT: Final = f"{FUND}account/code"
+ALLOCATION_ID: Final = f"{FUND}reference"
+QUANTITY: Final = f"{FUND}quantity"
+GROSS: Final = f"{FUND}gross"
+COMMISSION: Final = f"{FUND}commission"
+TAX: Final = f"{FUND}consumption_tax"
+ACCRUED: Final = f"{FUND}accrued"
+NET: Final = f"{FUND}net"
+FEES: Final = {
+    f"{FUND}fees[kind={kind}]": kind for kind in ("exchange", "stamp", "levy", "transaction_tax", "other")
+}
+QUANTITY_OF: Final = "quantity of "
+"""Followed by a fund's code, it means a column with that fund's quantities."""
+
+CHARGES: Final = (COMMISSION, TAX, *FEES)
+AMOUNTS: Final = (GROSS, *CHARGES, ACCRUED, NET)
+OF_TRADE: Final = (
+    *(REFERENCE, ACTION, EARLIER, ORDER, COUNTERPARTY, TRADE_DATE, SETTLEMENT_DATE, SIDE, SECURITY),
+    *(SECURITY_NAME, VENUE, BLOCK_QUANTITY, PRICE, CURRENCY),
+)
+"""The meanings in which all rows of one trade agree."""
+MEANINGS: Final = (IGNORED, *OF_TRADE, ACCOUNT, ALLOCATION_ID, QUANTITY, *AMOUNTS, REMARKS)
+REPEATABLE: Final = frozenset((IGNORED, SECURITY, SECURITY_NAME, REMARKS, *FEES))
+"""The meanings that several columns can have."""
+SIDES: Final = {**dict.fromkeys(BUY, "buy"), **dict.fromkeys(SELL, "sell")}
+"""The words for the sides, in capitals."""
+OPPOSITE: Final = {"buy": "sell", "sell": "buy"}
+
+
+def is_quantity(meaning: str) -> bool:
+    """Tell whether a column holds quantities, of funds or of the block."""
+    return meaning in (QUANTITY, BLOCK_QUANTITY) or meaning.startswith(QUANTITY_OF)
+
+
+def is_numeric(meaning: str) -> bool:
+    """Tell whether a column holds quantities, prices or amounts."""
+    return is_quantity(meaning) or meaning == PRICE or meaning in AMOUNTS
+
+
+def label_of(meaning: str) -> str:
+    """Return the key of a meaning's label in the page's words."""
+    return "means_" + re.sub(r"\W+", "_", meaning).strip("_")

@@ -1,0 +1,80 @@
+"""Warns of trades that are possible and unlikely. The warnings use only what the firm itself may read."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import date, timedelta
+from decimal import Decimal
+from statistics import median_low
+from typing import Final
+
+from canonical.amounts import Price
+from canonical.calendar import Calendar, calendar_named
+from canonical.market import market_for
+from canonical.message import Role
+from node.consortium.network.network_file import Network
+from node.reporting.trade_index.trades import IndexedTrade
+from node.web.uploads.findings import Finding
+from node.web.uploads.summary import UploadedTrade
+
+RECENT_DAYS: Final = 30
+RECENT_TRADES_MAX: Final = 5_000
+PRICE_DEVIATION_MAX: Final = Decimal("0.2")
+_COMPARED_MAX: Final = 9  # the latest trades in a security
+_SATURDAY: Final = 5
+
+RecentTrades = Mapping[str, Sequence[IndexedTrade]]
+"""The firm's own trades by ISIN, the latest first."""
+
+
+def collect_trades(trades: Iterable[IndexedTrade], role: Role) -> RecentTrades:
+    """Collect the trades that the firm has reported itself, and that are not cancelled."""
+    found = defaultdict[str, list[IndexedTrade]](list)
+    for trade in trades:
+        if trade.isin and role in trade.spoke and trade.status not in ("CANC", "CANA"):
+            found[trade.isin].append(trade)
+    return found
+
+
+def find_duplicate(trade: UploadedTrade, recent: RecentTrades) -> Iterator[Finding]:
+    """Warn if a new trade has the day, counterparty, security, side and quantity of one that was sent."""
+    terms = trade.terms
+    for one in recent.get(terms.instrument.isin or "", ()):
+        is_alike = (one.trade_date, one.side, one.quantity) == (terms.trade_date, terms.side, trade.quantity)
+        if is_alike and trade.counterparty in (one.broker, one.investor):
+            yield Finding("possible_duplicate", values={"price": one.price})
+            return
+
+
+def find_warnings(
+    trade: UploadedTrade, network: Network, own: str, recent: RecentTrades, today: date
+) -> Iterator[Finding]:
+    """Yield a warning for a fraction of a share, a day that is no business day, and an unusual price."""
+    quantities = (trade.quantity, *(fund.quantity for fund in trade.funds))
+    if fraction := next((one for one in quantities if one % 1), None):
+        yield Finding("fraction", values={"quantity": fraction})
+    calendar = _calendar_of(trade, network, own)
+    for name in ("trade_date", "settlement_date"):
+        day: date = getattr(trade.terms, name)
+        is_known = calendar is not None and calendar.covers(day)
+        if not calendar.is_open(day) if calendar and is_known else day.weekday() >= _SATURDAY:
+            yield Finding(f"{name}_closed", values={"day": day})
+    if trade.terms.trade_date > today + timedelta(days=1):  # another market's day may have begun
+        yield Finding("future", values={"day": trade.terms.trade_date})
+    latest = recent.get(trade.terms.instrument.isin or "", ())[:_COMPARED_MAX]
+    yield from _compare_price(trade.price, [(one.price, one.currency or "") for one in latest if one.price])
+
+
+def _calendar_of(trade: UploadedTrade, network: Network, own: str) -> Calendar | None:
+    market = market_for(network.markets, trade.terms.instrument.isin or "", trade.terms.trade_date)
+    rules = network.rules.get((own, trade.counterparty)) or network.rules[trade.counterparty, own]
+    return calendar_named(network.calendars, market.calendar if market else rules.settlement.calendar)
+
+
+def _compare_price(price: Price, recent: Sequence[tuple[Decimal, str]]) -> Iterator[Finding]:
+    comparable = [value for value, currency in recent if currency == price.currency]
+    if comparable:
+        usual = median_low(comparable)
+        if abs(price.value - usual) > usual * PRICE_DEVIATION_MAX:
+            yield Finding("unusual_price", values={"price": price.value, "usual": usual})
+    elif recent:
+        yield Finding("unusual_currency", values={"currency": price.currency, "usual": recent[0][1]})

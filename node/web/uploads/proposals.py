@@ -1,0 +1,229 @@
+"""Proposes a meaning for each column of a new layout, from its name, its values and the master data."""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from adapters.layout import SampleColumn
+from canonical.message import Role
+from node.onboarding.mapping_tools.column_guess import (
+    ACTION,
+    COUNTERPARTY,
+    FITS,
+    SECURITY,
+    guess_columns,
+    normalize_name,
+)
+from node.onboarding.mapping_tools.hints import find_hints, strip_hints
+from node.web.uploads.amounts import infer_amount_columns
+from node.web.uploads.master_data import MasterDataLookup
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    BLOCK_QUANTITY,
+    CHARGES,
+    FEES,
+    IGNORED,
+    MEANINGS,
+    PRICE,
+    QUANTITY,
+    QUANTITY_OF,
+    REFERENCE,
+    SECURITY_NAME,
+    SIDE,
+    SIDES,
+    VENUE,
+    is_numeric,
+    is_quantity,
+)
+from node.web.uploads.table import TableColumn
+from node.web.uploads.values import COMMA, POINT, looks_numeric, read_number_text
+
+_ISIN: Final = "terms/instrument/isin"
+_FEE_OF_KIND: Final = {kind: meaning for meaning, kind in FEES.items()}
+_NAMES: Final = {
+    SECURITY_NAME: (
+        "銘柄名 銘柄名称 銘柄略称 securityname securitydescription stockname instrumentname issuename "
+        "description name issuer company companyname wertpapiername bezeichnung"
+    ),
+    BLOCK_QUANTITY: "wholequantity",
+    REFERENCE: "number",
+    _FEE_OF_KIND["stamp"]: "印紙税 stamp stampduty stamptax sdrt",
+    _FEE_OF_KIND["levy"]: "賦課金 levy ptmlevy",
+    _FEE_OF_KIND["transaction_tax"]: "取引税 有価証券取引税 transactiontax ftt",
+}
+_TOTAL_NAMES: Final = ("合計", "総計", "計", "total", "sum", "grandtotal")
+_MONEY: Final = re.compile(
+    r"fee|charge|tax|duty|levy|cost|comm|amount|rebate|interest|料|費|税|金額|代金|利子", re.IGNORECASE
+)
+_CUMULATIVE: Final = re.compile(r"\bcum|累計", re.IGNORECASE)
+_RATE: Final = re.compile(r"rate|率", re.IGNORECASE)
+_COUNTER_SLACK: Final = 50  # by which the row numbers of a file may exceed its rows
+
+
+def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) -> dict[int, str]:
+    """Return a meaning for each column, by its index; an empty one where the person has to choose."""
+    named = [SampleColumn(str(one.index), _best_name(one), _with_points(one.values)) for one in columns]
+    found = dict(_by_own_names(named, known))
+    rest = [one for one in named if one.place not in found]
+    by_name = {
+        guess.column.place: _meaning(guess.to, known)
+        for guess in guess_columns([replace(one, values=()) for one in rest])
+        if guess.is_sure
+    }
+    found |= dict(_by_master_data(rest, by_name, known))
+    for column in rest:
+        meaning = by_name.get(column.place)
+        is_free = meaning == SECURITY or meaning not in found.values()
+        if meaning and is_free and column.place not in found and _fits(column, meaning):
+            found[column.place] = meaning
+    found |= dict(_by_values([one for one in named if one.place not in by_name], named, found, known))
+    _settle_quantities(found)
+    has_fund_columns = any(meaning.startswith(QUANTITY_OF) for meaning in found.values())
+    return {
+        int(one.place): found.get(one.place)
+        or ("" if _may_matter(one, has_fund_columns=has_fund_columns) else IGNORED)
+        for one in named
+    }
+
+
+def _best_name(column: TableColumn) -> str:
+    """Choose among the cells of a header with several rows: joined, else the lowest that is known."""
+    names = ("".join(column.names), *reversed(column.names))
+    if len(column.names) <= 1:
+        return names[0]
+    known = (
+        name
+        for name in names
+        if _own_meaning(name) or any(g.is_sure for g in guess_columns([SampleColumn("", name, ())]))
+    )
+    return next(known, column.names[-1])
+
+
+def _with_points(values: Sequence[str]) -> tuple[str, ...]:
+    """Rewrite numbers that only a decimal comma or a currency mark makes sense of, for the guessing."""
+    numbers = (read_number_text(value, POINT) or read_number_text(value, COMMA) for value in values)
+    return tuple(
+        str(number.value) if number and not value.isdecimal() else value
+        for value, number in zip(values, numbers, strict=True)
+    )
+
+
+def _own_meaning(name: str) -> str:
+    bare = normalize_name(strip_hints(name))
+    return next((meaning for meaning, names in _NAMES.items() if bare in names.split()), "")
+
+
+def _by_own_names(columns: Sequence[SampleColumn], known: MasterDataLookup) -> Iterator[tuple[str, str]]:
+    """Recognise columns that only uploads have: one for each fund, and those that are cross-checked."""
+    funds = {one.place: code for one in columns if (code := _fund_named(one, known))}
+    yield from ((place, QUANTITY_OF + code) for place, code in funds.items())
+    for column in columns:
+        meaning = _own_meaning(column.name)
+        if funds and normalize_name(column.name) in _TOTAL_NAMES:
+            meaning = BLOCK_QUANTITY
+        if meaning and _fits(column, meaning) and column.place not in funds:
+            yield column.place, meaning
+
+
+def _fund_named(column: SampleColumn, known: MasterDataLookup) -> str:
+    if known.own.role is not Role.INVESTOR or not _mostly(column, looks_numeric):
+        return ""
+    return next(filter(None, map(known.own_fund, (column.name, *re.split(r"[\s()（）]", column.name)))), "")
+
+
+def _meaning(guess: str, known: MasterDataLookup) -> str:
+    """Translate a meaning of node.onboarding.mapping_tools. The firm's own role is no counterparty."""
+    meaning = {known.other.value: COUNTERPARTY, _ISIN: SECURITY}.get(guess, guess)
+    return meaning if meaning in MEANINGS else IGNORED
+
+
+def _by_master_data(
+    columns: Sequence[SampleColumn], by_name: dict[str, str], known: MasterDataLookup
+) -> Iterator[tuple[str, str]]:
+    """Recognise columns whose values are sides, or known funds, counterparties or securities."""
+    tests: dict[str, Callable[[str], object]] = {
+        SIDE: lambda text: text.upper() in SIDES,
+        ACCOUNT: known.fund,
+        COUNTERPARTY: known.party,
+        SECURITY: known.security,
+    }
+    for meaning, test in tests.items():
+        fitting = [one for one in columns if _mostly(one, test)]
+        chosen = [one for one in fitting if by_name.get(one.place) == meaning]
+        unnamed = [one for one in fitting if one.place not in by_name]
+        if not chosen and (meaning == SIDE or meaning not in by_name.values()):
+            chosen = unnamed[:1]
+        chosen = chosen if meaning == SECURITY else chosen[:1]
+        yield from ((one.place, meaning) for one in chosen)
+
+
+def _by_values(
+    free: Sequence[SampleColumn],
+    every: Sequence[SampleColumn],
+    found: dict[str, str],
+    known: MasterDataLookup,
+) -> Iterator[tuple[str, str]]:
+    """Guess the remaining columns by similar names, by their values, and by how the amounts add up."""
+    free = [one for one in free if one.place not in found]
+    taken = {found[one.place]: one for one in every if one.place in found}
+    for guess in guess_columns([*(one for one in taken.values() if one.name), *free]):
+        meaning = _meaning(guess.to, known)
+        is_open = guess.column in free and meaning not in (*taken, ACTION, REFERENCE, IGNORED)
+        rivals = [one for one in free if meaning == PRICE and _is_like_price(one)]
+        if is_open and len(rivals) <= 1 and _fits(guess.column, meaning):
+            taken[meaning] = guess.column
+            yield guess.column.place, meaning
+    summed = infer_amount_columns([one for one in free if one not in taken.values()], taken)
+    yield from ((column.place, meaning) for meaning, column in summed.items())
+
+
+def _is_like_price(column: SampleColumn) -> bool:
+    return any(guess.to == PRICE for guess in guess_columns([column]))
+
+
+def _fits(column: SampleColumn, meaning: str) -> bool:
+    """Tell whether the values allow a meaning. Odd cells are marked later, so most of them are enough."""
+    if meaning == REFERENCE:
+        return not _is_row_counter(column)
+    if meaning in CHARGES and find_hints(column.name).is_percent:
+        return False
+    if is_quantity(meaning) and _CUMULATIVE.search(column.name):
+        return False
+    if meaning == VENUE:
+        return _mostly(column, FITS[VENUE])
+    if meaning == SECURITY_NAME:
+        return not _mostly(column, looks_numeric)
+    return not is_numeric(meaning) or len(column.values) == 1 or _mostly(column, looks_numeric)
+
+
+def _is_row_counter(column: SampleColumn) -> bool:
+    """Tell whether a column counts 1, 2, 3. The next file has the same numbers for other trades."""
+    limit = len(column.values) + _COUNTER_SLACK
+    numbers = [read_number_text(value, POINT) for value in column.values if value]
+    return all(number is not None and number.value <= limit for number in numbers)
+
+
+def _mostly(column: SampleColumn, test: Callable[[str], object]) -> bool:
+    values = set(filter(None, column.values))
+    return 2 * sum(bool(test(value)) for value in values) >= len(values) > 0
+
+
+def _settle_quantities(found: dict[str, str]) -> None:
+    """Decide whether a lone quantity column is about funds or about the block."""
+    meanings = set(found.values())
+    if any(meaning.startswith(QUANTITY_OF) for meaning in meanings):
+        old, new = QUANTITY, IGNORED if BLOCK_QUANTITY in meanings else BLOCK_QUANTITY
+    elif ACCOUNT in meanings and QUANTITY not in meanings:
+        old, new = BLOCK_QUANTITY, QUANTITY
+    else:
+        return
+    found.update({place: new for place, meaning in found.items() if meaning == old})
+
+
+def _may_matter(column: SampleColumn, *, has_fund_columns: bool) -> bool:
+    """Tell whether an unknown column could hold money or a fund's quantity, so that nothing is proposed."""
+    if not _mostly(column, looks_numeric) or (_is_row_counter(column) and not _MONEY.search(column.name)):
+        return False
+    is_rate = find_hints(column.name).is_percent or _RATE.search(column.name)
+    return has_fund_columns or not column.name or bool(_MONEY.search(column.name) and not is_rate)

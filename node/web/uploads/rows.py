@@ -1,0 +1,235 @@
+"""Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
+
+from dataclasses import dataclass, field
+from decimal import Decimal
+from functools import cached_property
+from typing import Any, Final
+
+from adapters.formats.delimited.grid import GridCell, GridRow
+from adapters.layout import SampleColumn
+from adapters.mapping.human_input import normalize_code, parse_market_code
+from canonical.problems import shortened
+from node.onboarding.mapping_tools.action_codes import infer_action_codes
+from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
+from node.onboarding.mapping_tools.hints import find_cancel_word, find_format_hints, is_ordinary_status
+from node.web.uploads.currencies import currency_of
+from node.web.uploads.findings import Finding
+from node.web.uploads.layout import Layout
+from node.web.uploads.master_data import NameCheck
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    ALLOCATION_ID,
+    AMOUNTS,
+    BLOCK_QUANTITY,
+    FEES,
+    OPPOSITE,
+    ORDER,
+    PRICE,
+    QUANTITY,
+    REFERENCE,
+    REMARKS,
+    SECURITY_NAME,
+    SETTLEMENT_DATE,
+    SIDE,
+    SIDES,
+    TRADE_DATE,
+    VENUE,
+    is_numeric,
+    is_quantity,
+)
+from node.web.uploads.questions import Question, options_of
+from node.web.uploads.terms import FileTerms
+from node.web.uploads.unread import AMEND, CANCEL, SKIP, check_unread_cells
+from node.web.uploads.values import is_blank, read_number
+
+NEW: Final = "new"
+_ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
+_VENUES: Final = {
+    "東証": "XTKS",
+    "東京": "XTKS",
+    "TSE": "XTKS",
+    "名証": "XNGO",
+    "福証": "XFKA",
+    "札証": "XSAP",
+}
+
+
+@dataclass(slots=True)
+class Row:
+    """A trade row. values: by meaning; an empty or unreadable cell has none. Amounts keep their sign."""
+
+    source: GridRow
+    values: dict[str, Any] = field(default_factory=dict)
+    errors: list[Finding] = field(default_factory=list)
+
+    @property
+    def line(self) -> int:
+        """The number of the row in the file."""
+        return self.source.line
+
+
+class RowReader:
+    """Reads rows by one layout."""
+
+    def __init__(self, layout: Layout) -> None:
+        self._layout, self._known, self._form = layout, layout.known, layout.form
+        self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus))
+
+    def read(self, source: GridRow, action: str = "") -> Row:
+        """Read one row. action: AMEND or CANCEL, where the person has said so of it."""
+        row = Row(source)
+        for index, meaning in self._layout.meanings.items():
+            if (value := self._read_cell(row, index, meaning)) is not None:
+                repeats = meaning in row.values and meaning in FEES
+                row.values[meaning] = row.values[meaning] + value if repeats else value
+        self._read_security(row)
+        remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
+        row.values[REMARKS] = " ".join(filter(None, remarks))
+        row.values[ACTION] = action or row.values.get(ACTION, NEW)
+        self._apply_signs(row)
+        row.errors += self._terms.apply(row.line, row.values)
+        if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
+            row.values[QUANTITY] = row.values[BLOCK_QUANTITY]
+        currency = currency_of(self._layout, source, row.values.get(SECURITY, ""))
+        if isinstance(currency, Finding):
+            row.errors.append(currency)
+        elif currency:
+            row.values[CURRENCY] = currency
+        row.errors += check_unread_cells(self._layout, source, row.values)
+        return row
+
+    def _read_cell(self, row: Row, index: int, meaning: str) -> object:
+        cell = row.source.cells[index]
+        if is_numeric(meaning):
+            return self._read_number(row, index, meaning)
+        if is_blank(cell.text) or meaning not in (*self._readers, REFERENCE, EARLIER, ORDER, ALLOCATION_ID):
+            return None
+        code, read = self._readers.get(meaning, ("", str))
+        value = read(cell.text) if not cell.error else None
+        if not value:
+            row.errors.append(Finding("unreliable" if cell.error else code, row.line, index))
+        return value or None
+
+    @cached_property
+    def _readers(self) -> dict[str, tuple[str, Any]]:
+        """By meaning: the code of the error, and the function that reads a cell's text."""
+        return {
+            TRADE_DATE: ("bad_date", self._layout.read_date),
+            SETTLEMENT_DATE: ("bad_date", self._layout.read_date),
+            SIDE: ("bad_side", self._read_side),
+            ACTION: ("bad_action", self._read_action),
+            COUNTERPARTY: ("unknown_counterparty", self._terms.read_counterparty),
+            ACCOUNT: ("unknown_fund", self._known.fund),
+            VENUE: (
+                "unknown_venue",
+                lambda text: _VENUES.get(text) or parse_market_code(normalize_code(text)),
+            ),
+        }
+
+    def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
+        cell = row.source.cells[index]
+        unit = self._layout.unit(index)
+        if is_blank(cell.text):
+            return Decimal(0) if cell.text and meaning in AMOUNTS else None
+        number = read_number(cell, self._layout.decimal_mark)
+        is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY)
+        if cell.error or number is None or (number.currency and is_quantity(meaning)):
+            code = "unreliable" if cell.error else "bad_number"
+        elif cell.merged_from and is_of_fund:
+            code = "merged_amount"
+        elif (number.is_percent or _shows_percent(cell)) and not (is_quantity(meaning) and is_of_fund):
+            code = "percentage"
+        else:
+            return number.value * unit
+        row.errors.append(Finding(code, row.line, index))
+        return None
+
+    def _read_side(self, text: str) -> str:
+        if side := SIDES.get(text.upper()):
+            return OPPOSITE[side] if self._layout.reverses_side else side
+        options = (*options_of("side", "buy", "sell"), *options_of("minus", SKIP))
+        answer = self._form.ask(Question("side_code", shortened(text), options, evidence=text))
+        return "" if answer == SKIP else answer
+
+    def _read_action(self, text: str) -> str:
+        if text.upper() in _ACTIONS:
+            return _ACTIONS[text.upper()]
+        codes = self._action_codes
+        is_cancel = text in codes.cancel or find_cancel_word(text)
+        is_new = len(text) == 1 or is_ordinary_status(text)
+        proposed = CANCEL if is_cancel else AMEND if text in codes.amend else NEW if is_new else ""
+        options = options_of("action", NEW, AMEND, CANCEL)
+        return self._form.ask(
+            Question("action_code", shortened(text), options, proposed=proposed, evidence=text)
+        )
+
+    @cached_property
+    def _action_codes(self) -> Any:
+        [column] = (one for one in self._layout.table.columns if one.index == self._layout.column(ACTION))
+        return infer_action_codes(SampleColumn("", column.name, column.values))
+
+    def _read_security(self, row: Row) -> None:
+        """Identify the security by the first code, and check every other code and name against it."""
+        columns, cells = self._layout.columns, row.source.cells
+        codes = [index for index in columns.get(SECURITY, ()) if not is_blank(cells[index].text)]
+        names = [(index, cells[index].text) for index in columns.get(SECURITY_NAME, ()) if cells[index].text]
+        if not codes and names:
+            codes = [names.pop(0)[0]]
+        for index in codes:
+            isin, name = self._known.split_security(cells[index].text)
+            names += [(index, name)] if name else []
+            if not isin:
+                row.errors.append(Finding("unknown_security", row.line, index))
+            elif row.values.setdefault(SECURITY, isin) != isin:
+                row.errors.append(self._security_finding("other_security", row, index))
+        for index, name in names if SECURITY in row.values else ():
+            check = self._known.compare_name(name, row.values[SECURITY])
+            if check is NameCheck.OTHER_SECURITY:
+                row.errors.append(self._security_finding("other_security", row, index))
+            elif check is NameCheck.DIFFERS or (check is NameCheck.UNKNOWN and len(codes) == 1):
+                self._confirm_name(row, index, name)  # two codes that agree need no name to confirm them
+
+    def _confirm_name(self, row: Row, index: int, name: str) -> None:
+        """Ask once whether an unfamiliar name belongs to the security of its code."""
+        security = self._known.describe_security(row.values[SECURITY])
+        subject, options = f"{shortened(name)} = {security}", options_of("name", "same", "other")
+        if self._form.ask(Question("security_name", subject, options)) == "other":
+            row.errors.append(self._security_finding("other_security", row, index))
+
+    def _security_finding(self, code: str, row: Row, index: int) -> Finding:
+        return Finding(
+            code, row.line, index, {"security": self._known.describe_security(row.values[SECURITY])}
+        )
+
+    @cached_property
+    def _side_of_minus(self) -> str:
+        """The side that a negative quantity means; empty where the layout has no such quantities."""
+        layout = self._layout
+        columns = [index for index, meaning in layout.meanings.items() if is_quantity(meaning)]
+        cells = (row.cells[index] for row in layout.table.trade_rows for index in columns)
+        numbers = ((cell.text, read_number(cell, layout.decimal_mark)) for cell in cells)
+        example = next((text for text, number in numbers if number and number.value < 0), "")
+        question = Question("minus", "", options_of("minus", "sell", "buy", SKIP), example=example)
+        if not example and (SIDE in layout.columns or not self._form.known_answer(question)):
+            return ""
+        answer = self._form.ask(question) or "sell"
+        return "" if answer == SKIP else answer
+
+    def _apply_signs(self, row: Row) -> None:
+        """Take the side from the sign of the quantities, or check it against them, and drop the signs."""
+        minus = self._side_of_minus
+        for index, meaning in self._layout.meanings.items():
+            if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
+                continue
+            row.values[meaning] = abs(quantity)
+            side = minus if quantity < 0 else OPPOSITE.get(minus)
+            if row.values[ACTION] == CANCEL and SIDE in row.values:
+                continue
+            if not minus and quantity < 0:
+                row.errors.append(Finding("negative", row.line, index))
+            elif minus and row.values.setdefault(SIDE, side) != side:
+                row.errors.append(Finding("sign_of_side", row.line, index))
+
+
+def _shows_percent(cell: GridCell) -> bool:
+    return bool(cell.number_format) and find_format_hints(cell.number_format).is_percent

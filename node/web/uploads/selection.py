@@ -1,0 +1,161 @@
+"""Selects the rows of an upload that are trades. A row is left out only after the person has agreed."""
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from adapters.formats.delimited.grid import GridCell, GridRow
+from canonical.problems import shortened
+from node.onboarding.mapping_tools.column_guess import ACTION, SECURITY
+from node.onboarding.mapping_tools.hints import find_cancel_word, find_status_word
+from node.web.uploads.findings import Finding
+from node.web.uploads.layout import Layout
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    IGNORED,
+    OF_TRADE,
+    PRICE,
+    REFERENCE,
+    SECURITY_NAME,
+    SIDE,
+    is_numeric,
+)
+from node.web.uploads.notes import read_notes
+from node.web.uploads.questions import Question, Scope, options_of
+from node.web.uploads.table import TOTAL_FILLED_MAX, RowKind, has_total_label, is_ditto, texts_of
+from node.web.uploads.unread import AMEND, CANCEL, SEND, SKIP, ask_about_status
+
+_EXAMPLE_CHARACTERS: Final = 120
+
+
+@dataclass(slots=True)
+class Selection:
+    """The rows below the header, sorted by what is done with them.
+
+    trades: with ditto marks and continued cells filled in. actions: AMEND or CANCEL, by line.
+    skipped: trade rows that the person has left out.
+    """
+
+    trades: list[GridRow] = field(default_factory=list)
+    totals: list[GridRow] = field(default_factory=list)
+    skipped: list[GridRow] = field(default_factory=list)
+    actions: dict[int, str] = field(default_factory=dict)
+    findings: list[Finding] = field(default_factory=list)
+
+
+def select_rows(layout: Layout) -> Selection:
+    """Sort the rows, and ask about each that is hidden, marked as void or no trade."""
+    found, above = Selection(), None
+    for_all = _ask_about_file(layout)
+    for kind, row in layout.table.body:
+        if kind is RowKind.NOTE:
+            found.findings += _check_note(layout, row)
+        elif kind is RowKind.TOTAL or (kind is RowKind.TRADE and _is_unlabelled_total(layout, row)):
+            found.totals.append(row)
+        elif kind is RowKind.TRADE:
+            above = _fill_in(layout, row, above)
+            decision = _ask_about_row(layout, above, row) or ask_about_status(layout, above)
+            decision = for_all if decision == SEND else decision
+            (found.skipped if decision == SKIP else found.trades).append(above)
+            if decision in (AMEND, CANCEL):
+                found.actions[row.line] = decision
+    return found
+
+
+def _ask_about_file(layout: Layout) -> str:
+    """Ask about other sheets, and about a word such as 取消 outside the table; return what all rows do."""
+    grid, decision = layout.table.grid, SEND
+    if grid.other_sheets:
+        names, options = shortened(", ".join(grid.other_sheets)), options_of("sheets", SKIP)
+        layout.form.ask(Question("sheets", names, options, example=grid.sheet))
+    for note in layout.notes:
+        if note.cancel_word or find_status_word(note.text):
+            options = options_of("status", SEND, AMEND, CANCEL)
+            answer = layout.form.ask(Question("title_status", _pattern(note.text), options))
+            decision = answer if answer in (AMEND, CANCEL) else decision
+    return decision
+
+
+def _check_note(layout: Layout, row: GridRow) -> Iterator[Finding]:
+    """Ask about text between the trades, and about a short last row, which may be a trade cut off."""
+    [note] = read_notes([row])
+    is_inside = row.line < layout.table.trade_rows[-1].line
+    has_figures = any(
+        is_numeric(meaning) or meaning in (SECURITY, REFERENCE)
+        for index, meaning in layout.meanings.items()
+        if re.search(r"\d", row.cells[index].text) and not row.cells[index].merged_from
+    )
+    if is_inside and (note.states_terms or any(map(layout.known.fund, note.codes))):
+        yield Finding("terms_between_rows", row.line)
+    elif is_inside or (
+        note.count is None
+        and not note.totals
+        and (has_figures or len(texts_of(row)) > len(layout.meanings) / 2)
+    ):
+        layout.form.ask(Question("note", _pattern(note.text), options_of("note", SKIP), example=_show(row)))
+
+
+def _pattern(text: str) -> str:
+    """Mask the digits, so that the same sentence with another date is not asked about again."""
+    return shortened(re.sub(r"\d+", "#", text.replace("\t", " ")))
+
+
+def _is_unlabelled_total(layout: Layout, row: GridRow) -> bool:
+    cells = ((meaning, row.cells[index]) for index, meaning in layout.meanings.items())
+    filled = {meaning for meaning, cell in cells if cell.text and not cell.merged_from} - {IGNORED}
+    if not filled or PRICE in filled or not all(map(is_numeric, filled)):
+        return False
+    question = Question("bare_total", "", options_of("bare_total", "total", "trade"), example=_show(row))
+    return layout.form.ask(question) != "trade"
+
+
+def _fill_in(layout: Layout, row: GridRow, above: GridRow | None) -> GridRow:
+    """Resolve ditto marks, and repeat a trade's cells in a row that only adds a fund to it."""
+    cells = [GridCell() if cell.merged_from == "left" else cell for cell in row.cells]
+    if above is not None:
+        cells = [
+            upper if is_ditto(cell.text) else cell for cell, upper in zip(cells, above.cells, strict=True)
+        ]
+        if _continues(layout, cells, above):
+            for index, meaning in layout.meanings.items():
+                if meaning in OF_TRADE and not cells[index].text:
+                    cells[index] = replace(above.cells[index], is_struck=False)
+    return replace(row, cells=tuple(cells))
+
+
+def _continues(layout: Layout, cells: list[GridCell], above: GridRow) -> bool:
+    """Tell whether a row names a fund and no security, and contradicts nothing in the row above."""
+    account = layout.column(ACCOUNT)
+    if account is None or not cells[account].text:
+        return False
+    meanings = layout.meanings.items()
+    names_trade = any(cells[i].text for i, meaning in meanings if meaning in (SECURITY, SECURITY_NAME, SIDE))
+    has_number = any(cells[i].text for i, meaning in meanings if meaning == REFERENCE)
+    agrees = all(cells[i].text in ("", above.cells[i].text) for i, meaning in meanings if meaning in OF_TRADE)
+    return agrees and (has_number or not names_trade)
+
+
+def _ask_about_row(layout: Layout, filled: GridRow, row: GridRow) -> str:
+    """Ask about a row that may not be meant as a new trade; return the answer, or nothing if it is plain."""
+    cells = [cell for index, cell in enumerate(row.cells) if layout.meanings.get(index) != ACTION]
+    word = next(filter(None, (find_cancel_word(cell.text) for cell in cells if cell.text)), "")
+    is_struck = any(cell.is_struck and cell.text for cell in row.cells)
+    is_sparse = len(texts_of(row)) <= len(layout.meanings) * TOTAL_FILLED_MAX
+    if word:
+        topic, options = "row_void", options_of("row", SKIP, CANCEL, SEND)
+    elif is_struck:
+        topic, options = "row_struck", options_of("row", SKIP, CANCEL, SEND)
+    elif row.is_hidden:
+        topic, options = "row_hidden", options_of("row", SKIP, SEND)
+    elif is_sparse and has_total_label(row):
+        topic, options = "row_total", options_of("row", SKIP, SEND)
+    else:
+        return ""
+    example = f"{word}: {_show(filled)}" if word else _show(filled)
+    return layout.form.ask(Question(topic, str(row.line), options, Scope.FILE, example=example)) or SKIP
+
+
+def _show(row: GridRow) -> str:
+    text = " · ".join(cell.text for cell in row.cells if cell.text and cell.merged_from != "left")
+    return text if len(text) <= _EXAMPLE_CHARACTERS else f"{text[:_EXAMPLE_CHARACTERS]}…"

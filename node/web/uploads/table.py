@@ -1,0 +1,228 @@
+"""Finds the table in an uploaded file: its header rows, trade rows and totals, and the text around them."""
+
+import hashlib
+import re
+import unicodedata
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cached_property
+from string import ascii_uppercase
+from typing import Final
+
+from adapters.formats.delimited.grid import Grid, GridCell, GridRow
+from adapters.layout import SampleColumn
+from node.onboarding.mapping_tools.column_guess import guess_columns, is_date
+from node.web.uploads.values import is_blank, looks_numeric
+
+_HEADER_ROWS_MAX: Final = 50  # rows that are searched for the header
+_HEADER_HEIGHT_MAX: Final = 3
+_NAMES_MIN: Final = 2
+_FILLED_MIN: Final = 0.6  # of the columns: a title fills fewer
+TOTAL_FILLED_MAX: Final = 0.85  # of the fullest row: a total leaves cells empty
+_NOTE_CELLS_MAX: Final = 2
+_TOTAL: Final = re.compile(
+    r".{0,20}(?:合 *計|小 *計|総 *計|中計)(?:額|数量|株数|金額)?:?|(?:.{1,20}[ 付買売)])?計"
+    r"|(?:grand |sub-? ?)?(?:totals?|sum|summe|gesamt|zwischensumme)(?:[: ].{0,20})?|.{1,20} (?:sub)?total:?",
+    re.IGNORECASE,
+)
+_DITTO: Final = frozenset(("〃", "″", "′′", '"', "''", "同上", "同", "々", "ditto", "do."))
+
+
+class RowKind(StrEnum):
+    """The role of a row below the header."""
+
+    TRADE = "trade"
+    TOTAL = "total"
+    NOTE = "note"
+    HEADER = "header"  # the header again, as on a new page
+
+
+@dataclass(frozen=True, slots=True)
+class TableColumn:
+    """A column. index: from 0. names: its header cells, top down. values: those of the trade rows."""
+
+    index: int
+    names: tuple[str, ...]
+    values: tuple[str, ...]
+
+    @property
+    def letter(self) -> str:
+        """The letter that a spreadsheet shows above it."""
+        return column_letter(self.index)
+
+    @property
+    def name(self) -> str:
+        """The header cells as one text."""
+        return " / ".join(self.names)
+
+
+@dataclass(frozen=True)
+class Table:
+    """A file's table. titles: the rows above the header. body: the rows below it, each with its role."""
+
+    grid: Grid
+    titles: tuple[GridRow, ...]
+    header: tuple[GridRow, ...]
+    body: tuple[tuple[RowKind, GridRow], ...]
+
+    @cached_property
+    def trade_rows(self) -> tuple[GridRow, ...]:
+        """The rows that look like trades."""
+        return tuple(row for kind, row in self.body if kind is RowKind.TRADE)
+
+    @cached_property
+    def rows_by_line(self) -> dict[int, GridRow]:
+        """All rows of the file."""
+        return {row.line: row for row in self.grid.rows}
+
+    @cached_property
+    def notes(self) -> tuple[GridRow, ...]:
+        """The rows of text above the header and below the last trade."""
+        end = self.trade_rows[-1].line
+        return (*self.titles, *(row for kind, row in self.body if kind is RowKind.NOTE and row.line > end))
+
+    @cached_property
+    def names(self) -> tuple[tuple[str, ...], ...]:
+        """The header cells of every column, empty ones too."""
+        return _names_of(self.header, len(self.trade_rows[0].cells))
+
+    @cached_property
+    def columns(self) -> tuple[TableColumn, ...]:
+        """The columns that have any value."""
+        every = (
+            TableColumn(index, names, tuple(_own_value(row.cells[index]) for row in self.trade_rows))
+            for index, names in enumerate(self.names)
+        )
+        return tuple(column for column in every if any(column.values))
+
+    @cached_property
+    def layout_id(self) -> str:
+        """A digest that files with the same header have in common; without a header, with like values."""
+        if self.header:
+            parts = [f"{index} {'/'.join(names)}" for index, names in enumerate(self.names) if names]
+        else:
+            parts = [f"{column.index} {_kind_of_values(column)}" for column in self.columns]
+        text = "\n".join(("2", self.grid.delimiter, *parts))
+        return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:16]
+
+
+def find_table(grid: Grid, is_fund: Callable[[str], object]) -> Table | None:
+    """Find the table; None where the file has no row that could be a trade."""
+    first, end = _find_header(grid.rows, is_fund)
+    header, below = grid.rows[first:end], grid.rows[end:]
+    fullest = max((len(texts_of(row)) for row in (*header, *below)), default=0)
+    repeated = {tuple(texts_of(row)) for row in header}
+    body = tuple(
+        (RowKind.HEADER if tuple(texts_of(row)) in repeated else _kind_of(row, fullest, is_fund), row)
+        for row in below
+    )
+    table = Table(grid, grid.rows[:first], header, body)
+    return table if table.trade_rows and fullest >= _NAMES_MIN else None
+
+
+def texts_of(row: GridRow) -> list[str]:
+    """Return a row's non-empty texts, a merged cell's only once."""
+    return [cell.text for cell in row.cells if cell.text and not cell.merged_from]
+
+
+def is_ditto(text: str) -> bool:
+    """Tell whether a cell says "as above"."""
+    return text.casefold() in _DITTO
+
+
+def has_total_label(row: GridRow) -> bool:
+    """Tell whether one of a row's cells is a word such as Total or 小計."""
+    return any(_TOTAL.fullmatch(unicodedata.normalize("NFKC", text)) for text in texts_of(row))
+
+
+def column_letter(index: int) -> str:
+    """Return a spreadsheet's name for a column: AA for 26."""
+    before, last = divmod(index, len(ascii_uppercase))
+    return (column_letter(before - 1) if before else "") + ascii_uppercase[last]
+
+
+def _find_header(rows: Sequence[GridRow], is_fund: Callable[[str], object]) -> tuple[int, int]:
+    """Return where the header rows begin and end; twice the first trade's place where there are none."""
+    top = rows[:_HEADER_ROWS_MAX]
+    width = max((len(texts_of(row)) for row in rows), default=0)
+    full = next((at for at, row in enumerate(top) if len(texts_of(row)) >= _FILLED_MIN * width), 0)
+    named = [(_count_names(row), -at) for at, row in enumerate(top) if _is_text(row, is_fund)]
+    count, at = max(named, default=(0, 0))
+    first = -at if count >= _NAMES_MIN else full
+    if not rows or not _is_text(rows[first], is_fund):
+        return first, first
+    end = first + 1
+    while end < min(len(rows), first + _HEADER_HEIGHT_MAX) and _is_lower_header(rows, end, is_fund):
+        end += 1
+    while first and end - first < _HEADER_HEIGHT_MAX and _is_upper_header(rows[first - 1], rows[first]):
+        first -= 1
+    return first, end
+
+
+def _count_names(row: GridRow) -> int:
+    columns = [SampleColumn(str(index), text, ()) for index, text in enumerate(texts_of(row))]
+    return sum(guess.is_sure for guess in guess_columns(columns))
+
+
+def _is_text(row: GridRow, is_fund: Callable[[str], object]) -> bool:
+    """Tell whether a row has only names. Beside other names, a number may be a fund's code."""
+    texts = texts_of(row)
+    figures = [text for text in texts if (looks_numeric(text) or is_date(text)) and not is_fund(text)]
+    return not figures or (len(figures) < len(texts) / 2 and _count_names(row) >= 2 * _NAMES_MIN)
+
+
+def _is_lower_header(rows: Sequence[GridRow], at: int, is_fund: Callable[[str], object]) -> bool:
+    """Tell whether a row goes on with the header. A lone text in the first column is a section's title."""
+    row = rows[at]
+    has_digits = any(re.search(r"[1-9]", text) and not is_fund(text) for text in texts_of(row))
+    is_title = not any(cell.text and not cell.merged_from for cell in row.cells[1:])
+    return row.line == rows[at - 1].line + 1 and not has_digits and not is_title
+
+
+def _is_upper_header(row: GridRow, below: GridRow) -> bool:
+    """Tell whether a row groups the names below it, or names columns that have no name there."""
+    texts = texts_of(row)
+    if row.line + 1 != below.line or len(texts) < _NAMES_MIN or re.search(r"[1-9:：]", "".join(texts)):
+        return False
+    pairs = zip(row.cells, below.cells, strict=True)
+    return any(
+        upper.merged_from or lower.merged_from == "above" or (upper.text and not lower.text)
+        for upper, lower in pairs
+    )
+
+
+def _names_of(header: Sequence[GridRow], width: int) -> tuple[tuple[str, ...], ...]:
+    """Return each column's header cells. In a text file, a group's name stands above its first column."""
+    names: list[list[str]] = [[] for _ in range(width)]
+    is_merged = any(cell.merged_from for row in header for cell in row.cells)
+    for number, row in enumerate(header):
+        group = ""
+        for index, cell in enumerate(row.cells):
+            has_lower = any(lower.cells[index].text for lower in header[number + 1 :])
+            text = " ".join(cell.text.split()) or (group if has_lower and not is_merged else "")
+            group = text if has_lower else ""
+            if text and text not in names[index]:
+                names[index].append(text)
+    return tuple(map(tuple, names))
+
+
+def _kind_of(row: GridRow, fullest: int, is_fund: Callable[[str], object]) -> RowKind:
+    texts = texts_of(row)
+    if any(map(is_fund, texts)):
+        return RowKind.TRADE
+    if not any(map(looks_numeric, texts)):
+        return RowKind.NOTE
+    if has_total_label(row) and len(texts) <= TOTAL_FILLED_MAX * fullest:
+        return RowKind.TOTAL
+    is_short = len(texts) <= _NOTE_CELLS_MAX < fullest and not all(map(looks_numeric, texts))
+    return RowKind.NOTE if is_short else RowKind.TRADE
+
+
+def _own_value(cell: GridCell) -> str:
+    return "" if cell.merged_from == "left" or is_ditto(cell.text) or is_blank(cell.text) else cell.text
+
+
+def _kind_of_values(column: TableColumn) -> str:
+    value = next(filter(None, column.values))
+    return "number" if looks_numeric(value) else "date" if is_date(value) else "text"

@@ -1,0 +1,86 @@
+"""Watches the text that is not read as a trade's terms: remarks, columns that are not sent, cell comments.
+
+Such text can still say that a row was rejected, or that its figures are in another unit. The person dismissed
+a column for the values that it had then, so each new value that may matter is asked about once.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from io import BytesIO
+from typing import Any, Final
+from zipfile import BadZipFile, ZipFile
+
+from adapters.formats.delimited.grid import GridRow
+from adapters.xml_file import parse_xml
+from canonical.problems import Problem, shortened
+from node.onboarding.mapping_tools.column_guess import CURRENCY
+from node.onboarding.mapping_tools.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
+from node.web.uploads.findings import Finding
+from node.web.uploads.layout import Layout
+from node.web.uploads.meanings import IGNORED, REMARKS, SIDE, SIDES
+from node.web.uploads.questions import Question, Scope, options_of
+from node.web.uploads.table import column_letter
+from node.web.uploads.values import is_blank, looks_numeric
+
+SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
+_PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
+_COMMENTS: Final = re.compile(r"xl/(?:comments/)?comments?\d*\.xml", re.IGNORECASE)
+
+
+def ask_about_status(layout: Layout, row: GridRow) -> str:
+    """Return what a status in an unread cell makes of a row: SEND, SKIP, AMEND or CANCEL."""
+    answers = set[str]()
+    for index, name, text in _unread_cells(layout, row):
+        if find_status_word(text) or (index in layout.status_columns and text.upper() not in SIDES):
+            proposed = SEND if is_ordinary_status(text) else ""
+            options = options_of("status", SEND, SKIP, AMEND, CANCEL)
+            question = Question("status", f"{name}: {shortened(text)}", options, proposed=proposed)
+            answers.add(layout.form.ask(question))
+    return next((one for one in (SKIP, CANCEL, AMEND) if one in answers), SEND)
+
+
+def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) -> Iterator[Finding]:
+    """Ask about unread cells that state a unit, tax, another currency or the other side."""
+    for index, name, text in _unread_cells(layout, row):
+        hints = FigureHints() if looks_numeric(text) else find_hints(text)
+        if hints.currency == values.get(CURRENCY, hints.currency):
+            hints = replace(hints, currency="")
+        side = SIDES.get(text.upper(), "")
+        is_other_side = bool(side) and values.get(SIDE, side) != side
+        if hints != FigureHints() or is_other_side or _PER_SHARE.search(text):
+            options = options_of("unread", "irrelevant", "matters")
+            question = Question("unread", f"{name}: {shortened(text)}", options)
+            if layout.form.ask(question) == "matters":
+                yield Finding("unread", row.line, index)
+
+
+def _unread_cells(layout: Layout, row: GridRow) -> Iterator[tuple[int, str, str]]:
+    for meaning in (IGNORED, REMARKS):
+        for index in layout.columns.get(meaning, ()):
+            if not is_blank(text := row.cells[index].text):
+                yield index, " / ".join(layout.table.names[index]) or column_letter(index), text
+
+
+def ask_about_comments(layout: Layout, file: bytes) -> None:
+    """Ask the person to confirm that each cell comment of a workbook changes nothing."""
+    for cell, text in _read_comments(file):
+        options = options_of("unread", "irrelevant")
+        layout.form.ask(Question("comment", cell, options, Scope.FILE, example=text, evidence=text))
+
+
+def _read_comments(file: bytes) -> Iterator[tuple[str, str]]:
+    try:
+        with ZipFile(BytesIO(file)) as archive:
+            parts = [archive.read(name) for name in archive.namelist() if _COMMENTS.fullmatch(name)]
+    except BadZipFile:  # a text file
+        return
+    for root in map(parse_xml, parts):
+        if isinstance(root, Problem):
+            yield "?", ""
+            continue
+        for comment in root.iter("{*}comment"):
+            yield (
+                shortened(comment.get("ref", "")),
+                " ".join("".join(map(str, comment.itertext())).split())[:300],
+            )

@@ -1,0 +1,102 @@
+"""Reads the numbers and dates in cells, by the decimal mark and the date order that the person confirmed."""
+
+import re
+import unicodedata
+from datetime import date, timedelta
+from decimal import Decimal
+from functools import lru_cache
+from typing import Final, NamedTuple
+
+from adapters.formats.delimited.grid import GridCell
+from adapters.mapping.human_input import is_dash, normalize_number, parse_ordered_date, parse_typed_date
+from canonical.amounts import DIGITS_MAX
+from node.onboarding.mapping_tools.hints import find_hints
+
+POINT, COMMA = "point", "comma"
+MONTH_FIRST, DAY_FIRST, YEAR_FIRST = "month", "day", "year"
+
+_CHARACTERS_MAX: Final = 60
+_MARK: Final = r"[A-Z]{0,2}\$|[A-Za-z]{3}|[€£¥\\円]|米?ドル|ユーロ|ポンド"
+_CURRENCY: Final = re.compile(rf"^([(+\-−▲△]?) ?({_MARK}) ?(?=[(\-−▲△\d])|(?<=[\d\-)]) ?({_MARK})(\)?)$")
+_SPACED: Final = re.compile(r"(?<!\d)\d{1,3}(?: \d{3})+(?!\d)")
+_BROKEN: Final = re.compile(r"\d\s+\d|^\D*0\d*,|\d['’]\d{3}(?![\d.'’])$")
+"""Digits that spaces split, a zero before a thousands mark, or 32nds such as 110'165."""
+_PLAIN: Final = re.compile(r"-?(?:\d+\.?\d*|\.\d+)", re.ASCII)
+_SWAPPED: Final = str.maketrans(",.", ".,")
+_TWO_DIGITS: Final = re.compile(r"(\d\d)[/.\-](\d{1,2})[/.\-](\d{1,2})")
+_YEARLESS: Final = re.compile(r"(\d{1,2})(?:/(\d{1,2})|月(\d{1,2})日)(?: ?\(\w+\))?")
+_NEAR_DAYS: Final = 13
+"""A date without a year lies this near to the upload. Of 5/6 and 6/5, only one can."""
+
+
+class Number(NamedTuple):
+    """A number with the marks that stand beside it in its cell."""
+
+    value: Decimal
+    currency: str = ""
+    is_percent: bool = False
+
+
+def read_number(cell: GridCell, mark: str) -> Number | None:
+    """Read a cell as a number; None where it is none. A workbook's numeric cells have no decimal mark."""
+    return read_number_text(cell.text, POINT if cell.is_number else mark)
+
+
+@lru_cache(maxsize=4096)
+def read_number_text(text: str, mark: str) -> Number | None:
+    """Read a text as a number with the given decimal mark; None where it is none."""
+    if len(text) > _CHARACTERS_MAX:
+        return None
+    digits, currency = unicodedata.normalize("NFKC", text).strip(), ""
+    if found := _CURRENCY.search(digits):
+        currency = find_hints((found[2] or found[3]).replace("\\", "¥")).currency
+        if not currency:
+            return None
+        digits = _CURRENCY.sub(r"\1\4", digits, count=1)
+    is_percent = digits.endswith("%")
+    digits = _SPACED.sub(lambda groups: groups[0].replace(" ", ""), digits.removesuffix("%"))
+    digits = digits.translate(_SWAPPED) if mark == COMMA else digits
+    plain = normalize_number(digits)
+    if _BROKEN.search(digits) or not _PLAIN.fullmatch(plain) or len(plain) > DIGITS_MAX + 2:
+        return None
+    value = Decimal(plain)
+    return Number(value.scaleb(-2) if is_percent else value, currency, is_percent)
+
+
+def looks_numeric(text: str) -> bool:
+    """Tell whether a text is a number with either decimal mark."""
+    return bool(read_number_text(text, POINT) or read_number_text(text, COMMA))
+
+
+def is_blank(text: str) -> bool:
+    """Tell whether a cell is empty, or holds the dash that people write for nothing."""
+    return not text or is_dash(text, "JPY")
+
+
+def read_date(text: str, order: str, uploaded: date | None) -> date | None:
+    """Read a text as a date; None where it is none, or has two meanings and `order` is empty."""
+    if len(text) > _CHARACTERS_MAX:
+        return None
+    plain = unicodedata.normalize("NFKC", text).strip()
+    if uploaded is not None and (near := _complete_year(plain, uploaded)):
+        return near
+    try:
+        if order in (MONTH_FIRST, DAY_FIRST):
+            return parse_ordered_date(plain, "day" if order == DAY_FIRST else "month")
+        if order == YEAR_FIRST and (found := _TWO_DIGITS.fullmatch(plain)):
+            return date(2000 + int(found[1]), int(found[2]), int(found[3]))
+        day = parse_typed_date(plain)
+    except ValueError:
+        return None
+    is_year_last = order == YEAR_FIRST and re.match(r"\d{1,2}[/.\-]\d{1,2}[/.\-]\d{4}", plain)
+    return None if is_year_last else day
+
+
+def _complete_year(text: str, uploaded: date) -> date | None:
+    found = _YEARLESS.fullmatch(text)
+    if found is None:
+        return None
+    first, second = int(found[1]), int(found[2] or found[3])
+    orders = {(first, second)} if found[3] else {(first, second), (second, first)}
+    near = (uploaded + timedelta(days=days) for days in range(-_NEAR_DAYS, _NEAR_DAYS + 1))
+    return next((day for day in near if (day.month, day.day) in orders), None)

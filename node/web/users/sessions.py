@@ -1,0 +1,228 @@
+"""Sessions of the web page, identified by a cookie of 32 random bytes. Only its SHA-256 is stored.
+
+Each session and each one-time sign-in link is a small file in data/sign-ins, so any process beside the node
+can create one. Deleting the files signs everybody out. All calls are quick enough for an event loop.
+"""
+
+import hashlib
+import os
+import secrets
+import time
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from enum import StrEnum
+from pathlib import Path
+
+from pydantic import ValidationError
+
+from node.consortium.setup.page_settings import PageSettings
+from node.core.base.output_model import OutputModel
+from node.core.base.private_file import write_private
+from node.web.users.roster import SIGN_INS, Entries, Roster, RosterEntry
+from node.web.users.second_factor import TotpStore
+from node.web.users.user import User
+
+SIGN_IN_PATH = "/sign-in"  # of the page; a one-time address has its secret below it
+ADDRESS_SECONDS = 600.0
+BROWSER_SECONDS = 90 * 86_400.0
+SEEN_SECONDS = 60.0  # how exactly it is known when somebody was last seen
+
+
+class Way(StrEnum):
+    """The method by which a user signed in."""
+
+    ADDRESS = "one-time address"
+    PASSWORD = "password"  # noqa: S105 - no password, but the word
+    PROXY = "proxy"
+
+
+@dataclass(frozen=True, slots=True)
+class SessionLifetime:
+    """The idle timeout and the maximum age of a page session."""
+
+    idle_seconds: float = 4 * 3_600
+    seconds_max: float = 12 * 3_600
+
+
+def session_lifetime(page: PageSettings) -> SessionLifetime:
+    """Return the session lifetime from the page's settings."""
+    return SessionLifetime(page.idle_hours * 3_600, page.hours_max * 3_600)
+
+
+class _SessionRecord(OutputModel):
+    """A stored session or one-time link. mark: the fingerprint of the user's roster entry.
+
+    at: the creation time. The file's modification time records the last use.
+    """
+
+    person: str
+    mark: str
+    at: float
+    way: Way = Way.ADDRESS
+
+
+class PageSessions:
+    """The sessions, one-time links and known browsers of a node's page. clock: seconds since 1970."""
+
+    def __init__(
+        self,
+        data_folder: Path,
+        lasting: SessionLifetime | None = None,
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        self.data_folder = data_folder
+        self.roster = Roster(data_folder)
+        self._lasting = lasting or SessionLifetime()
+        self._clock = clock
+        self._begun = data_folder / SIGN_INS / "begun"
+        self._browsers = data_folder / SIGN_INS / "browsers"
+        self._addresses = data_folder / SIGN_INS / "addresses"
+
+    def update_roster(self, entries: Entries) -> None:
+        """Replace the roster, and sign out users who were removed or whose rights changed."""
+        TotpStore(self.data_folder).delete_reassigned(self.roster.entries, entries)
+        self.roster.replace_entries(entries)
+        for folder in (self._begun, self._addresses, self._browsers):
+            for file in _files(folder):
+                if self._entry(_read(file)) is None:
+                    file.unlink(missing_ok=True)
+
+    def remove_except(self, names: Collection[str]) -> None:
+        """Sign out everybody but these people for good, and delete their second factor.
+
+        names: all who have a file. A file with a mistake costs nobody the second factor.
+        """
+        entries = self.roster.entries
+        if any(name not in names for name in entries):
+            self.update_roster({name: entry for name, entry in entries.items() if name in names})
+        TotpStore(self.data_folder).delete_except(names)
+
+    def find_user(self, cookie: str, *, is_there: bool = True) -> User | None:
+        """Return the user of a session cookie; None if there is no such session or it has ended.
+
+        is_there: whether the user made the request. Automatic refreshes do not keep a session alive.
+        """
+        found = self._signed_in(cookie)
+        if found is None:
+            return None
+        file, entry, idle_seconds = found
+        if is_there and idle_seconds > SEEN_SECONDS:
+            with suppress(FileNotFoundError):
+                os.utime(file, (self._clock(), self._clock()))
+        return entry.person
+
+    def sign_in_method(self, cookie: str) -> Way | None:
+        """Return the method by which the session of a cookie was started."""
+        kept = _read(self._begun / _digest(cookie))
+        return kept.way if kept else None
+
+    def begin(self, name: str, way: Way) -> str | None:
+        """Start a session for an authenticated user. Return its cookie; None if not on the roster."""
+        entry = self.roster.entries.get(name)
+        if entry is None:
+            return None
+        self._forget(self._begun, self._lasting.idle_seconds)
+        return self._keep(self._begun, entry, way)
+
+    def end(self, cookie: str) -> None:
+        """Sign out."""
+        (self._begun / _digest(cookie)).unlink(missing_ok=True)
+
+    def remember_browser(self, name: str) -> str | None:
+        """Return a cookie that marks a browser as known for a user who has signed in there."""
+        entry = self.roster.entries.get(name)
+        if entry is None:
+            return None
+        self._forget(self._browsers, BROWSER_SECONDS)
+        return self._keep(self._browsers, entry, Way.PASSWORD)
+
+    def is_known_browser(self, browser: str, name: str) -> bool:
+        """Whether a person has signed in before in a browser with this cookie."""
+        kept = _read(self._browsers / _digest(browser))
+        is_recent = kept is not None and self._clock() - kept.at < BROWSER_SECONDS
+        return is_recent and kept is not None and kept.person == name and self._entry(kept) is not None
+
+    def create_link(self, name: str) -> str | None:
+        """Create the secret of a short-lived one-time sign-in link; None if not on the roster."""
+        entry = self.roster.entries.get(name)
+        if entry is None:
+            return None
+        self._forget(self._addresses, ADDRESS_SECONDS)
+        return self._keep(self._addresses, entry, Way.ADDRESS)
+
+    def find_link_user(self, secret: str) -> User | None:
+        """Return the user whom a one-time link would sign in; None if it is used or expired."""
+        kept = _read(self._addresses / _digest(secret))
+        entry = self._entry(kept)
+        if kept is None or entry is None or not 0 <= self._clock() - kept.at < ADDRESS_SECONDS:
+            return None
+        return entry.person
+
+    def redeem_link(self, secret: str) -> str | None:
+        """Use up a one-time link and return the session cookie; None if the link is invalid."""
+        person = self.find_link_user(secret)
+        if person is None:
+            return None
+        try:
+            (self._addresses / _digest(secret)).unlink()
+        except FileNotFoundError:  # somebody else was quicker
+            return None
+        return self.begin(person.name, Way.ADDRESS)
+
+    def _signed_in(self, cookie: str) -> tuple[Path, RosterEntry, float] | None:
+        """Return a valid session's file, roster entry and idle seconds."""
+        file = self._begun / _digest(cookie)
+        kept = _read(file)
+        if kept is None:
+            return None
+        now, entry = self._clock(), self._entry(kept)
+        with suppress(FileNotFoundError):
+            idle_seconds = now - file.stat().st_mtime
+            if (
+                entry is not None
+                and idle_seconds < self._lasting.idle_seconds
+                and now - kept.at < self._lasting.seconds_max
+            ):
+                return file, entry, idle_seconds
+            file.unlink()
+        return None
+
+    def _entry(self, kept: _SessionRecord | None) -> RosterEntry | None:
+        """Return a record's roster entry; None if the user's rights have changed since."""
+        entry = self.roster.entries.get(kept.person) if kept else None
+        return entry if entry and kept and entry.mark == kept.mark else None
+
+    def _keep(self, folder: Path, entry: RosterEntry, way: Way) -> str:
+        """Write a new record and return its secret."""
+        secret, now = secrets.token_urlsafe(32), self._clock()
+        folder.mkdir(mode=0o700, exist_ok=True)
+        file = folder / _digest(secret)
+        kept = _SessionRecord(person=entry.person.name, mark=entry.mark, at=now, way=way)
+        write_private(file, kept.model_dump_json().encode())
+        os.utime(file, (now, now))
+        return secret
+
+    def _forget(self, folder: Path, seconds: float) -> None:
+        """Delete the records that were unused for this many seconds."""
+        for file in _files(folder):
+            with suppress(FileNotFoundError):
+                if self._clock() - file.stat().st_mtime > seconds:
+                    file.unlink()
+
+
+def _files(folder: Path) -> Iterator[Path]:
+    with suppress(FileNotFoundError):
+        yield from list(folder.iterdir())
+
+
+def _read(file: Path) -> _SessionRecord | None:
+    try:
+        return _SessionRecord.model_validate_json(file.read_bytes())
+    except (FileNotFoundError, ValidationError):  # ValidationError: of another release
+        return None
+
+
+def _digest(secret: str) -> str:
+    """Return the file name for a secret. Hashing makes any input safe as a name."""
+    return hashlib.sha256(secret.encode("utf-8", "replace")).hexdigest()

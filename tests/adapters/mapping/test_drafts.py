@@ -1,0 +1,156 @@
+"""`yakujo map new` with samples as portfolio and order systems write them."""
+
+import csv
+import json
+import tomllib
+from pathlib import Path
+
+import pytest
+from mapping_scene import TESTS
+
+from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, save_new_mapping
+from node.onboarding.mapping_tools.selection import select_mapping
+from node.onboarding.mapping_tools.trial import MappingTrial, try_mappings
+
+SAMPLES = TESTS.parent / "conf" / "samples"
+
+
+def trial(file: Path, mapping: str) -> MappingTrial:
+    """What a mapping makes of a file."""
+    one = select_mapping(mapping, file.read_bytes())
+    return try_mappings(file.read_bytes(), {one.mapping.message: one})
+
+
+def test_a_sample_that_ends_with_its_count_asks_for_one(tmp_path: Path):
+    """A file that was cut off between two trades is then no shorter list."""
+    text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
+    save_new_mapping(
+        draft_new_mapping(f"{text}TRL,2\r\n".encode("cp932"), "orders", None), tmp_path / "orders.toml"
+    )
+    for end, rejected in (("TRL,2\r\n", 0), ("", 1)):
+        (tmp_path / "sample.csv").write_bytes(f"{text}{end}".encode("cp932"))
+        assert trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).rejected == rejected
+
+
+@pytest.mark.parametrize("has_header", [True, False])
+def test_a_sample_whose_count_includes_other_lines_says_how_many(has_header: bool):  # noqa: FBT001 - a case
+    text = (SAMPLES / "allocations.csv").read_bytes().decode("cp932")
+    lines = text.splitlines(keepends=True)[0 if has_header else 1 :]
+    sample = "".join([*lines, f"TRL,{len(lines) + 1}\r\n"]).encode("cp932")
+    layout = tomllib.loads(draft_new_mapping(sample, "orders", None).file)["layout"]
+    assert (layout["counted"], layout["counted_besides"]) == (True, 1 + has_header)
+
+
+BONDS = """Ref;Portfolio;ISIN;Direction;Trade Date;Settle Date;Face Amount;Price;Accrued;Net Amount;Ccy;Cpty
+1;P1;US912828U816;Buy;2026-11-13;2026-11-17;1.000.000;98,5;1.234,56;986.234,56;USD;EXSCJPJT
+2;P1;US912828U816;Sell;2026-11-13;2026-11-17;500.000;101,25;0,00;506.250,00;USD;EXSCJPJT
+"""
+
+
+def test_the_prices_of_bonds_are_in_percent(tmp_path: Path):
+    """They are those of one unit of the face amount, as in messages of the standards."""
+    (tmp_path / "bonds.csv").write_text(BONDS)
+    save_new_mapping(draft_new_mapping(BONDS.encode(), "bonds", None), tmp_path / "bonds.toml")
+    found = trial(tmp_path / "bonds.csv", str(tmp_path / "bonds.toml"))
+    prices = [f.value for one in found.messages for f in one.fields if f.canonical == "block/price"]
+    assert (found.rejected, prices) == (0, ["0.985 USD", "1.0125 USD"])
+
+
+NAMES = {
+    "of a portfolio system": "TransNum,Txn Type,Ticker,Security Name,Broker Code,Trade Dt,Stl Dt,"
+    "Portfolio Code,Portfolio Name,Nominal,Unit Price,Comm,VAT,Net Proceeds",
+    "in Japanese": "約定No.,売買,銘柄CD,銘柄名,相手先,約定日,受渡日,"
+    "ファンドCD,ファンド名称,約定数量,約定単価,委託手数料,消費税等,受渡代金",
+}
+
+
+@pytest.mark.parametrize("header", NAMES.values(), ids=NAMES)
+def test_columns_are_known_by_the_names_that_systems_give_them(tmp_path: Path, header: str):
+    """Abbreviated as usual. Else each fund would be a trade of its own, or known by a name for people."""
+    terms = "100234,Buy,7203,TOYOTA,EXSCJPJT,20-Nov-2026,25-Nov-2026"
+    rows = [f"{terms},F1,Growth,20000,2845.5,56910,5691,56972601"]
+    rows += [f"{terms},F2,Value,10000,2845.5,28455,2845,28486300"]
+    (tmp_path / "sample.csv").write_text("\n".join([header, *rows]))
+    save_new_mapping(
+        draft_new_mapping((tmp_path / "sample.csv").read_bytes(), "orders", None), tmp_path / "orders.toml"
+    )
+    [message] = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml")).messages
+    found = {field.canonical: field.value for field in message.fields}
+    assert (message.reference, message.rejected, found["broker/bic"]) == ("100234", False, "EXSCJPJT")
+    assert (found["funds/1/account/code"], found["funds/1/net"]) == ("F2", "28486300 JPY")
+
+
+FUNDS = """Ref,Ticker,Side,Trade Date,Settle Date,Broker,Price,Fund,Qty
+T1,7203,B,2026-11-20,2026-11-25,EXSCJPJT,2845.5,F1,20000
+T1,7203,B,2026-11-20,2026-11-25,EXSCJPJT,2845.5,F2,10000
+T2,6758,S,2026-11-20,2026-11-25,EXSCJPJT,3100,F1,500
+"""
+OF_NO_NUMBER = "\n".join(line.partition(",")[2] for line in FUNDS.splitlines())
+IN_FIRST_ROW = FUNDS.replace("T1,7203,B,2026-11-20,2026-11-25,EXSCJPJT,2845.5,F2", ",,,,,,,F2")
+
+
+@pytest.mark.parametrize("sample", [FUNDS, OF_NO_NUMBER, IN_FIRST_ROW], ids=["each", "no number", "merged"])
+def test_the_funds_of_a_trade_are_joined(tmp_path: Path, sample: str):
+    """By its number or, without one, by what was traded; also where it stands in its first row alone."""
+    (tmp_path / "sample.csv").write_text(sample)
+    save_new_mapping(draft_new_mapping(sample.encode(), "orders", None), tmp_path / "orders.toml")
+    found = trial(tmp_path / "sample.csv", str(tmp_path / "orders.toml"))
+    values = [{field.canonical: field.value for field in message.fields} for message in found.messages]
+    assert found.rejected == 0
+    assert [each["block/quantity"] for each in values] == ["30000", "500"]
+    assert values[0]["allocations/1/account/code"] == "F2"
+
+
+def test_a_currency_in_a_part_of_its_own_is_used(tmp_path: Path):
+    """Whoever reads that no rule looks at it would fear for the amounts."""
+    price = {"amount": 2845.5, "currency": "USD"}
+    trade = {"id": "T1", "broker": {"id": "B1", "bic": "BRKAJPJT"}, "instrument": {"code": "7203"}}
+    trade |= {"side": {"code": "B"}, "dates": {"trade": "2026-11-19T15:30:00Z", "settlement": "2026-11-25"}}
+    trade |= {"price": price, "quantity": 100, "funds": [{"account": {"id": "F1"}, "quantity": 100}]}
+    (tmp_path / "sample.json").write_text(json.dumps({"trades": [trade]}))
+    save_new_mapping(
+        draft_new_mapping((tmp_path / "sample.json").read_bytes(), "orders", None), tmp_path / "orders.toml"
+    )
+    [message] = trial(tmp_path / "sample.json", str(tmp_path / "orders.toml")).messages
+    found = {field.canonical: field.value for field in message.fields}
+    assert not message.rejected
+    assert (found["broker/bic"], found["terms/trade_date"]) == ("BRKAJPJT", "2026-11-20")
+    assert (found["block/price"], found["allocations/0/account/code"]) == ("2845.5 USD", "F1")
+    assert [field.native for field in message.fields if field.unused] == ["broker/id"]
+
+
+def test_one_fund_alone_is_a_list_where_another_trade_has_several(tmp_path: Path):
+    """XML does not tell: else the quantity of the first fund would pass for that of the trade."""
+    terms = "<BuySell>BUY</BuySell><ISIN>JP3633400001</ISIN><TradeDate>2026-11-20</TradeDate>"
+    terms += "<SettleDate>2026-11-25</SettleDate><Price>10</Price><Broker Code='19999'/>"
+    split = "<Funds><Fund Account='{}'><Qty>{}</Qty></Fund>{}</Funds>"
+    trades = [
+        split.format("F1", 100, "<Fund Account='F2'><Qty>200</Qty></Fund>"),
+        split.format("F1", 100, ""),
+    ]
+    text = "".join(f"<Trade TradeID='T{n}'>{terms}{funds}</Trade>" for n, funds in enumerate(trades))
+    (tmp_path / "sample.xml").write_text(f"<Trades>{text}</Trades>")
+    save_new_mapping(
+        draft_new_mapping((tmp_path / "sample.xml").read_bytes(), "orders", None), tmp_path / "orders.toml"
+    )
+    found = trial(tmp_path / "sample.xml", str(tmp_path / "orders.toml"))
+    values = [{field.canonical: field.value for field in message.fields} for message in found.messages]
+    assert found.rejected == 0
+    assert [each["block/quantity"] for each in values] == ["300", "100"]
+    assert values[0]["allocations/1/account/code"] == "F2"
+
+
+@pytest.mark.parametrize("between", ["-", " - ", "～"])
+def test_a_list_of_fields_may_give_places_from_and_to(between: str):
+    """In one cell, with the lengths in words or without them. Else the fields stood anywhere."""
+    sample = (SAMPLES / "orders" / "orders.txt").read_bytes()
+    text = (SAMPLES / "orders" / "fields.csv").read_text("utf-8-sig")
+    rows = [*csv.reader(text.splitlines())]
+    at, size = rows[0].index("開始位置"), rows[0].index("バイト数")
+    for row in rows[1:]:
+        row[at] = f"{row[at]}{between}{int(row[at]) + int(row[size]) - 1}"
+        row[size] = f"{row[size]}バイト"
+    usual = draft_new_mapping(sample, "orders", None, text.encode())
+    for listed in (rows, [row[:size] + row[size + 1 :] for row in rows]):
+        table = "\n".join(",".join(f'"{cell}"' for cell in row) for row in listed)
+        assert draft_new_mapping(sample, "orders", None, table.encode()).file == usual.file

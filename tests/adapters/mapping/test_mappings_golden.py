@@ -1,0 +1,97 @@
+"""Samples in their clients' own formats beside what the shipped mappings make of them, and the reverse.
+
+A new sample is a new folder: golden/mapping/read/<dialect>/<mapping>/<case>/ with message.* and said.json,
+golden/mapping/write/<dialect>/<mapping>/<case>/ with object.json and written.*.
+"""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+from mapping_scene import TESTS, codec, mapping, native_bytes, said, settings_of, written_bytes
+from pydantic import BaseModel
+
+from adapters.format import merge_files
+from adapters.mapping.mapping import write_native
+from canonical.answer import Answer
+from canonical.message import MESSAGE
+from canonical.problems import Rule
+from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT, to_example_json
+
+GOLDEN = TESTS / "golden" / "mapping"
+READ = sorted(GOLDEN.glob("read/*/*/*"))
+WRITE = sorted(GOLDEN.glob("write/*/*/*"))
+
+
+def named(case: Path) -> str:
+    return "-".join(case.parts[-3:])
+
+
+def name_of(case: Path) -> str:
+    return f"{case.parts[-3]}/{case.parts[-2]}"
+
+
+@pytest.mark.parametrize("case", READ, ids=named)
+def test_client_message_says(case: Path) -> None:
+    """A client's message becomes exactly these canonical messages, or is refused for exactly this."""
+    [file] = case.glob("message.*")
+    expected = json.loads((case / "said.json").read_text(encoding="utf-8"))
+    assert [to_example_json(read) for read in said(name_of(case), native_bytes(file))] == expected
+
+
+@pytest.mark.parametrize("case", READ, ids=named)
+def test_every_problem_says_what_to_do_at_a_field_of_the_client(case: Path) -> None:
+    """No problem names a canonical path or one of our reserved names as the field."""
+    [file] = case.glob("message.*")
+    for read in said(name_of(case), native_bytes(file)):
+        for problem in read.problems:
+            assert not problem.field.startswith(("@", "terms", "block", "funds"))
+            assert problem.text
+            assert problem.rule in Rule
+
+
+@pytest.mark.parametrize("case", WRITE, ids=named)
+def test_answers_to_a_file_can_go_out_together(case: Path) -> None:
+    """One file with several answers says what each of them says."""
+    name, [raw, *others] = name_of(case), pieces_of(case)
+    if settings_of(name).sends_alone or others:
+        pytest.skip("each goes out by itself")
+    together, alone = codec(name).decode(merge_files(codec(name), [raw, raw])), codec(name).decode(raw)
+    fields = [without_lines(each.fields) for each in alone]
+    assert [without_lines(each.fields) for each in together] == 2 * fields
+    assert not any(each.problems for each in together)
+
+
+def without_lines(told: Any) -> Any:
+    """Fields without the lines on which they stand."""
+    if isinstance(told, list):
+        return [without_lines(each) for each in told]
+    if isinstance(told, dict):
+        return {name: without_lines(each) for name, each in told.items() if name != "@line"}
+    return told
+
+
+def pieces_of(case: Path) -> list[bytes]:
+    """What goes out to a client for a canonical object."""
+    told = (case / "object.json").read_bytes()
+    is_answer = "status" in json.loads(told)
+    value: BaseModel = Answer.model_validate_json(told) if is_answer else MESSAGE.validate_json(told)
+    return written_bytes(name_of(case), write_native(mapping(name_of(case)), value, EXAMPLE_CONTEXT))
+
+
+def written(case: Path) -> bytes:
+    """All of it together."""
+    return b"".join(pieces_of(case))
+
+
+@pytest.mark.parametrize("case", WRITE, ids=named)
+def test_object_is_written_so(case: Path) -> None:
+    """A canonical object goes out to a client as exactly this, free of fault by the format's own rules."""
+    [file] = case.glob("written.*")
+    name = name_of(case)
+    assert written(case) == file.read_bytes()
+    for piece in pieces_of(case):
+        assert [
+            fault for one in codec(name).decode(piece) for fault in (*one.problems, *one.objections)
+        ] == []

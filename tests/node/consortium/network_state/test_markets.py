@@ -1,0 +1,175 @@
+"""Members adopt markets by files: what they vote on, what is refused, and what stays as it was."""
+
+import datetime
+import tomllib
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+from adopted_markets import FOLDER, NAMES, calendars, market, markets
+from governance_acts import enact
+from network_setup import SERVED, founded, network
+
+from node.consortium.network.act import InstalledContracts, SetCalendar, SetMarket, decode_act, encode_act
+from node.consortium.network.act_descriptions import describe_act
+from node.consortium.network.faults import founding_faults
+from node.consortium.network.network_file import Network, copy_network
+from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.consortium.setup.cards import SetupError
+from node.consortium.setup.market_clocks import with_clocks
+from node.core.rules.calendar_draft import draft_calendar
+from node.operations.governance.master_files import load_member_votes
+from node.pipeline.contracts.identity import contract_id
+
+DAY = datetime.date(2026, 11, 20)
+AHEAD = datetime.date(2026, 12, 1)
+
+
+@pytest.fixture
+def register() -> NetworkState:
+    """A network that judges by the version that knows markets, which all members have."""
+    made = NetworkState(founded(SERVED, contract="matching/4"))
+    for sp in SERVED:
+        made.apply(sp, InstalledContracts(contracts=(contract_id("matching/4"),)), 1, DAY)
+    return made
+
+
+def refusal(register: NetworkState, act: SetMarket) -> str:
+    with pytest.raises(ActRejectedError) as caught:
+        register.apply("sp1", act, 5, DAY)
+    return str(caught.value)
+
+
+def test_members_adopt_a_market(register: NetworkState):
+    london = SetMarket(market=market("London", AHEAD))
+    assert "there is no calendar LONDON" in refusal(register, london)
+    before = register.digest()
+    enact(register, *(SetCalendar(calendar=one) for one in calendars()), london)
+    assert register.now.markets == (london.market,)
+    assert register.digest() != before
+    assert "so already" in refusal(register, london)
+    assert "name a later day" in refusal(register, SetMarket(market=market("London", DAY)))
+    thief = market("Euro area", AHEAD).model_copy(update={"securities": ("DE", "GB")})
+    assert "GB belongs to London" in refusal(register, SetMarket(market=thief))
+
+
+def test_a_member_with_an_earlier_release_comes_first(register: NetworkState):
+    """Its node would pass over the vote, and sign another state than the others."""
+    enact(register, *(SetCalendar(calendar=one) for one in calendars()))
+    register.apply("sp3", InstalledContracts(contracts=(contract_id("matching/3"),)), 90, DAY)
+    assert "sp3 has no release yet" in refusal(register, SetMarket(market=market("London", AHEAD)))
+
+
+def test_a_market_is_changed_for_trades_to_come(register: NetworkState):
+    """What was adopted before holds until then."""
+    enact(register, *(SetCalendar(calendar=one) for one in calendars()))
+    later = AHEAD + datetime.timedelta(days=30)
+    changes = {"from_trade_date": later, "remind_at": (datetime.time(17),)}
+    first, second = market("London", AHEAD), market("London", AHEAD).model_copy(update=changes)
+    enact(register, SetMarket(market=first), SetMarket(market=second))
+    assert register.now.markets == (first, second)
+
+
+@pytest.mark.parametrize("contract", ["matching/1", "matching/2", "matching/3"])
+def test_earlier_versions_know_no_markets(contract: str):
+    register = NetworkState(founded(SERVED, contract=contract))
+    enact(register, *(SetCalendar(calendar=one) for one in calendars()))
+    assert "vote on it first (yakujo propose contract matching/4)" in refusal(
+        register, SetMarket(market=market("London", AHEAD))
+    )
+
+
+def test_without_markets_a_register_is_what_it_was():
+    """Its digest stands in the checkpoints of nodes of earlier releases."""
+    register = NetworkState(network())
+    assert register.digest().hex() == DIGEST
+    assert "markets" not in network().model_dump(mode="json", exclude_none=True)
+
+
+DIGEST = "1df94211dd673737d260c614d0667270ca88d735cfa8afc0c1730c855429d89c"
+
+
+def test_what_is_shipped_can_be_voted_on_and_says_what_it_does():
+    for name in NAMES:
+        act = SetMarket(market=market(name, AHEAD))
+        assert decode_act(encode_act(act)) == act
+        assert f"market {name} for trades" in describe_act(act)
+        assert "2026-12-01" in describe_act(act)
+    words = describe_act(SetMarket(market=market("Euro area", AHEAD)))
+    assert "reminded at 18:00, 23:00 by the clock of Europe/Brussels;" in words
+    assert "T+2, T+1 from 2027-10-11 on by calendar T2" in words
+
+
+def test_a_wrong_clock_is_named_before_anybody_approves_it():
+    """A month without summer time, and a change that comes an hour late."""
+    right = market("London", AHEAD)
+    late = right.clock[3].model_copy(update={"at": datetime.time(2)})
+    for clock in ((*right.clock[:3], late, *right.clock[4:]), (*right.clock[:3], *right.clock[5:])):
+        told = describe_act(SetMarket(market=right.model_copy(update={"clock": clock})))
+        assert "instead of" in told
+        assert "do not approve it" in told
+    assert "do not approve" not in describe_act(SetMarket(market=right))
+
+
+def begins(file: Path, since: datetime.date | None = None) -> datetime.date:
+    """The first trade date that a file is for if it is proposed on DAY."""
+    [act] = load_member_votes(file, since, today=DAY)
+    assert isinstance(act, SetMarket)
+    return act.market.from_trade_date
+
+
+def test_a_market_begins_in_a_week_unless_somebody_says_when(tmp_path: Path):
+    file = FOLDER / "tokyo.toml"
+    assert begins(file) == DAY + datetime.timedelta(days=7)
+    own = tmp_path / "own.toml"
+    own.write_text(file.read_text(encoding="utf-8") + "from_trade_date = 2027-01-04\n", encoding="utf-8")
+    assert begins(own) == datetime.date(2027, 1, 4)
+    assert begins(own, AHEAD) == AHEAD
+    for year in (1, 9999):
+        with suppress(SetupError):
+            load_member_votes(file, datetime.date(year, 12, 31))
+    with pytest.raises(SetupError, match="has no market"):
+        load_member_votes(FOLDER / "calendar-jpx.toml", AHEAD)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "reason"),
+    [
+        ("Asia/Tokyo", "Asia/Edo", "time_zone: Asia/Edo is not known"),
+        ('"investor_agent"', '"investors_agent"', "no detail of a trade is called investors_agent"),
+        ("16:00:00", "15:00:00", "times rise"),
+        ("remind_at", "remind", "there is no remind here: do you mean remind_at"),
+    ],
+)
+def test_mistakes_in_a_file_are_told(tmp_path: Path, old: str, new: str, reason: str):
+    own = tmp_path / "own.toml"
+    own.write_text((FOLDER / "tokyo.toml").read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+    with pytest.raises(SetupError, match=reason):
+        load_member_votes(own, AHEAD)
+
+
+def planned(**changes: Any) -> Network:
+    """A new network with London in its plan, without clock and date, as the shipped file has it."""
+    [table] = tomllib.loads((FOLDER / "london.toml").read_text(encoding="utf-8")).values()
+    known = [one.model_dump() for one in calendars()]
+    plan = with_clocks({"calendars": known, "markets": [table], **changes})
+    return Network.model_validate({**network().model_dump(), "contract": "matching/4", **plan})
+
+
+def test_a_new_network_begins_with_markets():
+    """For all trades that its calendar knows."""
+    whole = planned()
+    assert list(founding_faults(whole)) == []
+    assert whole.markets == (market("London", datetime.date(2026, 1, 1)),)
+    earlier = copy_network(whole, contract="matching/3")
+    assert any('write contract = "matching/4"' in fault for fault in founding_faults(earlier))
+    assert any("there is no calendar LONDON" in fault for fault in founding_faults(planned(calendars=[])))
+
+
+def test_calendars_that_are_shipped_are_the_drafts():
+    """So that what an operator drafts for later years goes on from there."""
+    pytest.importorskip("holidays")
+    for calendar in calendars():
+        assert draft_calendar(calendar.name, 2026, 2028).calendar == calendar
+    assert {one.calendar for one in markets()} == {one.name for one in calendars()}

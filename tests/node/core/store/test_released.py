@@ -1,0 +1,74 @@
+"""What released code has stored opens with today's, and the node goes on from there."""
+
+import json
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from released_nodes import MOVES_ON, RELEASED, missing, unpacked, with_free_ports
+from running_node import Daemon, as_data, until
+
+from node.core.store.store import STORE_FILE, close_store, open_store
+
+AFTER = RELEASED / "messages" / "after"
+pytestmark = pytest.mark.xdist_group("running node")
+
+
+@pytest.fixture(params=sorted(path.parent.name for path in RELEASED.glob("*/node.tar.xz")))
+def release(request: pytest.FixtureRequest) -> Path:
+    """Each release that is kept."""
+    return RELEASED / request.param
+
+
+def test_a_released_node_goes_on_where_it_was(release: Path, tmp_path: Path):
+    """Its trades and statistics are as that release told them; what waited is done, and new trades agree."""
+    folder = unpacked(release / "node.tar.xz", tmp_path) / "node"
+    with_free_ports([folder])
+    store = folder / "data" / STORE_FILE
+    close_store(open_store(store), store)  # as each start does: changes of the tables are made here
+    told = {name: json.loads((release / f"{name}.json").read_text()) for name in ("trades", "stats")}
+    for name, said in told.items():
+        assert list(missing(said, as_data(name, folder))) == []
+    with Daemon(folder) as daemon:
+        until(lambda: as_data("status", folder)["outbox"] == 0)
+        assert list(missing(told["trades"], as_data("trades", folder))) == []
+        assert list(missing(told["stats"], as_data("stats", folder), MOVES_ON)) == []
+        for message in sorted(AFTER.glob("*/*"), key=lambda path: path.name):
+            daemon.drop(message.parent.name, message)
+        agreed = {"A20261120-1", "A20261120-6-0", "A20261120-7"}  # 6: the last of its parts was missing
+        until(lambda: references(folder, "MAGR") == agreed)
+        until(lambda: all(client["waiting"] == 0 for client in as_data("status", folder)["deliveries"]))
+    kept = {trade["trade"]: trade for trade in as_data("trades", folder)}
+    for trade in told["trades"]:
+        if trade["broker_references"] != ["B20261120-6"]:
+            assert list(missing(trade, kept[trade["trade"]])) == []
+
+
+def test_a_released_store_comes_to_the_same_tables_as_a_new_one(release: Path, tmp_path: Path):
+    """Whoever changes schema.sql changes the stores that are there by a step (node.core.store.migrations)."""
+    old = unpacked(release / "node.tar.xz", tmp_path) / "node" / "data" / STORE_FILE
+    with closing(open_store(old)) as changed, closing(open_store(tmp_path / STORE_FILE)) as new:
+        assert tables(changed) == tables(new)
+
+
+def tables(connection: sqlite3.Connection) -> dict[str, list[tuple[object, ...]]]:
+    """The columns of each table in their order, its kind, and its indexes."""
+    kinds = connection.execute("SELECT name, wr, strict FROM pragma_table_list WHERE type = 'table'")
+    return {
+        name: [
+            kind,
+            *connection.execute(f"PRAGMA table_xinfo({name})"),
+            *connection.execute(
+                "SELECT name, sql FROM sqlite_master WHERE tbl_name = ? AND type = 'index' ORDER BY name",
+                (name,),
+            ),
+        ]
+        for name, *kind in kinds.fetchall()
+    }
+
+
+def references(folder: Path, status: str) -> set[str]:
+    """The investors' references of the trades that stand so."""
+    found = as_data("trades", folder, "--status", status)
+    return {reference for trade in found for reference in trade["investor_references"]}

@@ -1,0 +1,182 @@
+"""What keeps a node from starting: another one on its folder, another network, keys that do not fit."""
+
+import asyncio
+from pathlib import Path
+from typing import Any
+
+import pytest
+from governance_acts import enact, revoke
+from network_setup import BROKER, INVESTOR, client, identity_of, keys_of, lei, network
+
+from adapters.secret_files import SecretMissingError
+from node.consortium.network.act import RemoveMember, ReplaceMemberKey
+from node.consortium.network.loader import NetworkError
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import NetworkState
+from node.consortium.setup.cards import build_card
+from node.consortium.setup.data_folder import lock_data_folder
+from node.consortium.setup.genesis import create_signed_network
+from node.consortium.setup.node_folder import write_toml
+from node.consortium.setup.settings import ExternalLedger, NodeSettings, SettingsError
+from node.core.keys.files import create_keys, load_keys
+from node.core.keys.node_keys import NodeKeys, format_signing_key
+from node.daemon import compose
+from node.daemon.compose import run_node
+from node.daemon.own_membership import find_membership_problems
+from node.daemon.startup import check_member
+from node.pipeline.clients.client import Client
+from node.pipeline.publishing.block_builder import BlockKey
+from node.reporting.inspection.heartbeat import HEARTBEAT_FILE, read_heartbeat
+
+
+class NoLedgerError(Exception):
+    """As far as a node of these tests gets."""
+
+
+def alone_on(plan: dict[str, Any], keys: NodeKeys) -> Network:
+    """A network of one, signed by it and by the broker."""
+    return create_signed_network(
+        plan, [build_card("sp1", keys, None)], [identity_of(BROKER)], {"sp1": keys.signing}
+    )
+
+
+@pytest.fixture
+def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodeSettings:
+    """An SP on its own, complete but for a ledger."""
+    plan = {
+        "name": "alone",
+        "replicas": 1,
+        "institutions": [{"lei": BROKER, "name": "Broker", "role": "broker"}],
+    }
+    write_toml(tmp_path / "network.toml", alone_on(plan, create_keys(tmp_path / "keys", [BROKER], None)))
+
+    def no_ledger(*_: Any, **__: Any) -> None:
+        raise NoLedgerError
+
+    monkeypatch.setattr(compose, "attach_ledger", no_ledger)
+    nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=tmp_path / "password")
+    return NodeSettings(
+        sp="sp1",
+        network_file=tmp_path / "network.toml",
+        keys_folder=tmp_path / "keys",
+        data_folder=tmp_path / "data",
+        ledger=nowhere,
+    )
+
+
+async def test_a_node_starts_again_on_its_own_folder(settings: NodeSettings):
+    """What it has made is for its owner alone."""
+    for _ in range(2):
+        with pytest.raises(NoLedgerError):
+            await run_node(settings)
+    paths = [settings.data_folder, *settings.data_folder.iterdir()]
+    assert [path.stat().st_mode & 0o077 for path in paths] == [0] * len(paths)
+
+
+async def test_a_node_that_starts_is_not_taken_for_one_that_hangs(settings: NodeSettings):
+    """After a weekend the last heartbeat is days old, and nobody has to look at any log."""
+    settings.data_folder.mkdir(mode=0o700)
+    (settings.data_folder / HEARTBEAT_FILE).write_text('{"pid": 1, "started": 0.0, "written": 1.0}')
+    assert read_heartbeat(settings.data_folder) is not None
+    with pytest.raises(NoLedgerError):
+        await run_node(settings)
+    assert read_heartbeat(settings.data_folder) is None
+
+
+async def test_two_nodes_on_one_folder_are_refused(settings: NodeSettings):
+    """They would destroy each other's store; the lock is free when the first has ended."""
+    settings.data_folder.mkdir()
+    running_already = pytest.raises(SettingsError, match="a node is running already")
+    with lock_data_folder(settings.data_folder), running_already:
+        await run_node(settings)
+    with pytest.raises(NoLedgerError):
+        await run_node(settings)
+
+
+async def test_another_network_is_refused(settings: NodeSettings):
+    """A store that belongs to another network file would mix two ledgers."""
+    with pytest.raises(NoLedgerError):
+        await run_node(settings)
+    plan = {
+        "name": "other",
+        "replicas": 1,
+        "institutions": [{"lei": BROKER, "name": "Broker", "role": "broker"}],
+    }
+    write_toml(settings.network_file, alone_on(plan, load_keys(settings.keys_folder, None)))
+    with pytest.raises(NetworkError, match="the store belongs to another network"):
+        await run_node(settings)
+
+
+async def test_a_missing_password_is_told(settings: NodeSettings, monkeypatch: pytest.MonkeyPatch):
+    """A password for somebody else's server is never made up."""
+    monkeypatch.undo()
+    with pytest.raises(SecretMissingError, match=r"there is no .*password: make it"):
+        async with asyncio.timeout(20):
+            await run_node(settings)
+    assert not (settings.keys_folder.parent / "password").exists()
+
+
+def node_of(sp: str, *names: str) -> NodeSettings:
+    nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=Path("-"))
+    return NodeSettings(sp=sp, ledger=nowhere, clients=tuple(map(client, names)))
+
+
+def test_what_can_never_be_right_is_refused_at_once():
+    """Each thing in one sentence. Keys that the founders did not know may have been voted for since."""
+    check_member(node_of("sp1", "broker"), network(), keys_of("sp1"))
+    check_member(node_of("sp4"), network(), keys_of("sp4"))
+    check_member(node_of("sp2"), network(), NodeKeys(keys_of("sp4").signing, {}))
+    with pytest.raises(SettingsError, match="belongs to sp1, not to sp9"):
+        check_member(node_of("sp9"), network(), keys_of("sp1"))
+    strange = client("broker", institution=lei("NOBODY"))
+    with pytest.raises(SettingsError, match=r"client broker: institution .* is not in this network"):
+        Client(strange, network(), None)
+
+
+def faults(register: NetworkState, sp: str, keys: NodeKeys, *names: str) -> dict[str, str]:
+    key = BlockKey(sp, register, [keys.signing])
+    return dict(find_membership_problems(node_of(sp, *names), register, keys, key))
+
+
+def test_keys_that_were_made_while_the_node_ran_count_after_a_restart(tmp_path: Path):
+    settings = node_of("sp1").model_copy(update={"keys_folder": tmp_path})
+    (tmp_path / f"{BROKER}.key").touch()
+    register, keys = NetworkState(network()), NodeKeys(keys_of("sp1").signing, {})
+    found = find_membership_problems(settings, register, keys, BlockKey("sp1", register, [keys.signing]))
+    assert found[f"keys/{BROKER}"].endswith("restart the node")
+
+
+def test_a_node_is_the_member_that_the_ledger_knows():
+    """Judged by what has been voted and said since the founding; each fault says what to do."""
+    register = NetworkState(network())
+    assert faults(register, "sp1", keys_of("sp1"), "broker") == {}
+    assert faults(register, "sp4", keys_of("sp4"), "broker").keys() == {"member"}
+    wrong = faults(register, "sp2", NodeKeys(keys_of("sp4").signing, keys_of("sp2").institutions))
+    assert "is not the one that the members know for sp2" in wrong.pop("key")
+    assert wrong == {}
+    missing = faults(register, "sp1", NodeKeys(keys_of("sp1").signing, {}))
+    assert f"lacks the keys of {BROKER}" in missing[f"keys/{BROKER}"]
+    strange = faults(register, "sp1", keys_of("sp1"), "investor")
+    assert f"institution {INVESTOR} has not delegated to sp1" in strange["client/investor"]
+    enact(register, revoke(BROKER, "sp1", 1), RemoveMember(sp="sp3"))
+    assert faults(register, "sp1", keys_of("sp1"), "broker").keys() == {"client/broker"}
+    assert faults(register, "sp3", keys_of("sp1")).keys() == {"member"}
+
+
+def test_a_node_signs_with_the_key_that_the_members_know():
+    """The next one from the entry after the vote on; none while the SP is no member."""
+    old, new = keys_of("sp1").signing, keys_of("sp4").signing
+    register = NetworkState(network())
+    key, stranger = BlockKey("sp1", register, [old, new]), BlockKey("sp4", register, [new])
+    assert (key.now(), stranger.now()) == (old, None)
+    enact(register, ReplaceMemberKey(sp="sp1", signing_key=format_signing_key(new.public_key())))
+    assert key.now() is new
+    assert BlockKey("sp1", register, [old]).now() is None
+    enact(register, RemoveMember(sp="sp1"))
+    assert key.now() is None
+
+
+def test_keys_on_disk_are_those_of_the_card(tmp_path: Path):
+    """What the other founders were told is what the node will sign with."""
+    made = create_keys(tmp_path / "keys", [BROKER], None)
+    assert build_card("sp1", made, None) == build_card("sp1", load_keys(tmp_path / "keys", None), None)

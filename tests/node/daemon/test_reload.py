@@ -1,0 +1,264 @@
+"""Settings that change while a node runs: all that is right is taken over at once, or nothing."""
+
+import asyncio
+import shutil
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, closing
+from http.client import HTTPSConnection
+from pathlib import Path
+
+from aiomqtt import Client as Subscriber
+from fix_certificates import Identity, identity
+from fix_peers import free_port, until
+from memory_ledger import MemoryLedger
+from mqtt_broker import Broker
+from network_setup import lei
+from page_users import cookie_of
+from running_node import CommandResult, yakujo
+
+from adapters.links.http.access import token_digest
+from node.consortium.network.loader import load_network
+from node.consortium.setup.data_folder import lock_data_folder
+from node.consortium.setup.settings import load_settings
+from node.core.keys.keyring import KeyRing
+from node.core.store.store import STORE_FILE, Store
+from node.daemon import compose
+from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, OperatorResult, send_command
+from node.web.users.second_factor import TotpStore
+from node.web.users.sessions import PageSessions
+
+MAPPINGS = Path(__file__).parents[3] / "mappings" / "delimited"
+MANAGER = "manager-cp932"
+SECRET, CODE = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ", "287082"  # RFC 6238, appendix B, at 59 seconds
+BY_API = """
+name = "manager-api"
+institution = "YAKUJOTRIALFUNDS0017"
+format = "canonical"
+[link]
+kind = "http"
+token_sha256 = ["{}"]
+"""
+
+
+class Operator:
+    """Somebody beside a node in this process."""
+
+    def __init__(self, folder: Path, port: int) -> None:
+        self.folder, self.port = folder, port
+        self.clients, self.exchange = folder / "clients", folder / "exchange" / MANAGER
+        self.data = folder / "data"
+
+    async def types(self, *command: str) -> CommandResult:
+        """A command."""
+        return await asyncio.to_thread(yakujo, *command, self.folder)
+
+    async def reloads(self) -> str:
+        """What it says of a reload that is done."""
+        done = await self.types("reload")
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    async def order(self) -> OperatorResult:
+        """The same as data: commands in one process cannot print at once."""
+        settings = load_settings(self.folder / "node.toml")
+        return await asyncio.to_thread(send_command, settings, OperatorCommand(word=READ_AGAIN))
+
+    def replace(self, file: str, old: str, new: str) -> None:
+        """Edit a file."""
+        text = (self.folder / file).read_text()
+        assert old in text
+        (self.folder / file).write_text(text.replace(old, new))
+
+    def drop(self, sample: str, name: str, old: str = "", new: str = "") -> None:
+        """Put a file into the manager's folder."""
+        text = (self.folder / "samples" / sample).read_text("cp932")
+        beside = self.exchange / f"{name}.tmp"
+        beside.write_text(text.replace(old, new) if old else text, "cp932")
+        beside.rename(self.exchange / "in" / f"{name}.csv")
+
+    async def gets(self, token: str, server: Identity) -> int:
+        """The status of a request to the API, which must show this certificate."""
+
+        def get() -> int:
+            with closing(HTTPSConnection("127.0.0.1", self.port, context=server.trusted())) as connection:
+                connection.request("GET", "/v1/answers", headers={"Authorization": f"Bearer {token}"})
+                return connection.getresponse().status
+
+        return await asyncio.to_thread(get)
+
+
+@asynccontextmanager
+async def served(folder: Path, meanwhile: Callable[[], None] = lambda: None) -> AsyncIterator[None]:
+    """The node that its files describe, on a ledger in memory. meanwhile: what happens while it starts."""
+    settings, ready = load_settings(folder / "node.toml"), asyncio.Event()
+    meanwhile()
+    settings.data_folder.mkdir(mode=0o700)
+    ring, network = KeyRing.load(settings.keys_folder, None), load_network(settings.network_file)
+    with lock_data_folder(settings.data_folder):
+        async with Store(settings.data_folder / STORE_FILE) as store, asyncio.TaskGroup() as group:
+            node = group.create_task(compose.serve(settings, network, ring, store, MemoryLedger(), ready.set))
+            await ready.wait()
+            yield
+            node.cancel()
+
+
+async def test_settings_change_while_the_node_runs(tmp_path: Path) -> None:
+    """Clients, people, mappings, certificates and tokens; the other clients go on."""
+    folder, port = tmp_path / "node", free_port()
+    assert yakujo("init", folder).returncode == 0
+    shutil.copytree(MAPPINGS, folder / "own")
+    server = identity(tmp_path, "api", address="127.0.0.1")
+    with (folder / "node.toml").open("a") as file:
+        file.write(f'[api]\nport = {port}\ncertificate_file = "{server.certificate_file}"\n')
+        file.write(f'key_file = "{server.key_file}"\n')
+    operator = Operator(folder, port)
+    operator.replace(f"clients/{MANAGER}.toml", 'mappings = "delimited"', f'mappings = "{folder}/own"')
+    by_api, out = operator.clients / "manager-api.toml", operator.exchange / "out"
+    async with served(folder):
+        by_api.write_text(BY_API.format(token_digest("one")))
+        added = "client manager-api is added: the API, tokens: 1"
+        assert added in (await operator.types("check")).stdout
+        assert await operator.gets("one", server) == 401
+        assert added in await operator.reloads()
+        assert await operator.gets("one", server) == 200
+        signed_in = cookie_of(PageSessions(operator.data), "trial")
+
+        by_api.write_text(BY_API.format(token_digest("two")))
+        server = identity(tmp_path, "api", address="127.0.0.1")
+        operator.replace("own/allocations.toml", "合計数量", "総数量")
+        told = await operator.reloads()
+        assert "client manager-api has changed (link.token_sha256): the API, tokens: 1" in told
+        assert f"mapping {folder}/own/allocations.toml has changed, for {MANAGER}" in told
+        assert f"file {server.certificate_file} has changed" in told
+        assert [await operator.gets(token, server) for token in ("one", "two")] == [401, 200]
+        operator.drop("allocations.csv", "new", "合計数量", "総数量")
+        await until(lambda: any(out.iterdir()))
+
+        by_api.unlink()
+        await is_refused_as_a_whole(operator)
+        assert await operator.gets("two", server) == 200
+        await is_signed_out_when_removed(operator, signed_in)
+        operator.replace("node.toml", "02:30:00", "03:30:00")
+        told = await operator.reloads()
+        assert "scrub_at in node.toml has changed: needs a restart" in told
+        assert await operator.gets("two", server) == 401
+        status = await operator.types("status")
+        assert "settings differ" not in status.stdout
+        assert "! scrub_at in node.toml has changed: needs a restart" in status.stdout
+
+
+async def test_what_changes_while_the_node_starts_is_told(tmp_path: Path) -> None:
+    """Until a reload it counts for nobody."""
+    folder = tmp_path / "node"
+    assert yakujo("init", folder).returncode == 0
+    operator = Operator(folder, 0)
+    async with served(folder, lambda: operator.replace("people/trial.toml", "operate", "approve")):
+        assert "person trial has other rights" in await operator.reloads()
+
+
+async def test_an_approval_rule_for_an_unknown_institution_is_an_error(tmp_path: Path) -> None:
+    folder = tmp_path / "node"
+    assert yakujo("init", folder).returncode == 0
+    operator = Operator(folder, 0)
+    async with served(folder):
+        operator.replace(
+            "node.toml", "approvals = []", f'approvals = [{{ institution = "{lei("NOBODY")}" }}]'
+        )
+        for command in ("check", "reload"):
+            ended = await operator.types(command)
+            assert ended.returncode != 0
+            assert "protects nobody" in " ".join((ended.stdout + ended.stderr).split())
+
+
+async def test_a_mistake_elsewhere_keeps_no_removed_person_signed_in(tmp_path: Path) -> None:
+    folder = tmp_path / "node"
+    assert yakujo("init", folder).returncode == 0
+    people, operator = folder / "people", Operator(folder, 0)
+    for name in ("sato", "mori"):
+        shutil.copy(people / "trial.toml", people / f"{name}.toml")
+    async with served(folder):
+        sign_ins, codes = PageSessions(operator.data), TotpStore(operator.data, lambda: 59)
+        await until(lambda: bool(sign_ins.roster.entries))
+        cookies = {name: cookie_of(sign_ins, name) for name in ("trial", "sato", "mori")}
+        for entry in sign_ins.roster.entries.values():
+            assert codes.enrol(entry.person, SECRET, CODE)
+        (people / "trial.toml").unlink()
+        (people / "sato.toml").write_text("full_name = ")
+        assert "person trial is removed" in (await operator.types("check")).stdout
+        assert sign_ins.find_user(cookies["trial"]) is not None
+        ended = await operator.types("reload")
+        assert ended.returncode == 1
+        assert "person trial is removed, and signed out" in ended.stdout.splitlines()
+        assert "nothing else has changed" in ended.stderr
+        assert [name for name in cookies if sign_ins.find_user(cookies[name])] == ["sato", "mori"]
+        assert [name for name in cookies if codes.has(name)] == ["sato", "mori"]
+        (people / "sato.toml").unlink()
+        await operator.reloads()
+        assert [name for name in cookies if codes.has(name)] == ["mori"]
+
+
+async def is_signed_out_when_removed(operator: Operator, cookie: str) -> None:
+    """A person whose file is gone, with a client whose file is."""
+    assert PageSessions(operator.data).find_user(cookie) is not None
+    (operator.folder / "people" / "trial.toml").unlink()
+    told = await operator.reloads()
+    assert "client manager-api is removed" in told
+    assert "person trial is removed, and signed out" in told
+    assert PageSessions(operator.data).find_user(cookie) is None
+
+
+async def is_refused_as_a_whole(operator: Operator) -> None:
+    """Two files are wrong: both are told, and what is right in others does not count either."""
+    wrong, mapping = operator.clients / "wrong.toml", operator.folder / "own" / "allocations.toml"
+    nobody = operator.folder / "people" / "nobody.toml"
+    sound = mapping.read_text()
+    wrong.write_text("name = 1")
+    nobody.write_text("name = 1")
+    mapping.write_text(f"forma = 1\n{sound}")
+    refused = await operator.types("reload")
+    assert (refused.returncode, "nothing has changed" in refused.stderr) == (1, True)
+    assert "wrong.toml: name: " in refused.stderr
+    assert "own/allocations.toml: " in refused.stderr
+    assert "nobody.toml: name: " in refused.stderr
+    wrong.unlink()
+    nobody.unlink()
+    mapping.write_text(sound)
+    status = await operator.types("status")
+    assert "settings differ from those in effect (manager-api.toml)" in status.stdout
+
+
+async def test_a_client_moves_to_another_link(tmp_path: Path) -> None:
+    """What waits for it stays in the store while it is away, and reaches it by the new way."""
+    folder, heard = tmp_path / "node", list[bytes]()
+    assert yakujo("init", folder).returncode == 0
+    operator = Operator(folder, 0)
+    file = operator.clients / f"{MANAGER}.toml"
+    with file.open("a") as more:  # the receipt waits for a result
+        more.write("\nanswers_together = true\nanswers_within_seconds = 3600\n")
+
+    async def listen() -> None:
+        async with Subscriber("127.0.0.1", broker.port, identifier="manager") as client:
+            await client.subscribe("out", qos=1)
+            listens.set()
+            async for message in client.messages:
+                heard.append(bytes(message.payload))
+
+    with Broker(tmp_path / "broker") as broker:
+        listens = asyncio.Event()
+        listening = asyncio.create_task(listen())
+        await listens.wait()
+        async with served(folder):
+            operator.drop("allocations.csv", "first")
+            await until(lambda: "1 waiting since" in yakujo("status", folder).stdout)
+            before = file.read_text()
+            file.unlink()
+            told = await operator.reloads()
+            assert f"client {MANAGER} is removed; answers that wait for it in the store: 1" in told
+            link = f'kind = "mqtt"\nhost = "127.0.0.1"\nport = {broker.port}\nversion = "{broker.version}"\n'
+            topics = 'in_topic = "in"\nout_topic = "out"\n'
+            file.write_text(before[: before.index("kind = ")] + link + topics)
+            both = await asyncio.gather(operator.order(), operator.order())
+            assert sorted(len(outcome.done) for outcome in both) == [0, 1]
+            await until(lambda: len(heard) == 1)
+            assert "A20261120-1" in heard[0].decode("cp932")
+        listening.cancel()

@@ -1,0 +1,180 @@
+"""What a command puts into the outbox of a node: nothing is lost, and no store looks damaged by it."""
+
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+from governance_acts import admit, revoke
+from network_setup import BROKER, identity_of, network
+
+from node.consortium.network.act import AdmitMember, RemoveMember, encode_act
+from node.consortium.setup.cards import SetupError
+from node.consortium.setup.data_folder import lock_data_folder
+from node.consortium.setup.node_folder import write_toml
+from node.consortium.setup.settings import ExternalLedger, NodeSettings
+from node.core.ledger.entry import ActEntry, RetireEntry, decode_entry
+from node.core.store.seal import seal_path
+from node.core.store.store import STORE_FILE, StoreError, close_store, open_store
+from node.operations.governance.act_submission import (
+    ActOutcome,
+    IneffectiveActError,
+    NoMemberError,
+    combine_outcomes,
+    describe_list_outcome,
+    submit_act,
+    submit_acts,
+    submit_entries,
+)
+from node.operations.governance.statements import sign_identity_change
+
+NOTHING = RetireEntry(bytes(32))
+
+
+@pytest.fixture
+def settings(tmp_path: Path) -> NodeSettings:
+    """Of a node that has run, and ended in order."""
+    write_toml(tmp_path / "network.toml", network())
+    (tmp_path / "data").mkdir()
+    close_store(open_store(tmp_path / "data" / STORE_FILE), tmp_path / "data" / STORE_FILE)
+    nowhere = ExternalLedger(kind="external", servers=("-",), user="-", password_file=tmp_path)
+    return NodeSettings(
+        sp="sp1", network_file=tmp_path / "network.toml", data_folder=tmp_path / "data", ledger=nowhere
+    )
+
+
+@pytest.fixture
+def running(settings: NodeSettings) -> Iterator[sqlite3.Connection]:
+    """The store of a node that runs."""
+    path = settings.data_folder / STORE_FILE
+    with lock_data_folder(settings.data_folder):
+        connection = open_store(path)
+        yield connection
+        close_store(connection, path)
+
+
+def outbox(settings: NodeSettings) -> list[object]:
+    path = settings.data_folder / STORE_FILE
+    with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as connection:
+        rows = connection.execute("SELECT body FROM outbox ORDER BY id").fetchall()
+    return [decode_entry(body) for (body,) in rows]
+
+
+def test_a_node_that_does_not_run_finds_it_later(settings: NodeSettings):
+    """Once, however often it is said; and its store opens as the sealed one that it is."""
+    for _ in range(2):
+        told = submit_act(settings, admit("sp4", 1), wait_seconds=5.0)
+        assert (told.position, told.in_effect, told.fault) == (None, False, None)
+    assert outbox(settings) == [ActEntry(encode_act(admit("sp4", 1)))]
+    path = settings.data_folder / STORE_FILE
+    assert seal_path(path).exists()
+    close_store(open_store(path), path)
+
+
+def test_it_is_written_beside_a_node_that_runs(settings: NodeSettings, running: sqlite3.Connection):
+    assert submit_act(settings, revoke(BROKER, "sp1", 1), wait_seconds=0).position is None
+    assert not submit_entries(settings, [NOTHING, NOTHING], wait_seconds=0)
+    (count,) = running.execute("SELECT COUNT(*) FROM outbox").fetchone()
+    assert count == 3
+
+
+def test_what_would_not_count_is_not_queued(settings: NodeSettings, running: sqlite3.Connection):
+    """As far as the node knows: here it has voted so before."""
+    act = encode_act(RemoveMember(sp="sp3")).decode()
+    running.execute("INSERT INTO act VALUES (0, 'sp1', '2026-11-20', ?, 0, NULL)", (act,))
+    with pytest.raises(IneffectiveActError, match="it would have no effect: sp1 has said so already"):
+        submit_act(settings, RemoveMember(sp="sp3"), wait_seconds=0)
+    assert outbox(settings) == []
+
+
+def test_a_former_member_is_told_how_to_come_back(settings: NodeSettings, running: sqlite3.Connection):
+    """Its old card can never be admitted again."""
+    [former] = [one for one in network().members if one.sp == "sp3"]
+    for position, sp in enumerate(("sp1", "sp2")):
+        act = encode_act(RemoveMember(sp="sp3")).decode()
+        running.execute(
+            "INSERT INTO act VALUES (?, ?, '2026-11-20', ?, ?, NULL)", (position, sp, act, position)
+        )
+    with pytest.raises(IneffectiveActError, match="Let sp3 make a new one with `yakujo keys renew`"):
+        submit_act(settings, AdmitMember(member=former), wait_seconds=0)
+    assert outbox(settings) == []
+
+
+def test_a_member_with_another_key_is_told_how_to_replace_it(settings: NodeSettings):
+    with pytest.raises(IneffectiveActError, match=r"sp3 is already a member.*`yakujo replace-key`"):
+        submit_act(settings, admit("sp3", 1), wait_seconds=0)
+
+
+def test_a_statement_that_does_not_count_is_told_what_to_sign(settings: NodeSettings):
+    """The number and the identity that count may have changed since it was signed."""
+    with pytest.raises(IneffectiveActError, match=r"sign it again with --number 1$"):
+        submit_act(settings, revoke(BROKER, "sp1", 2), wait_seconds=0)
+    altered = revoke(BROKER, "sp1", 1).model_copy(update={"sp": "sp2"})
+    with pytest.raises(IneffectiveActError, match=r"the identity that `yakujo members` shows$"):
+        submit_act(settings, altered, wait_seconds=0)
+
+
+def test_an_identity_is_not_replaced_by_itself():
+    own = identity_of(BROKER)
+    with pytest.raises(SetupError, match="make a new one with `yakujo identity`"):
+        sign_identity_change(own, own, network(), 1)
+
+
+def test_a_store_that_is_being_closed_is_left_alone(settings: NodeSettings):
+    """Its seal says that it is whole; whoever wrote now would make it look damaged."""
+    path = settings.data_folder / STORE_FILE
+    with lock_data_folder(settings.data_folder), pytest.raises(StoreError, match="try again in a moment"):
+        submit_act(settings, admit("sp4", 1), wait_seconds=0)
+    assert outbox(settings) == []
+    close_store(open_store(path), path)
+
+
+def test_only_a_member_is_heard(settings: NodeSettings):
+    stranger = settings.model_copy(update={"sp": "sp9"})
+    with pytest.raises(NoMemberError, match="sp9 is not a member"):
+        submit_act(stranger, admit("sp4", 1), wait_seconds=0)
+    with pytest.raises(NoMemberError, match="sp9 is not a member"):
+        submit_entries(stranger, [NOTHING], wait_seconds=0)
+    assert outbox(settings) == []
+
+
+def test_a_node_that_never_ran_has_no_outbox(settings: NodeSettings):
+    (settings.data_folder / STORE_FILE).unlink()
+    with pytest.raises(StoreError, match="start the node once"):
+        submit_act(settings, admit("sp4", 1), wait_seconds=0)
+    assert not (settings.data_folder / STORE_FILE).exists()
+
+
+def part(position: int | None, **fields: Any) -> ActOutcome:
+    return ActOutcome(act="list JP3435000009", position=position, **fields)
+
+
+def test_of_a_list_in_parts_it_is_told_what_is_left_to_do():
+    waits = {"proposal": "ab" * 32, "voted": ("sp1",), "needed": 3}
+    pending = combine_outcomes([part(4, **waits), part(5, **waits)])
+    assert (pending.position, pending.in_effect, pending.needed, len(pending.parts)) == (5, False, 3, 2)
+    assert describe_list_outcome(pending) == (
+        "the list has 2 parts, entries 4 to 5; so far from sp1, each needs 2 more votes. Other members"
+        " propose the same list, or approve each part by its id in `yakujo decisions`"
+    )
+    assert "entries 4 to 5, in effect" in describe_list_outcome(
+        combine_outcomes([part(4, in_effect=True), part(5, in_effect=True)])
+    )
+    assert "they wait in the outbox" in describe_list_outcome(
+        combine_outcomes([part(4, in_effect=True), part(None)])
+    )
+    failed = combine_outcomes([part(4, fault="no"), part(5, in_effect=True)])
+    assert (failed.in_effect, failed.fault) == (False, "no")
+    assert describe_list_outcome(failed) == "list JP3435000009: entry 4, without effect: no"
+
+
+def test_of_several_acts_all_are_submitted_or_none(settings: NodeSettings):
+    acts = [revoke(BROKER, "sp1", 1), revoke(BROKER, "sp1", 2)]
+    with pytest.raises(IneffectiveActError):
+        submit_acts(settings, acts, wait_seconds=0)
+    assert outbox(settings) == []
+    both = [admit("sp4", 1), admit("sp5", 2)]
+    assert [one.position for one in submit_acts(settings, both, wait_seconds=0)] == [None, None]
+    assert outbox(settings) == [ActEntry(encode_act(act)) for act in both]

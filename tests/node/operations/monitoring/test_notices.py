@@ -1,0 +1,294 @@
+"""People hear of each alarm once, and once that it is over, by webhook and by mail."""
+
+import asyncio
+import json
+import os
+import socket
+import socketserver
+import ssl
+import threading
+from base64 import b64decode
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from datetime import UTC, datetime, timedelta
+from email import message_from_bytes, policy
+from ipaddress import ip_address
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from aiohttp import web
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+from running_node import free_ports, yakujo
+from scene import until
+
+from node.consortium.setup.settings import AlarmSettings, MailSettings, WebhookSettings
+from node.operations.monitoring import notifier
+from node.operations.monitoring.notices import NoticeQueue, build_notice, mark_delivered, queue_notices
+from node.operations.monitoring.notifier import AlarmNotifier
+from node.operations.monitoring.receivers import NoticeDeliveryError, build_senders
+from node.reporting.inspection.status import StatusAlarm
+
+AT = datetime(2026, 11, 20, 6, 0, tzinfo=UTC)
+AWAY = StatusAlarm(about="member silent/sp3", text="sp3 has not signed", raised=AT)
+DISK = StatusAlarm(about="disk", text="make room", raised=AT)
+
+
+class Heard:
+    """A web server that keeps what it is told, and answers with `status`."""
+
+    def __init__(self) -> None:
+        self.status = 200
+        self.calls = 0
+        self.notices: list[dict[str, Any]] = []
+        self.tokens: set[str] = set()
+
+    async def take(self, request: web.Request) -> web.Response:
+        """A notice."""
+        self.calls += 1
+        self.tokens.add(request.headers.get("Authorization", ""))
+        if self.status == 200:
+            self.notices.append(await request.json())
+        return web.Response(status=self.status, text="understood\n", headers={"Location": "/elsewhere"})
+
+    @property
+    def told(self) -> list[tuple[str, str]]:
+        """What it has heard, in order."""
+        return [(notice["state"], notice["about"]) for notice in self.notices]
+
+
+@asynccontextmanager
+async def web_server(port: int) -> AsyncIterator[Heard]:
+    heard, application = Heard(), web.Application()
+    application.router.add_post("/alarms", heard.take)
+    runner = web.AppRunner(application)
+    await runner.setup()
+    await web.TCPSite(runner, "127.0.0.1", port).start()
+    try:
+        yield heard
+    finally:
+        await runner.cleanup()
+
+
+@contextmanager
+def mail_server(letters: list[bytes], context: ssl.SSLContext | None = None) -> Iterator[int]:
+    """One that speaks as much of SMTP (RFC 5321) as a sender needs, and takes nothing for nobody@.
+
+    context: of TLS, from the beginning. Who logs in is `sp1` with the password `secret`.
+    """
+
+    class Session(socketserver.StreamRequestHandler):
+        def handle(self) -> None:
+            self.wfile.write(b"220 ready\r\n")
+            while line := self.rfile.readline():
+                word, answer = line[:4].upper(), b"250 fine"
+                if word == b"EHLO":
+                    answer = b"250-fine\r\n250 AUTH PLAIN"
+                elif word == b"AUTH":
+                    is_known = b64decode(line.split()[2]) == b"\0sp1\0secret"
+                    answer = b"235 welcome" if is_known else b"535 wrong password"
+                elif word == b"RCPT" and b"nobody@" in line:
+                    answer = b"550 no such user"
+                elif word == b"DATA":
+                    self.wfile.write(b"354 go on\r\n")
+                    letters.append(b"".join(iter(self.rfile.readline, b".\r\n")))
+                self.wfile.write(answer + b"\r\n")
+                if word == b"QUIT":
+                    return
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Session) as server:
+        if context is not None:
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+        thread = threading.Thread(target=server.serve_forever, args=(0.02,))
+        thread.start()
+        try:
+            yield server.server_address[1]
+        finally:
+            server.shutdown()
+            thread.join()
+
+
+def mail(port: int, *recipients: str) -> MailSettings:
+    return MailSettings(
+        host="127.0.0.1", port=port, security="none", sender="yakujo@sp1.example", recipients=recipients
+    )
+
+
+def waiting_by_mail(folder: Path) -> int:
+    """A node that ends before it has noted an answer sends the notice again."""
+    book = NoticeQueue.model_validate_json((folder / "notices.json").read_bytes())
+    return len(book.waiting["mail"])
+
+
+async def test_each_alarm_is_told_once_and_its_end_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """Also where the receiver was away meanwhile, and the node was started again."""
+    alarms, letters, port = [AWAY], [], free_ports(1)
+    monkeypatch.setattr(notifier, "list_current_alarms", lambda _: tuple(alarms))
+
+    async def status() -> SimpleNamespace:
+        return SimpleNamespace(pid=os.getpid())
+
+    @asynccontextmanager
+    async def node() -> AsyncIterator[None]:
+        sampler: Any = SimpleNamespace(now=status)
+        receivers = build_senders(settings, "Asia/Tokyo")
+        made = AlarmNotifier("sp1", tmp_path / "notices.json", receivers, sampler, look=0.01, pause=0.01)
+        task = asyncio.create_task(made.run())
+        try:
+            yield
+        finally:
+            task.cancel()
+            await asyncio.gather(task, return_exceptions=True)
+
+    with mail_server(letters) as mail_port:
+        webhook = WebhookSettings(url=f"http://127.0.0.1:{port}/alarms")
+        settings = AlarmSettings(webhook=webhook, mail=mail(mail_port, "desk@sp1.example"))
+        with socket.socket() as held:  # the address is ours, and nobody listens there yet
+            held.bind(("127.0.0.1", port))
+            async with node():
+                await until(lambda: len(letters) == 1)
+                alarms.append(DISK)
+                await until(lambda: len(letters) == 2 and waiting_by_mail(tmp_path) == 0)
+        async with web_server(port) as heard, node():
+            await until(lambda: len(heard.told) == 2)
+            alarms.remove(AWAY)
+            await until(lambda: len(heard.told) == 3 and len(letters) == 3)
+            heard.status = 500
+            alarms.clear()
+            await until(lambda: heard.calls > 5)
+            heard.status = 200
+            await until(lambda: len(heard.told) == 4 and len(letters) == 4)
+            await asyncio.sleep(0.1)
+    told = [("raised", AWAY.about), ("raised", "disk"), ("over", AWAY.about), ("over", "disk")]
+    assert heard.told == told
+    assert heard.notices[0]["text"] == "Yakujo sp1: alarm: sp3 has not signed"
+    read = [message_from_bytes(raw, policy=policy.default) for raw in letters]
+    assert [letter["Subject"] for letter in read] == [
+        "Yakujo sp1: alarm: member silent",
+        "Yakujo sp1: alarm: disk",
+        "Yakujo sp1: over: member silent",
+        "Yakujo sp1: over: disk",
+    ]
+    assert "sp3 has not signed\r\n\r\nSince: 2026-11-20 15:00:00 Asia/Tokyo" in read[0].get_content()
+
+
+def test_who_is_named_later_hears_what_is_not_over():
+    """And nobody hears an end of what he was not told."""
+    book = queue_notices(NoticeQueue(), [AWAY, DISK], ["mail"], "sp1", AT)
+    book = mark_delivered(book, "mail", book.waiting["mail"][0])
+    book = queue_notices(book, [DISK], ["mail", "webhook"], "sp1", AT)
+    assert [(one.state, one.kind) for one in book.waiting["webhook"]] == [("raised", "disk")]
+    assert [(one.state, one.kind) for one in book.waiting["mail"]] == [
+        ("raised", "disk"),
+        ("over", "member silent"),
+    ]
+    assert queue_notices(book, [DISK], ["mail", "webhook"], "sp1", AT) == book
+
+
+async def test_a_test_notice_shows_what_was_answered(tmp_path: Path):
+    """A secret goes to its receiver alone, and a redirection is not followed."""
+    port, letters = free_ports(1), []
+    (tmp_path / "token").write_text("a-secret\n")
+    (tmp_path / "token").chmod(0o600)
+    ledger = 'kind = "external"\nservers = ["-"]\nuser = "-"\npassword_file = "-"'
+    with mail_server(letters) as mail_port:
+        (tmp_path / "node.toml").write_text(f"""
+            sp = "sp1"
+            [ledger]
+            {ledger}
+            [alarms.webhook]
+            url = "http://127.0.0.1:{port}/alarms"
+            token_file = "token"
+            [alarms.mail]
+            host = "127.0.0.1"
+            port = {mail_port}
+            security = "none"
+            sender = "yakujo@sp1.example"
+            recipients = ["desk@sp1.example", "nobody@sp1.example"]
+            """)
+        async with web_server(port) as heard:
+            done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
+            assert (done.returncode, done.stderr) == (0, "")
+            assert "webhook: taken: 200 OK understood\n" in done.stdout
+            assert "taken it for 1 recipient, but not for nobody@sp1.example: 550 no such user" in done.stdout
+            assert heard.tokens == {"Bearer a-secret"}
+            assert "a-secret" not in done.stdout + json.dumps(heard.notices)
+            heard.status = 302
+            done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path, "--json")
+            assert done.returncode == 1
+            [webhook, _] = json.loads(done.stdout)
+            assert webhook["answer"] == "the address answered: 302 Found understood"
+    (tmp_path / "node.toml").write_text(f'sp = "sp1"\n[ledger]\n{ledger}')
+    done = await asyncio.to_thread(yakujo, "alarm", "test", tmp_path)
+    assert done.returncode == 2
+    assert "names nobody to tell of alarms" in done.stderr
+
+
+async def test_mail_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """The password goes only to a server whose certificate is known."""
+    letters, password, files = [], tmp_path / "password", self_signed(tmp_path)
+    password.write_text("secret\n")
+    password.chmod(0o600)
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    context.load_cert_chain(*files)
+    with mail_server(letters, context) as port:
+        secured = mail(port, "desk@sp1.example").model_copy(
+            update={"security": "tls", "user": "sp1", "password_file": password}
+        )
+        send = build_senders(AlarmSettings(mail=secured), "Asia/Tokyo")["mail"]
+        notice = build_notice("sp1", "test", "test", "nothing is wrong", AT)
+        with pytest.raises(NoticeDeliveryError, match=r"(?i)certificate"):
+            await send(notice)
+        monkeypatch.setenv("SSL_CERT_FILE", str(files[0]))
+        assert await send(notice) == "the mail server has taken it for 1 recipient"
+        password.write_text("other")
+        with pytest.raises(NoticeDeliveryError, match="the mail server answered: 535 wrong password"):
+            await send(notice)
+    assert len(letters) == 1
+    with mail_server(letters) as port:
+        send = build_senders(AlarmSettings(mail=secured.model_copy(update={"port": port})), "Asia/Tokyo")[
+            "mail"
+        ]
+        with pytest.raises(NoticeDeliveryError, match=f"port {port} needs another security"):
+            await send(notice)
+
+
+def self_signed(folder: Path) -> tuple[Path, Path]:
+    """A certificate for this machine, and its key."""
+    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
+    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "mail")])
+    day = timedelta(days=1)
+    made = x509.CertificateBuilder(name, name, key.public_key(), 1, now - day, now + day).add_extension(
+        x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))]), critical=False
+    )
+    certificate, private = folder / "mail.pem", folder / "mail.key"
+    certificate.write_bytes(made.sign(key, SHA256()).public_bytes(Encoding.PEM))
+    private.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+    return certificate, private
+
+
+def test_what_is_no_address_is_told_with_an_example():
+    """Not with a pattern."""
+    with pytest.raises(ValueError, match=r"such as https://chat\.example"):
+        WebhookSettings(url="chat.example/hooks")
+    with pytest.raises(ValueError, match=r"an address alone, such as operations@sp1\.example"):
+        mail(25, "Desk <desk@sp1.example>")
+
+
+def test_secrets_go_only_where_nobody_listens():
+    """Over TLS, or on this machine."""
+    with pytest.raises(ValueError, match="use an address with https"):
+        WebhookSettings(url="http://alarms.example/x", token_file=Path("token"))
+    with pytest.raises(ValueError, match='use "starttls" or "tls"'):
+        MailSettings(
+            host="mail.example",
+            security="none",
+            user="sp1",
+            password_file=Path("password"),
+            sender="yakujo@sp1.example",
+            recipients=("desk@sp1.example",),
+        )

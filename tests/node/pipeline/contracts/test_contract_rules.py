@@ -1,0 +1,51 @@
+"""A contract in which something may differ from node to node is found, with its place and what to do."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from canonical.contracts import CONTRACTS
+from node.consortium.setup.settings import SettingsError
+from node.daemon import startup
+from node.pipeline.contracts import determinism
+from node.pipeline.contracts.determinism import JUDGED, digest_of_sources, lint_versions
+from node.pipeline.contracts.identity import PACKAGE
+
+
+@pytest.fixture
+def copy(tmp_path: Path) -> Path:
+    return shutil.copytree(PACKAGE, tmp_path / "canonical")
+
+
+def test_the_contracts_of_this_release_follow_the_rules():
+    assert list(lint_versions(*CONTRACTS)) == []
+    assert digest_of_sources() == JUDGED, "write this digest into node/pipeline/contracts/determinism.py"
+
+
+def test_a_node_judges_what_was_changed_after_the_release(monkeypatch: pytest.MonkeyPatch, copy: Path):
+    """Somebody has edited the installed files: the node looks for itself, and says what it finds."""
+    with (copy / "contracts/matching/v1/shares.py").open("a") as source:
+        source.write("HALF = 1 / 2\n")
+    monkeypatch.setattr(startup, "are_sources_checked", lambda: determinism.are_sources_checked(copy))
+    monkeypatch.setattr(startup, "lint_versions", lambda *names: lint_versions(*names, package=copy))
+    with pytest.raises(SettingsError, match=r"shares.py:\d+: divides with /.*Install yakujo again"):
+        startup.check_contracts()
+
+
+@pytest.mark.parametrize(
+    ("file", "source", "what"),
+    [
+        ("contracts/matching/v1/shares.py", "HALF = 1 / 2", "divides with /"),
+        ("contracts/matching/v2/contract.py", "import time", "imports time"),
+        ("rules/spread.py", "RATE = 0.1", "write Decimal('0.1')"),
+    ],
+)
+def test_what_breaks_them_is_found_where_it_stands(copy: Path, file: str, source: str, what: str):
+    """In the contract itself and in what it rests on."""
+    path = copy / file
+    lines = len(path.read_text().splitlines())
+    path.write_text(f"{path.read_text()}{source}\n")
+    [finding] = lint_versions("matching/2", package=copy)
+    assert (finding.file, finding.line) == (f"canonical/{file}", lines + 1)
+    assert what in str(finding)

@@ -1,0 +1,76 @@
+"""A network in Tokyo with a market in London: nodes, alarms and Today go by the trade's own clock."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from adopted_markets import calendars, market
+from memory_ledger import MemoryLedger
+from messages import report
+from network_setup import BROKER, INVESTOR, PLAN
+from scene import PACE, Scene, in_folder, running, until
+from store_reader import seen
+
+from node.consortium.network_state.ledger_time import machine_clock, to_microseconds
+from node.reporting.breaks.counterparty_timing import TimingTracker
+from node.reporting.breaks.day_summary import summarize_day
+from node.reporting.trade_index.index import TradeIndex
+
+SIX = datetime(2026, 11, 20, 18, tzinfo=UTC)
+"""The first deadline in London, at three in the morning of Saturday in Tokyo."""
+MINUTE = timedelta(minutes=1)
+IN_LONDON = "GB0002634946"
+
+
+def founded_with_london(folder: Path) -> Scene:
+    securities = [*PLAN["securities"], {"isin": IN_LONDON, "name": "BAE Systems"}]
+    known = {
+        "calendars": [one.model_dump() for one in calendars()],
+        "markets": [market("London").model_dump()],
+    }
+    made = in_folder(folder, MemoryLedger(), contract="matching/4", plan={"securities": securities, **known})
+    for node in made.nodes.values():
+        node.pace = replace(PACE, watch=0.05)
+    return made
+
+
+def it_is(scene: Scene, now: datetime) -> None:
+    """Set all clocks: they go on from there."""
+    off = to_microseconds(now) - machine_clock()
+    for node in scene.nodes.values():
+        node.clock = lambda: machine_clock() + off
+
+
+def alleged(scene: Scene) -> list[str]:
+    """What the investor hears of trades of which it has said nothing."""
+    told = [sent.raw.decode("cp932") for sent in scene.sp2.link.to("investor")]
+    return [one for one in told if "相手方のみ" in one]
+
+
+async def test_a_trade_in_london_is_told_by_the_clock_of_london(tmp_path: Path):
+    """Alarms before the deadline, and both sides at it: of this trade, and not of one in Tokyo."""
+    scene, about = founded_with_london(tmp_path), f"unmatched/{BROKER}/{INVESTOR}/2026-11-20"
+    it_is(scene, SIX - 60 * MINUTE)
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp1.arrives("broker", report("B-2", isin=IN_LONDON))
+        await scene.settled()
+        assert about not in scene.sp1.alarms()
+        with seen(scene.sp1) as view, TradeIndex(scene.sp1.folder) as index:
+            told = summarize_day(view, index, BROKER, None, SIX - 5 * MINUTE)
+            assert (told.day.day, told.open, told.deadline) == (20, 2, SIX)
+        with seen(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
+            index.catch_up(view, seconds_max=5)
+            last = TimingTracker().of(view, index, INVESTOR, BROKER, told.day).last
+            assert last is not None, "it is still Friday in London"
+            assert last.hour == 2
+        it_is(scene, SIX - 5 * MINUTE)
+        await until(lambda: about in scene.sp1.alarms())
+        assert "their deadline is at 18:00 (London)" in scene.sp1.alarms()[about]
+        assert alleged(scene) == []
+        it_is(scene, SIX)
+        await until(lambda: alleged(scene))
+        await scene.settled()
+        [told] = alleged(scene)
+        assert "B-2" in told
+        assert "open at the deadline 18:00:00 (1 of 2, London)" in told

@@ -1,0 +1,194 @@
+"""Who has sent a message hears of it also where the store that knew that is gone."""
+
+import datetime
+import json
+import re
+import secrets
+import shutil
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from mt_messages import allocation
+from native_messages import split
+from network_setup import BROKER, INVESTOR, keys_of
+from scene import Node, Scene, in_folder, running
+from store_reader import seen
+
+from node.consortium.encryption.self_encryption import SelfCipher
+from node.consortium.network_state.ledger_time import machine_clock
+from node.core.keys.keyring import KeyRing
+from node.core.ledger.block import Block
+from node.core.store.store import STORE_FILE, open_store
+from node.operations.recovery.restore import restore_store
+from node.pipeline.clients import client
+from node.pipeline.history.message_state import MessageState, record_message
+from node.pipeline.publishing import origins
+from node.pipeline.replica.assembly import make_business_date_clock
+from node.reporting.inspection.status import read_node_status
+from node.reporting.inspection.trade_trace import trace
+
+CLIENTS = {"sp1": ["broker", "xml"], "sp2": ["investor", "json", "mt", "iso"]}
+SENT = (
+    "SELECT source, submission.client, mapping, json_extract(echo, '$.\"@whole\"'), fate, state"
+    " FROM submission JOIN raw ON raw.id = raw ORDER BY source"
+)
+
+
+class Noon(datetime.datetime):
+    """Answers say when they are written."""
+
+    @classmethod
+    def now(cls, tz: Any = None) -> "Noon":
+        """Always the same."""
+        return cls(2026, 11, 20, 12, tzinfo=tz)
+
+
+@pytest.fixture
+def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
+    """Institutions with several clients each, on the present day."""
+    monkeypatch.setattr(client, "datetime", Noon)
+    made = in_folder(tmp_path, MemoryLedger(), CLIENTS)
+    today = make_business_date_clock(made.sp1.network, machine_clock)()
+    for node in made.nodes.values():
+        node.today = today
+    return made
+
+
+def lose(node: Node) -> None:
+    """Lose the store, and make a new one."""
+    for part in node.folder.glob(f"{STORE_FILE}*"):
+        part.unlink()
+    restore_store(node.folder)
+
+
+def told(node: Node) -> dict[str, tuple[str, bytes]]:
+    """What each client was told, by the id of the delivery."""
+    rows = node.rows("SELECT id, client, bytes FROM delivery ORDER BY id")
+    return {name: (client, raw) for name, client, raw in rows}
+
+
+def as_json(reference: str, order: str) -> bytes:
+    """The same block in JSON."""
+    funds = [
+        {"fund": "F1", "quantity": 20000, "commission": 56910, "tax": 5691, "net": 56972601},
+        {"fund": "F2", "quantity": 10000, "commission": 28455, "tax": 2845, "net": 28486300},
+    ]
+    said = {
+        "action": "new", "reference": reference, "order": order, "broker": "BRKAJPJT", "security": "7203",
+        "side": "buy", "tradeDate": "2026-11-20", "settlementDate": "2026-11-25",
+        "quantity": 30000, "price": 2845.5, "currency": "JPY", "split": funds,
+    }  # fmt: skip
+    return json.dumps({"trades": [said]}).encode()
+
+
+async def test_a_lost_store_tells_all_as_one_that_lost_nothing(scene: Scene):
+    """The sender alone hears each answer, by the same id and in the same words, in every format."""
+    sent = {
+        "investor": file(block("A-1", order="B-1")),
+        "json": as_json("A-2", "B-2"),
+        "iso": split("block-and-two-funds", "B-3"),
+    }
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-0"))
+        for name, raw in sent.items():
+            await scene.sp2.arrives(name, raw)
+        for number, fund in enumerate(("F1", "F2"), start=1):
+            await scene.sp2.arrives("mt", allocation(f"A-4-{number}", fund, number, 2, block="B-4"))
+        await scene.settled()
+        whole = {}
+        for node in (scene.sp1, scene.sp2):
+            await node.stop()
+            whole[node.sp] = shutil.copytree(node.folder, node.folder.with_name(f"{node.sp}-whole"))
+            lose(node)
+            node.link.sent.clear()
+            await node.start()
+        await scene.settled()
+        assert {one.may_be_known for node in (scene.sp1, scene.sp2) for one in node.link.sent} == {True}
+        await scene.sp2.arrives("investor", file(block("A-0", order="B-0")))
+        for number in range(1, 5):
+            await scene.sp1.arrives("broker", report(f"B-{number}"))
+        await scene.settled()
+        for node in (scene.sp1, scene.sp2):
+            after, sent_here = told(node), node.rows(SENT)
+            with seen(node) as view:
+                assert read_node_status(view).without_sender == 0
+                assert trace(view, "B-0").trades
+            await node.stop()
+            node.folder = whole[node.sp]
+            restore_store(node.folder)
+            await node.start()
+            await scene.settled()
+            own_words = re.compile(r"[0-9a-f]{40}-received")  # while parts were missing: not on the ledger
+            assert after == {name: said for name, said in told(node).items() if not own_words.match(name)}
+            assert sent_here == node.rows(SENT)
+
+
+async def test_of_earlier_days_only_what_was_left_unsaid_is_told(scene: Scene):
+    """What came after the last block of the lost node: nobody else can have told it."""
+    day = datetime.timedelta(days=1)
+    for node in scene.nodes.values():
+        node.today -= day
+        node.clock = lambda: machine_clock() - day // datetime.timedelta(microseconds=1)
+    async with running(scene):
+        await scene.sp2.arrives("investor", file(block("A-0", order="B-0")))
+        await scene.settled()
+        heard = set(told(scene.sp2))
+        await scene.sp2.stop()
+        await scene.sp1.arrives("broker", report("B-0"))
+        await scene.settled()
+        lose(scene.sp2)
+        scene.sp2.link.sent.clear()
+        await scene.sp2.start()
+        await scene.settled()
+        assert {one.id for one in scene.sp2.link.sent} == set(told(scene.sp2)) - heard
+        assert [one.client for one in scene.sp2.link.sent if one.kind == "result"] == ["investor"]
+
+
+async def test_what_is_handed_over_again_is_not_said_again(scene: Scene):
+    """A client that was not sure repeats its request after the store was lost, and another is new in it."""
+    raw = file(block("A-0", order="B-0"), block("A-1", order="B-1"))
+    async with running(scene):
+        await scene.sp2.arrives("investor", raw, "key:1")
+        await scene.settled()
+        lost = scene.sp2.rows("SELECT source FROM said ORDER BY position")
+        await scene.sp2.stop()
+        lose(scene.sp2)
+        await scene.sp2.start()
+        await scene.settled()
+        await scene.sp2.arrives("investor", raw, "key:1")
+        await scene.settled()
+        assert scene.sp2.rows("SELECT source FROM said ORDER BY position") == lost
+        assert scene.sp2.rows("SELECT bytes, state FROM raw") == [(raw, "ordered")]
+
+
+def test_who_has_a_day_destroyed_destroys_who_has_sent_its_messages():
+    """No other member can open a box, and nobody can once the key of the day is gone."""
+    ring, day = KeyRing(keys_of("sp2")), datetime.date(2026, 11, 20)
+    own = SelfCipher(bytes(32), "sp2", ring)
+    box = own.closed(INVESTOR, day, b"from whom")
+    assert box is not None
+    assert own.opened(day, box) == b"from whom"
+    assert SelfCipher(bytes(32), "sp1", KeyRing(keys_of("sp1"))).opened(day, box) is None
+    ring.destroy_day(INVESTOR, day)
+    assert own.opened(day, box) is None
+    assert own.closed(INVESTOR, day, b"from whom") is None
+
+
+def test_what_answers_repeat_of_very_many_parts_is_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """The sender is known all the same."""
+    monkeypatch.setattr(origins, "BYTES_MAX", 400)
+    own = origins.OriginRecorder(SelfCipher(bytes(32), "sp2", KeyRing(keys_of("sp2"))))
+    source, day = "ab" * 32, datetime.date(2026, 11, 20)
+    echo = {"own": "1", **{f"{secrets.token_hex(8)}/part": "2" for _ in range(100)}}
+    with closing(open_store(tmp_path / "lost.db")) as lost, closing(open_store(tmp_path / "new.db")) as new:
+        lost.execute("INSERT INTO raw VALUES (1, 'iso', 'here', 0, '', x'00', 'ordered', NULL)")
+        record_message(lost, source, "iso", MessageState.UNDER_WAY, mapping="J", echo=echo, raw=1)
+        said = origins.CarriedSubmission(INVESTOR, BROKER, INVESTOR, day, f'{{"source":"{source}"}}'.encode())
+        told = own.build_entries(lost, [said])
+        own.restore_from(new, Block(1, bytes(32), "sp2", 1, 0, tuple(told)))
+        query = "SELECT source, submission.client, mapping, echo, origin FROM submission JOIN raw ON id = raw"
+        assert new.execute(query).fetchall() == [(source, "iso", "J", '{"own": "1"}', "here")]

@@ -1,0 +1,97 @@
+"""What a node itself answered under an earlier release can be replaced and taken back, as today's answers."""
+
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
+
+import pytest
+from mt_messages import cancelled, execution
+from native_messages import instruction
+from network_setup import client, network
+from released_nodes import RELEASED, unpacked
+from scene import digest
+from test_iso_door import NOTED, own, trade
+
+from canonical.answer import AnswerStatus
+from node.core.store.seal import seal_path
+from node.core.store.store import STORE_FILE, open_store
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.parsing import MessageParser, ParsedSubmission, UnresolvedMessage
+from node.pipeline.inbound.part_assembly import extract_cancellation
+from node.pipeline.inbound.steps.correction import cancel_recorded, without_rejected_references
+
+FILL = execution("E-1", "10000", ordered="30000", left="20000")
+PARSER = MessageParser(MasterDataIndex(network()))
+
+
+@pytest.fixture(scope="module", params=sorted(path.parent.name for path in RELEASED.glob("*/node.tar.xz")))
+def released(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[sqlite3.Connection]:
+    """A store of that release, opened with today's code: it had answered three messages by itself."""
+    folder = unpacked(RELEASED / request.param / "node.tar.xz", tmp_path_factory.mktemp("released"))
+    store = folder / "node" / "data" / STORE_FILE
+    seal_path(store).unlink()  # as after a power cut: who changes a store that is sealed damages it
+    with closing(sqlite3.connect(store)) as connection, connection:
+        recorded(connection, "iso", own(NOTED["copy"], "C-1", 0).encode(), "C-1")
+        recorded(connection, "mt-broker", FILL, "E-1")
+        answered(connection, "fix", instruction("J-1"), "engine", "refusal")
+    with closing(open_store(store)) as connection:
+        yield connection
+
+
+def recorded(connection: sqlite3.Connection, name: str, raw: bytes, reference: str) -> None:
+    """Leave a message as a release did that had recorded it alone."""
+    number = answered(connection, name, raw, "file", "answer")
+    columns = len(connection.execute("PRAGMA table_info(submission)").fetchall())  # later releases have more
+    row = (digest(raw), name, "", "{}", number, "recorded", reference)[:columns]
+    connection.execute(f"INSERT INTO submission VALUES ({', '.join('?' * columns)})", row)  # noqa: S608 - placeholders
+
+
+def answered(connection: sqlite3.Connection, name: str, raw: bytes, origin: str, kind: str) -> int | None:
+    """Leave a message, and what its client heard."""
+    number = connection.execute(
+        "INSERT INTO raw (client, origin, received, digest, bytes, state) VALUES (?, ?, 1, ?, ?, 'answered')",
+        (name, f"{origin}:1:{digest(raw)}", digest(raw), raw),
+    ).lastrowid
+    connection.execute(
+        "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)"
+        " VALUES (?, ?, ?, '', 'received', ?, X'00', 1, 1)",
+        (f"{origin}-{number}", name, kind, digest(raw)),
+    )
+    return number
+
+
+def ready(name: str, raw: bytes) -> tuple[Client, ParsedSubmission]:
+    """What a client says now."""
+    sender = Client(client(name), network(), "YKJOJPJT")
+    [found] = PARSER.items(sender, digest(raw), raw)
+    if isinstance(found, UnresolvedMessage):
+        [found] = PARSER.read(sender, found.name, (found.decoded,), found.source, None)
+    assert isinstance(found, ParsedSubmission)
+    return sender, found
+
+
+@pytest.mark.parametrize(
+    ("name", "raw", "earlier"),
+    [("iso", own(trade(), "C-2", 0).encode(), "C-1"), ("fix", instruction("J-2"), "J-1")],
+)
+def test_what_replaces_it_is_new(released: sqlite3.Connection, name: str, raw: bytes, earlier: str):
+    """A reference that nobody has used is left to the ledger, which rejects it."""
+    sender, found = ready(name, raw)
+    for replaces, left in ((earlier, None), ("another", "another")):
+        messages = tuple(one.model_copy(update={"replaces": replaces}) for one in found.submission.messages)
+        said = found.submission.model_copy(update={"messages": messages})
+        said = without_rejected_references(released, sender, said, PARSER)
+        assert {message.replaces for message in said.messages} == {left}
+
+
+def test_a_fill_is_taken_back(released: sqlite3.Connection):
+    sender, found = ready("mt-broker", cancelled(execution("E-2", "10000"), "E-1"))
+    asked = extract_cancellation(found, sender.institution.role)
+    assert asked is not None
+    told = cancel_recorded(released, sender, asked, PARSER)
+    assert isinstance(told, DirectReply)
+    assert told.answer.status is AnswerStatus.CANCELLED

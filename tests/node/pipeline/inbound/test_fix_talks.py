@@ -1,0 +1,57 @@
+"""Conversations between a broker and an asset manager on FIX: tests/golden/fix_talks, whose README tells how.
+
+All are played at once in one network, each on a trade date of its own.
+"""
+
+from pathlib import Path
+
+import pytest
+from inline_workers import judged_by
+from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, SERVED, client, founded
+from scene import Scene, in_folder, running
+from scripted_conversations import ScriptedConversation, failures_of
+from worker_comparison import decide_twice
+
+FOLDER = Path(__file__).parents[3] / "golden" / "fix_talks"
+PATHS = sorted(FOLDER.glob("*.talk"))
+CLIENTS = {
+    "broker": ("sp1", "broker"),
+    "manager": ("sp2", "fix"),
+    "custodian": ("sp2", "rival"),
+}  # SP, and the name of the client there
+
+
+def scene_of(folder: Path) -> Scene:
+    """A broker and an asset manager on FIX, each at an SP of its own."""
+    scene = in_folder(folder, MemoryLedger())
+    copies = {"allocation_instruction": "J", "investor_calculation": "J"}
+    reads = {name: name for name in ("8", "AE", "AS", "AK", "P", "AT")}
+    scene.sp1.clients = (client("broker", reads=reads, copies=copies),)
+    copies = {"execution_notice": "AS", "confirmation": "AK"}
+    third = {"institution": INVESTOR, "format": "fix", "mappings": "fix44", "drop_copy": True}
+    third |= {"reads": {}, "copies": {"confirmation": "AK"}}
+    scene.sp2.clients = (client("fix", copies=copies), client("rival", **third))
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, contract="matching/3", also=("F3",))
+    return scene
+
+
+async def test_conversations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """Whoever speaks FIX is understood, and hears what it can use; by a node with judges, the same."""
+    decided, scene = decide_twice(monkeypatch), scene_of(tmp_path)
+    scene.sp1.make_workers = scene.sp2.make_workers = judged_by(2, reads=True)
+    talks = [ScriptedConversation(path, number) for number, path in enumerate(PATHS)]
+    async with running(scene):
+        failures = await failures_of(scene, talks, CLIENTS)
+    assert failures == {}
+    assert decided.entries > len(PATHS)
+    assert decided.slow_queries() == {}
+
+
+def test_each_conversation_promises_something():
+    """A conversation without an expectation tests nothing."""
+    assert len(PATHS) > 30
+    assert [
+        path.stem for number, path in enumerate(PATHS) if not ScriptedConversation(path, number).expects
+    ] == []

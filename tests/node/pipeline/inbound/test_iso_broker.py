@@ -1,0 +1,231 @@
+"""A broker on ISO 20022 confirms a trade with an asset manager that speaks the same."""
+
+import itertools
+import re
+from pathlib import Path
+
+import pytest
+from iso_trade import text_of
+from memory_ledger import MemoryLedger
+from native_messages import cancellation, heard, response, split, statuses
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from scene import Scene, in_folder, running, until
+from single_funds import canonical
+from test_canonical_client import speaking_json
+
+from node.pipeline.inbound import part_assembly
+
+READS = {"setr.027.001.05": "setr.027.broker", "setr.029.001.02": "setr.029.broker"}
+
+
+def iso_scene(folder: Path) -> Scene:
+    """A broker and an asset manager that both drop ISO 20022 files."""
+    scene = in_folder(folder, MemoryLedger())
+    copies = {"investor_calculation": "setr.027", "affirmation": "setr.030", "cancellation": "setr.029"}
+    broker = client("iso", institution=BROKER, reads=READS, copies=copies)
+    scene.sp1.clients = (broker.model_copy(update={"name": "broker-iso"}),)
+    scene.sp2.clients = (client("iso", copies={"confirmation": "setr.027", "cancellation": "setr.029"}),)
+    return scene
+
+
+def said(reference: str) -> bytes:
+    """A trade as the sample has it, in the broker's references."""
+    return split("block-and-two-funds").replace(b">K1", f">{reference}".encode())
+
+
+def cancelled(reference: str, cancels: str) -> bytes:
+    """The broker's own message is taken back."""
+    return cancellation(reference, cancels).replace(b"InstgPtyTxId", b"ExctgPtyTxId")
+
+
+def messages(texts: list[str]) -> list[str]:
+    """The kinds of messages in what a client has had."""
+    return re.findall("<(SctiesTradConf[A-Za-z]*)>", "".join(texts))
+
+
+async def test_each_receives_the_other_sides_figures(tmp_path: Path):
+    """Both send the same message, and hear the status by their own references beside the other side's."""
+    scene = iso_scene(tmp_path)
+    async with running(scene):
+        await scene.sp1.arrives("broker-iso", said("B1"))
+        await scene.settled()
+        assert messages(heard(scene.sp2, "iso")) == ["SctiesTradConf"] * 3
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+        _, copy, answer = heard(scene.sp1, "broker-iso")
+        assert messages([copy]) == ["SctiesTradConf"] * 3
+        assert "<InstgPtyTxId>K1-0<" in copy
+        assert "<Mtchd" in answer
+        assert "<ExctgPtyTxId>B1-0<" in answer
+        assert "<InstgPtyTxId>K1-0<" in answer
+
+
+async def test_affirmations_and_cancellations_arrive_as_messages(tmp_path: Path):
+    """A setr.030 tells the broker that its figures are affirmed; a setr.029 tells what it asks for then."""
+    scene = iso_scene(tmp_path)
+    async with running(scene):
+        await scene.sp1.arrives("broker-iso", said("B1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B1-0"))
+        await scene.settled()
+        [affirmed] = [text for text in heard(scene.sp1, "broker-iso") if "SctiesTradConfRspn" in text]
+        assert "<ExctgPtyTxId>B1-0<" in affirmed
+        assert "<Cd>AFFI<" in affirmed
+        assert statuses(scene.sp1)[-1] == "MAGR"
+        await scene.sp1.arrives("broker-iso", cancelled("B2", "B1-0"))
+        await scene.settled()
+        [asked] = [text for text in heard(scene.sp2, "iso") if "SctiesTradConfCxl" in text]
+        assert "<ExctgPtyTxId>B1-0<" in asked
+        await scene.sp2.arrives("iso", response("X-2", "AFFI", ExctgPtyTxId="B2"))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "CANA"
+
+
+async def test_a_cancellation_that_names_nothing_says_what_is_missing(tmp_path: Path):
+    """A broker may name its message as an asset manager would, in an element that is not its own."""
+    scene = iso_scene(tmp_path)
+    async with running(scene):
+        await scene.sp1.arrives("broker-iso", cancellation("B2", "B1-0"))
+        await scene.settled()
+        [told] = heard(scene.sp1, "broker-iso")
+        assert "Refs/Ref/ExctgPtyTxId: missing: name the message that you have sent" in told
+
+
+def fund_by_fund(folder: Path) -> Scene:
+    """The same with a second client of the broker's, which confirms each fund by itself."""
+    scene = iso_scene(folder)
+    reads = {**READS, "setr.027.001.05": "setr.027.broker.fund"}
+    by_fund = client("iso", institution=BROKER, reads=reads).model_copy(update={"name": "by-fund"})
+    scene.sp1.clients = (*scene.sp1.clients, by_fund)
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, contract="matching/3")
+    return scene
+
+
+def one_fund(day: int, *, counted: bool = False, **refs: str) -> bytes:
+    """A trade of one fund, as both sides say it. day: of November. counted: as 001 of 001. refs: it names."""
+    text = text_of(traded=f"<Dt>2026-11-{day}</Dt>", settles="<Dt><Dt>2026-11-25</Dt></Dt>")
+    total = "<TtlNb><CurInstrNb>001</CurInstrNb><TtlOfLkdInstrs>001</TtlOfLkdInstrs></TtlNb>"
+    count = f"<NbCnt>{total}</NbCnt>" if counted else ""
+    named = "".join(f"<Refs><Ref><{kind}>{name}</{kind}></Ref></Refs>" for kind, name in refs.items())
+    text = text.replace("<Refs>", f"{count}<Refs>", 1).replace("</Refs>", f"</Refs>{named}", 1)
+    return text.replace(">T1<", f">T{day}<").replace(">B1<", f">B{day}<").encode()
+
+
+async def test_funds_that_are_confirmed_one_by_one_add_up(tmp_path: Path):
+    """The asset manager has split its block, and each message says what one fund has to pay."""
+    scene = fund_by_fund(tmp_path)
+    _, *funds = re.findall(rb"<Document.*?</Document>", split("block-and-two-funds"), re.DOTALL)
+    order = b"<Refs><Ref><ClntOrdrLkId>B-1</ClntOrdrLkId></Ref></Refs><TradDtls>"
+    async with running(scene):
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        for fund in funds:
+            alone = re.sub(rb"<NbCnt>.*</NbCnt>", b"", fund).replace(b"<TradDtls>", order)
+            await scene.sp1.arrives("by-fund", alone.replace(b">K1", b">B1"))
+            await scene.settled()
+        assert statuses(scene.sp1) == ["PEND", "MAGR"]
+
+
+async def test_a_trade_that_has_one_fund_matches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """By its quantity where its message states the block, else by the order or the asset manager's block."""
+    monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
+    scene = fund_by_fund(tmp_path)
+    async with running(scene):
+        for name, trade in (
+            ("broker-iso", one_fund(18)),
+            ("by-fund", one_fund(19, counted=True)),
+            ("by-fund", one_fund(20, ClntOrdrLkId="O7")),
+            ("by-fund", one_fund(17, InstgPtyTxId="B17")),
+        ):
+            await scene.sp1.arrives(name, trade)
+        for trade in (one_fund(18), one_fund(19), one_fund(20, ClntOrdrLkId="O7"), one_fund(17)):
+            await scene.sp2.arrives("iso", trade)
+        await until(lambda: statuses(scene.sp1).count("MAGR") == 4)
+
+
+def split_at_once(day: int, *funds: str) -> bytes:
+    """What the asset manager says of all funds of a day's trade."""
+    dates = {"trade_date": f"2026-11-{day:02}", "settlement_date": "2026-11-30"}
+    terms = {
+        "price": "500",
+        "quantity": str(600 * len(funds)),
+        **dates,
+        "broker": BROKER,
+        "investor": INVESTOR,
+    }
+    split = {"funds": [f"{fund} 600 commission=300 tax=30" for fund in funds], **terms}
+    return canonical({"instruction": f"S{day}", **split}, {"calculation": f"S{day}", **split})
+
+
+def confirmed_alone(day: int, fund: str) -> bytes:
+    """A broker's message for one fund of that trade, which names nothing but its own block."""
+    dates = {"traded": f"<Dt>2026-11-{day:02}</Dt>", "settles": "<Dt><Dt>2026-11-30</Dt></Dt>"}
+    text = text_of(investors=f"<Invstr><SfkpgAcct>{fund}</SfkpgAcct></Invstr>", **dates)
+    return text.replace(">T1<", f">T{day}{fund}<").replace(">B1<", f">B{day}<").encode()
+
+
+async def test_three_funds_that_are_confirmed_one_by_one_match_in_any_order(tmp_path: Path):
+    """Each day's trade comes in another order. On the last day the first fund is taken back."""
+    scene = iso_scene(tmp_path)
+    scene.sp2.clients = (speaking_json("investor"),)
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, contract="matching/3", also=("F3",))
+    orders = list(enumerate(itertools.permutations(("F1", "F2", "F3", "split")), start=1))
+    async with running(scene):
+        for turn in range(4):
+            for day, order in orders:
+                if order[turn] == "split":
+                    await scene.sp2.arrives("investor", split_at_once(day, "F1", "F2", "F3"))
+                else:
+                    await scene.sp1.arrives("broker-iso", confirmed_alone(day, order[turn]))
+            await scene.settled()
+        for fund in ("F1", "F2", "F3"):
+            await scene.sp1.arrives("broker-iso", confirmed_alone(25, fund))
+        await scene.sp1.arrives(
+            "broker-iso", cancellation("X1", "T25F1").replace(b"InstgPtyTxId", b"ExctgPtyTxId")
+        )
+        await scene.sp2.arrives("investor", split_at_once(25, "F2", "F3"))
+        await scene.settled()
+        assert statuses(scene.sp1).count("MAGR") == statuses(scene.sp2).count("MAGR") == 25
+
+
+async def test_one_fund_is_cancelled_and_sent_again(tmp_path: Path):
+    """The broker names its own message for the fund. The new one need not wait for the others."""
+    scene = iso_scene(tmp_path)
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, contract="matching/3")
+    whole = said("B1")
+    wrong = whole.replace(b">28455<", b">28456<").replace(b">28486300<", b">28486301<")
+    [fund] = [one for one in re.findall(rb"<Document.*?</Document>", whole, re.DOTALL) if b">B1-2<" in one]
+    corrected = fund.replace(b">B1-2<", b">B1-3<")
+    async with running(scene):
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.sp1.arrives("broker-iso", wrong)
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == "MISM"
+        await scene.sp1.arrives("broker-iso", corrected, "too early")
+        await scene.settled()
+        refused = heard(scene.sp1, "broker-iso")[-1]
+        assert "<ExctgPtyTxId>B1-3<" in refused
+        assert "SfkpgAcct: this fund stands in B1-2 already: to correct that, cancel it first" in refused
+        await scene.sp1.arrives("broker-iso", cancelled("X1", "B1-2"))
+        await scene.settled()
+        assert "<CxlCmpltd" in heard(scene.sp1, "broker-iso")[-1]
+        await scene.sp1.arrives("broker-iso", corrected, "now")
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+
+
+async def test_a_fund_is_affirmed_by_the_brokers_own_message(tmp_path: Path):
+    """The asset manager may know it from elsewhere: the copy calls it by its place in the block."""
+    scene = iso_scene(tmp_path)
+    async with running(scene):
+        await scene.sp1.arrives("broker-iso", said("B1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B1-1"))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == "PEND"
+        await scene.sp2.arrives("iso", response("X-2", "AFFI", ExctgPtyTxId="B1-2"))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"

@@ -1,0 +1,154 @@
+"""Asset managers on ISO 20022 are understood as their systems write: whatever stands around the message.
+
+All of them speak in one network, each about a trade of its own.
+"""
+
+import re
+from contextlib import closing
+from datetime import date, timedelta
+from pathlib import Path
+from xml.sax.saxutils import escape
+
+from memory_ledger import MemoryLedger
+from native_messages import heard
+from network_setup import client
+from scene import Scene, in_folder, running
+
+from node.core.store.connections import connect
+from node.core.store.store import STORE_FILE
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_trace import trace
+
+SPACE = "urn:iso:std:iso:20022:tech:xsd:"
+XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
+
+
+def header(version: str = "02", more: str = "", message: str = "setr.027.001.05") -> str:
+    return (
+        f'<AppHdr xmlns="{SPACE}head.001.001.{version}">'
+        "<Fr><FIId><FinInstnId><BICFI>ASMGJPJT</BICFI></FinInstnId></FIId></Fr>"
+        "<To><FIId><FinInstnId><BICFI>YKJOJPJT</BICFI></FinInstnId></FIId></To>"
+        f"<BizMsgIdr>H@</BizMsgIdr><MsgDefIdr>{message}</MsgDefIdr>"
+        f"<CreDt>2026-11-20T06:30:00Z</CreDt>{more}</AppHdr>"
+    )
+
+
+def trade(version: str = "05", remark: str = "約定") -> str:
+    """One fund's whole trade."""
+    return (
+        f'<Document xmlns="{SPACE}setr.027.001.{version}"><SctiesTradConf><Id><TxId>@</TxId></Id>'
+        "<Refs><Ref><BlckId>@</BlckId></Ref></Refs><TradDtls><Sd>BUYI</Sd>"
+        "<TradDt><Dt><Dt>DAY</Dt></Dt></TradDt><SttlmDt><Dt><Dt>LATER</Dt></Dt></SttlmDt>"
+        "<ConfQty><Qty><Unit>600</Unit></Qty></ConfQty>"
+        '<DealPric><Val><Amt Ccy="JPY">500</Amt></Val></DealPric>'
+        f"<AddtlTradInstrPrcgInf>{remark}</AddtlTradInstrPrcgInf></TradDtls>"
+        "<FinInstrmId><ISIN>JP3633400001</ISIN></FinInstrmId>"
+        "<ConfPties><Sellr><Id><AnyBIC>BRKAJPJT</AnyBIC></Id></Sellr></ConfPties>"
+        '<SttlmAmt><Amt Ccy="JPY">300000</Amt></SttlmAmt>'
+        "<OthrBizPties><Invstr><SfkpgAcct>F1</SfkpgAcct></Invstr></OthrBizPties>"
+        "</SctiesTradConf></Document>"
+    )
+
+
+READ = {
+    "bare": trade(),
+    "side-by-side": XML + header() + "\n" + trade(),
+    "wrapped": f"<RequestPayload>{header()}{trade()}</RequestPayload>",
+    "wrapped-twice": f'<p:DataPDU xmlns:p="urn:swift"><p:Body>{header()}{trade()}</p:Body></p:DataPDU>',
+    "blank-lines": f"\n\n{XML}<!-- sent by night -->\n\n{header()}\n\n{trade()}\n\n",
+    "mark": "\ufeff" + XML + trade(),
+    "as-text": f"<Body><![CDATA[{XML.replace('UTF-8', 'Shift_JIS')}{header()}{trade()}]]></Body>",
+    "escaped": f"<Body>{escape(header() + trade())}</Body>",
+    "end-of-file-mark": trade() + "\r\n\x1a",
+    "small-letters": trade().replace("BRKAJPJT", "brkajpjt").replace("BUYI", "buyi"),
+    "day-with-a-zone": trade().replace("<Dt>DAY</Dt>", "<Dt>DAY+09:00</Dt>"),
+    **{f"header-{each}": header(each) + trade() for each in ("01", "02", "03", "04")},
+    **{f"version-{each}": trade(each) for each in ("01", "02", "03", "04")},
+    "older-version-named": header(message="setr.027.001.01") + trade("01"),
+    "newer-version": trade("09"),
+    "older-names": trade("01").replace("AnyBIC>", "BIC>"),
+    "header-behind": f"<Messages><Message>{trade()}{header()}</Message></Messages>",
+    "header-of-others": header().replace(f"{SPACE}head.001.001.02", "urn:example:header") + trade(),
+    "header-in-short": re.sub("<To>.*</To>|<CreDt>.*</CreDt>", "", header()) + trade(),
+    "header-names-an-older-version": header(message="setr.027.001.03") + trade(),
+    "without-a-namespace": trade().replace(f' xmlns="{SPACE}setr.027.001.05"', ""),
+    "message-alone": trade()
+    .removesuffix("</Document>")
+    .replace("<Document", "<SctiesTradConf", 1)
+    .replace("><SctiesTradConf>", ">"),
+    "own-element": trade().replace("<Sd>", "<Desk>7</Desk><Sd>"),
+    "own-namespace": trade().replace("<Sd>", '<a:Desk xmlns:a="urn:a">7</a:Desk><Sd>'),
+    "another-order": trade().replace("<Sd>BUYI</Sd>", "").replace("<ConfQty>", "<Sd>BUYI</Sd><ConfQty>"),
+    "code-on-its-own-line": trade().replace("<Sd>BUYI</Sd>", "<Sd>\n  BUYI\n</Sd>"),
+    "unread-fault": trade().replace("<Sd>", "<TradTxTp><Cd>nobody knows</Cd></TradTxTp><Sd>"),
+    "copied": header(more="<CpyDplct>DUPL</CpyDplct><PssblDplct>true</PssblDplct>") + trade(),
+}
+REFUSED = {
+    "unknown-amount": trade().replace("<SttlmAmt>", '<Levy><Amt Ccy="JPY">5</Amt></Levy><SttlmAmt>'),
+    "two-amounts": trade().replace("<SttlmAmt>", '<SttlmAmt><Amt Ccy="JPY">5</Amt></SttlmAmt><SttlmAmt>'),
+    "lost-in-text": trade().replace("</SttlmAmt>", "</SttlmAmt><OthrAmts>300</OthrAmts>"),
+    "header-of-a-cancellation": header(message="setr.029.001.02") + trade(),
+}
+SETS = {"Shift_JIS": "cp932", "EUC-JP": "euc_jp", "UTF-16": "utf-16", "ISO-2022-JP": "iso2022_jp"}
+NOTED = {
+    "copy": header(more="<CpyDplct>COPY</CpyDplct>") + trade(),
+    "copy-and-duplicate": header("04", more="<CpyDplct>CODU</CpyDplct>") + trade(),
+}
+
+
+def own(text: str, name: str, number: int) -> str:
+    """The same with a reference and days of its own."""
+    day = date(2027, 1, 4) + timedelta(days=7 * number)
+    return text.replace("@", name).replace("DAY", f"{day}").replace("LATER", f"{day + timedelta(days=2)}")
+
+
+def files() -> dict[str, bytes]:
+    """What arrives, by reference."""
+    texts = {**READ, **NOTED, **REFUSED}
+    found = {name: own(text, name, number).encode() for number, (name, text) in enumerate(texts.items())}
+    for number, (name, codec) in enumerate(SETS.items(), start=len(texts)):
+        text = f'<?xml version="1.0" encoding="{name}"?>{header()}{trade()}'
+        found[name] = own(text, name, number).encode(codec)
+    return found
+
+
+def scene_of(folder: Path) -> Scene:
+    scene = in_folder(folder, MemoryLedger())
+    scene.sp2.clients = (client("iso"),)
+    return scene
+
+
+async def test_whatever_stands_around_a_message_it_is_read(tmp_path: Path):
+    """Each trade is received and waits for its broker; a copy for information is noted, and no trade.
+
+    Refused is only what nobody can be sure of.
+    """
+    scene = scene_of(tmp_path)
+    async with running(scene):
+        for raw in files().values():
+            await scene.sp2.arrives("iso", raw)
+        await scene.settled()
+        answers = heard(scene.sp2, "iso")
+        submitted = scene.sp2.rows("SELECT COUNT(*) FROM said")
+        again = header("04", more="<CpyDplct>DUPL</CpyDplct><PssblDplct>true</PssblDplct>") + trade()
+        await scene.sp2.arrives("iso", own(again, "bare", 0).encode())
+        await scene.settled()
+        repeated = heard(scene.sp2, "iso")[len(answers) :]
+        copies = own(NOTED["copy"], "copy-1", 0) + own(NOTED["copy"], "copy-2", 0)
+        await scene.sp2.arrives("iso", copies.encode())
+        await scene.settled()
+        with closing(connect(scene.sp2.folder / STORE_FILE, "ro")) as connection:
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            [traced] = trace(view, "copy-2").messages
+            [unread] = trace(view, "own-element").messages
+    told = {name: [one for one in answers if f">{name}</InstgPtyTxId>" in one] for name in files()}
+    assert {name: len(found) for name, found in told.items() if len(found) != 1} == {}
+    assert {name for name, [found] in told.items() if "<AckdAccptd" not in found} == set(REFUSED)
+    assert {name for name, [found] in told.items() if "<Rjctd" in found} == set(REFUSED)
+    assert {name for name, [found] in told.items() if "copy for information" in found} == set(NOTED)
+    assert [delivery.status for delivery in traced.deliveries] == ["received"]
+    assert [each.field for arrival in unread.arrivals for each in arrival.passed_over] == ["TradDtls/Desk"]
+    [answer] = repeated  # a duplicate hears what stands
+    assert ">bare</InstgPtyTxId>" in answer
+    assert "<AckdAccptd" in answer
+    assert submitted == [(len(READ) + len(SETS),)]

@@ -1,0 +1,192 @@
+"""After match agreed a client consents to what the other side asks for, or not, with one native message."""
+
+import re
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from memory_ledger import MemoryLedger
+from messages import fix, report
+from native_messages import (
+    affirmed,
+    amended,
+    broker_cancellation,
+    cancellation,
+    heard,
+    instruction,
+    response,
+    split,
+    statuses,
+    taken,
+)
+from scene import Scene, in_folder, running
+
+from canonical.identifiers import Link, LinkKind
+from canonical.submission import SUBMISSION
+from node.pipeline.inbound.steps.earlier_names import with_earlier_names
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix", "iso"]})
+
+
+async def agreed(scene: Scene) -> None:
+    """A trade that an investor on ISO 20022 and the broker agree on."""
+    await scene.sp1.arrives("broker", report("B-1"))
+    await scene.settled()
+    await scene.sp2.arrives("iso", split("block-and-two-funds"))
+    await scene.settled()
+    assert statuses(scene.sp2)[-1] == "MAGR"
+
+
+def asking(scene: Scene) -> str:
+    """The reference that an investor on ISO 20022 has to answer, from the status advice that tells it."""
+    found = re.findall("<ExctgPtyTxId>([^<]+)</ExctgPtyTxId>", heard(scene.sp2, "iso")[-1])
+    assert len(set(found)) == 1
+    return found[0]
+
+
+@pytest.mark.parametrize(("word", "status"), [("AFFI", "CANA"), ("NAFI", "MAGR")])
+async def test_iso20022_consents_to_a_cancellation_or_refuses(scene: Scene, word: str, status: str):
+    async with running(scene):
+        await agreed(scene)
+        await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
+        await scene.settled()
+        assert "<CxlReqd" in heard(scene.sp2, "iso")[-1]
+        assert asking(scene) == "B-2"
+        await scene.sp2.arrives("iso", response("X-1", word, ExctgPtyTxId=asking(scene)))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == status
+        assert ("|87=1|" in heard(scene.sp1, "broker")[-1]) is (word == "NAFI")
+
+
+@pytest.mark.parametrize("word", ["AFFI", "NAFI"])
+async def test_iso20022_consents_to_an_amendment_or_refuses(scene: Scene, word: str):
+    async with running(scene):
+        await agreed(scene)
+        await scene.sp1.arrives("broker", amended("B-2", "B-1"))
+        await scene.settled()
+        assert "<ModReqd" in heard(scene.sp2, "iso")[-1]
+        await scene.sp2.arrives("iso", response("X-1", word, ExctgPtyTxId=asking(scene)))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == "MAGR"
+        net = [raw for (raw,) in scene.sp1.rows("SELECT value FROM state WHERE key LIKE 'half/%'")]
+        assert any("56912" in str(record) for record in net) is (word == "AFFI")
+
+
+async def test_iso20022_asks_to_cancel_with_a_message_of_its_own(scene: Scene):
+    async with running(scene):
+        await agreed(scene)
+        await scene.sp2.arrives("iso", cancellation("X-1", "K1-0"))
+        await scene.settled()
+        assert "WCAN" in heard(scene.sp2, "iso")[-1]
+        assert "the investor asks to cancel it by X-1" in heard(scene.sp1, "broker")[-1]
+
+
+async def test_iso20022_takes_back_what_stands_before_in_the_same_file(scene: Scene):
+    """What is named is not on the ledger yet; who the other side is follows from what waits."""
+    async with running(scene):
+        both = split("block-and-two-funds").decode().replace("</Messages>", "")
+        cancels = cancellation("X-1", "K1-0").decode()
+        await scene.sp2.arrives("iso", f"{both}{cancels}</Messages>".encode())
+        await scene.settled()
+        assert "<CxlCmpltd" in heard(scene.sp2, "iso")[-1]
+
+
+async def test_iso20022_affirms(scene: Scene):
+    """The broker's figures are taken by the reference that the status advice of the fund gives."""
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("fix", instruction("A-1", ("626", "2")))
+        await scene.settled()
+        assert statuses(scene.sp2)[-1] == "PEND"
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-1"))
+        await scene.settled()
+        assert statuses(scene.sp2)[-1] == "MAGR"
+
+
+async def test_a_response_to_nothing_is_refused(scene: Scene):
+    async with running(scene):
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-9"))
+        await scene.sp2.arrives("iso", cancellation("X-2", "K-9"))
+        await scene.settled()
+        first, second = heard(scene.sp2, "iso")
+        assert "does not identify exactly one message that was sent to you" in first
+        assert "does not identify exactly one message that you have sent" in second
+
+
+@pytest.mark.parametrize(("code", "status"), [("0", "CANA"), ("1", "MAGR")])
+async def test_fix_answers_a_report_that_asks_with_its_acknowledgement(scene: Scene, code: str, status: str):
+    """An AT to the broker's AS, beside an AU to an AK: an engine answers each message with its own kind."""
+    async with running(scene):
+        await agreed(scene)
+        await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("fix", taken("B-2", code))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == status
+
+
+def said_again(raw: bytes, number: str) -> bytes:
+    """A FIX message as an engine sends it once more, under another sequence number."""
+    fields = [part.split("=", 1) for part in raw.decode().split("\x01")[2:-2]]
+    return fix(*((tag, number if tag == "34" else value) for tag, value in fields))
+
+
+async def test_fix_hears_by_its_own_message_what_became_of_a_consent(scene: Scene):
+    """No FIX message answers an acknowledgement, and the last word on the J asked for it."""
+    own = instruction("A-1", ("626", "2"))
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("fix", own)
+        await scene.settled()
+        await scene.sp2.arrives("fix", affirmed("B-1"))
+        await scene.settled()
+        for new, old in (("B-2", "B-1"), ("B-3", "B-2")):
+            await scene.sp1.arrives("broker", amended(new, old))
+            await scene.settled()
+            last = heard(scene.sp2, "fix")[-1]
+            assert "|35=P|" in last
+            assert f"asks to amend it by {new}" in last
+            await scene.sp2.arrives("fix", taken(new, "0"))
+            await scene.settled()
+            last = heard(scene.sp2, "fix")[-1]
+            assert "|35=P|" in last
+            assert "|70=A-1|" in last
+            assert "|87=0|" in last
+        before = len(heard(scene.sp2, "fix"))
+        await scene.sp2.arrives("fix", said_again(own, "11"))
+        await scene.settled()
+        [again] = heard(scene.sp2, "fix")[before:]
+        assert "|70=A-1|" in again
+        assert "|87=0|" in again
+        await scene.sp1.arrives("broker", broker_cancellation("B-4", "B-3"))
+        await scene.settled()
+        before = len(heard(scene.sp2, "fix"))
+        await scene.sp2.arrives("fix", taken("B-4", "0"))
+        await scene.settled()
+        [ended] = heard(scene.sp2, "fix")[before:]
+        assert "|70=A-1|" in ended
+        assert "CANA" in ended
+
+
+async def test_what_replaces_an_allocation_keeps_the_name_that_the_broker_knows(scene: Scene):
+    """Else the broker's side of the trade would lose its counterpart."""
+    fields = [part.split("=", 1) for part in report("B-1").decode().split("\x01")[2:-2]]
+    known = [(tag, value) for tag, value in fields if tag not in ("73", "11")]
+    async with running(scene):
+        await scene.sp2.arrives("fix", instruction("A-1", ("626", "2"), order="X-1"))
+        await scene.settled()
+        [(said,)] = scene.sp2.rows("SELECT submission FROM said WHERE fault IS NULL")
+        before = SUBMISSION.validate_json(said)
+        again = [m.model_copy(update={"reference": "A-2", "replaces": "A-1"}) for m in before.messages]
+        after = before.model_copy(update={"messages": tuple(again)})
+        with closing(scene.sp2.reading()) as connection:
+            assert with_earlier_names(connection, after) == after  # the broker has not spoken
+        await scene.sp1.arrives("broker", fix(*known[:5], ("70", "A-1"), *known[5:]))
+        await scene.settled()
+        with closing(scene.sp2.reading()) as connection:
+            message, *_ = with_earlier_names(connection, after).messages
+            assert with_earlier_names(connection, before) == before
+        assert set(message.links) - set(again[0].links) == {Link(kind=LinkKind.INVESTOR_BLOCK, value="A-1")}

@@ -1,0 +1,140 @@
+"""Nodes without a judge, with one and with several apply one ledger, and come to equal stores."""
+
+import time
+from pathlib import Path
+from sqlite3 import Connection
+from typing import Any
+
+import inline_workers
+import pytest
+from custodians import custodian_settings
+from inline_workers import InlineWorker, judged_by
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from native_messages import broker_cancellation
+from network_setup import BROKER, INVESTOR, RIVAL, client
+from scene import Node, Scene, in_folder, running
+
+from node.pipeline.publishing import block_builder
+from node.pipeline.replica import lookahead
+from node.pipeline.replica.replica import Replica
+
+SERVED = {"sp1": (BROKER, INVESTOR), "sp2": (INVESTOR, RIVAL), "sp3": (BROKER, INVESTOR, RIVAL)}
+JUDGES = {"sp1": 0, "sp2": 1, "sp3": 3}
+AT_ALL = (
+    "SELECT * FROM said ORDER BY position",
+    "SELECT * FROM reference ORDER BY reference, position, kind",
+    "SELECT * FROM outcome ORDER BY position, rowid",
+    "SELECT * FROM state ORDER BY key",
+    "SELECT * FROM decided ORDER BY position",
+    "SELECT * FROM attested ORDER BY position, sp",
+    "SELECT * FROM spoke ORDER BY institution",
+    "SELECT * FROM instruction ORDER BY reference",
+)
+
+
+class StoredLate:
+    """Stores a batch only once judges have decided the one after it, where that is there.
+
+    ahead: how many were decided so.
+    """
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.ahead = 0
+        self._coming: dict[Replica, Any] = {}
+        come, apply = Replica._coming, Replica._apply
+
+        async def coming(replica: Replica, *values: Any) -> Any:
+            self._coming[replica] = found = await come(replica, *values)
+            return found
+
+        def applied(replica: Replica, connection: Connection, **named: Any) -> Any:
+            found = self._coming.pop(replica, None)
+            while found is not None and not found.judging.done():
+                time.sleep(0.001)
+            self.ahead += found is not None and found.judging.result() is not None
+            return apply(replica, connection, **named)
+
+        monkeypatch.setattr(Replica, "_coming", coming)
+        monkeypatch.setattr(Replica, "_apply", applied)
+
+
+@pytest.fixture
+def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
+    """The investor can turn to a second SP. Its custodian hears through the first, a third party at once."""
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+    monkeypatch.setattr(block_builder, "WORTH_A_SECOND", 1)
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["investor", "rival"]}, SERVED)
+    custodian = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR)
+    hears = client("fix", drop_copy=True, reads={}, copies={"confirmation": "AK"})
+    made.sp2.clients = (*made.sp2.clients, custodian, hears)
+    made.sp3.clients = (client("investor", backup=True),)
+    for sp, count in JUDGES.items():
+        made.nodes[sp].make_workers = judged_by(count)
+    return made
+
+
+async def say(scene: Scene, investors: Node, reports: list[bytes], *blocks: str) -> None:
+    """Have all speak at once, and wait for all that follows. investors: through which node they speak."""
+    for raw in reports:
+        await scene.sp1.arrives("broker", raw)
+    if blocks:
+        await investors.arrives("investor", file(*blocks))
+    await scene.settled()
+
+
+@pytest.mark.parametrize("late", [False, True])
+async def test_all_nodes_come_to_the_same(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, *, late: bool
+) -> None:
+    """Trades agree, differ, are repeated, refused, corrected and cancelled, with two investors."""
+    stored_late = StoredLate(monkeypatch) if late else None
+    async with running(scene):
+        first = [report("B1"), report("B2", commission="1"), report("B3"), report("B5", isin="JP3435000009")]
+        await scene.sp2.arrives("rival", file(block("R4", order="B4")))
+        blocks = [block(f"A{number}", order=f"B{number}") for number in (1, 2, 3, 5)]
+        await say(scene, scene.sp2, [*first, report("B4", investor="RIVLJPJT")], *blocks)
+        again = [report("B1"), broker_cancellation("X2", "B2"), broker_cancellation("X3", "B3")]
+        await say(scene, scene.sp2, again, block("A1", order="B1"))
+        await say(scene, scene.sp3, [report("B6"), report("C2", order="B2")], block("A6", order="B6"))
+        for query in AT_ALL:
+            found = [node.rows(query) for node in scene.nodes.values()]
+            assert found[0] == found[1] == found[2] != [], query
+        statuses = {status for (status,) in scene.sp1.rows("SELECT status FROM outcome WHERE status <> ''")}
+        assert {"MAGR", "CANC"} < statuses
+        assert len({kind for (kind,) in scene.sp1.rows("SELECT kind FROM outcome")}) > 2
+        assert stored_late is None or stored_late.ahead
+
+
+class MortalJudge(InlineWorker):
+    """Ends whenever it has decided a lot; another one takes its place, which knows nothing of it."""
+
+    async def ask(self, question: object) -> object:
+        """See WorkerProcess."""
+        answer = await super().ask(question)
+        self._made.close()
+        self._made = None
+        self.start_count += 1
+        return answer
+
+
+@pytest.mark.parametrize("judge", [InlineWorker, MortalJudge])
+async def test_what_comes_at_once_is_decided_ahead(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, judge: type[InlineWorker]
+) -> None:
+    """Both sides of a trade stand in blocks of which the store has neither when judges decide the second."""
+    monkeypatch.setattr(inline_workers, "InlineWorker", judge)
+    stored_late, numbers = StoredLate(monkeypatch), range(24)
+    async with running(scene):
+        for number in numbers:
+            differs = {"commission": "1"} if number % 5 == 1 else {}
+            await scene.sp1.arrives("broker", report(f"B{number}", **differs))
+            side = scene.sp2 if number % 2 else scene.sp3
+            await side.arrives("investor", file(block(f"A{number}", order=f"B{number}")))
+        await say(
+            scene, scene.sp2, [broker_cancellation(f"X{number}", f"B{number}") for number in numbers[::3]]
+        )
+        for query in AT_ALL:
+            found = [node.rows(query) for node in scene.nodes.values()]
+            assert found[0] == found[1] == found[2] != [], query
+        assert stored_late.ahead > 1 or judge is MortalJudge

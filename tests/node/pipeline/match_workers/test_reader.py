@@ -1,0 +1,70 @@
+"""The process that reads what clients send: what it cannot say is read by the node itself."""
+
+import io
+from pathlib import Path
+from typing import Any
+
+import pytest
+from inline_workers import judged_by
+from memory_ledger import MemoryLedger
+from messages import fix, report
+from network_setup import client
+from scene import in_folder, running, until
+
+from node.core.base import worker_process
+from node.pipeline.inbound import parse_worker_proxy
+from node.pipeline.inbound.fast_path import UnchangedSubmission
+from node.pipeline.inbound.processor import MessageProcessor
+
+AFFIRMATION = fix(
+    *(("35", "AU"), ("49", "INVESTOR"), ("56", "YAKUJO"), ("34", "1"), ("52", "20261120-06:31:00.000")),
+    *(("664", "UNKNOWN-1"), ("666", "1"), ("75", "20261120"), ("60", "20261120-06:31:00.000")),
+)
+
+
+async def test_a_message_that_needs_the_store_is_answered(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """An affirmation names a confirmation, which the reader cannot look up."""
+    monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
+    scene = in_folder(tmp_path, MemoryLedger(), {})
+    scene.sp2.clients = (client("fix"),)
+    scene.sp2.make_workers = judged_by(0, reads=True)
+    async with running(scene):
+        await scene.sp2.arrives("fix", AFFIRMATION)
+        await until(lambda: scene.sp2.link.to("fix"))
+        assert b"UNKNOWN-1" in scene.sp2.link.to("fix")[0].raw
+
+
+async def test_a_plain_message_is_rejected_where_there_is_no_room(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    """The writer has only its bytes, and names it all the same. The one before it is taken."""
+    monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
+    scene, has_room, plain = in_folder(tmp_path, MemoryLedger()), [True], list[bool]()
+    scene.sp1.make_workers, keep = judged_by(0, reads=True), MessageProcessor.process_batch
+
+    def kept(processor: MessageProcessor, connection: Any, read: Any) -> None:
+        processor._accepts = lambda: has_room[0]
+        plain.extend(isinstance(item, UnchangedSubmission) for _, items in read for item in items)
+        keep(processor, connection, read)
+
+    monkeypatch.setattr(MessageProcessor, "process_batch", kept)
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        has_room[0] = False
+        await scene.sp1.arrives("broker", report("B-2"))
+        await scene.settled()
+        assert plain == [True, True]
+        assert scene.sp1.rows("SELECT reference FROM refused WHERE text LIKE '%no room%'") == [("B-2",)]
+        assert scene.sp1.rows("SELECT DISTINCT reference FROM reference WHERE reference LIKE 'B-_'") == [
+            ("B-1",)
+        ]
+
+
+def test_a_node_that_is_killed_in_the_middle_of_a_word_has_ended():
+    """Its process ends like it, and reports no fault."""
+    said = worker_process._framed("a question")
+    assert worker_process._read_frame(io.BytesIO(said)) == "a question"
+    for length in range(len(said)):
+        with pytest.raises(EOFError):
+            worker_process._read_frame(io.BytesIO(said[:length]))

@@ -1,0 +1,111 @@
+"""A client that is marked as backup keeps silent until its institution speaks through it."""
+
+import sqlite3
+from contextlib import closing
+from io import StringIO
+from pathlib import Path
+
+import pytest
+from memory_ledger import MemoryLedger
+from messages import report
+from native_messages import instruction
+from network_setup import BROKER, INVESTOR, RIVAL, client
+from rich.console import Console
+from scene import Scene, in_folder, running, until
+from store_reader import seen
+
+from node.cli.market_clock import MarketClock
+from node.cli.status import print_status
+from node.cli.trace_summary import print_timeline
+from node.core.store.delivery_table import queue_again
+from node.core.store.store import STORE_FILE
+from node.reporting.inspection.status import read_node_status
+from node.reporting.inspection.trade_trace import trace
+
+SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    """The investor's backup is at sp3."""
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, SERVED)
+    made.sp3.clients = (client("fix", backup=True),)
+    return made
+
+
+def told(scene: Scene, sp: str) -> list[str]:
+    """The broker's reports of which an SP has given the investor copies, in order."""
+    taken = scene.nodes[sp].link.to("fix")
+    texts = [one.raw.decode().replace("\x01", "|") for one in taken]
+    return [text.partition("|664=")[2].partition("/")[0] for text in texts if "|35=AK|" in text]
+
+
+async def test_it_is_told_of_the_day_once_its_institution_turns_to_it(scene: Scene):
+    async with running(scene):
+        await scene.sp2.arrives("fix", instruction("A-1", ("626", "2"), order="B-1"))
+        await scene.settled()
+        for name in ("B-1", "B-2"):
+            await scene.sp1.arrives("broker", report(name))
+            await scene.settled()
+        assert told(scene, "sp2") == ["B-1", "B-1", "B-2", "B-2"]
+        assert told(scene, "sp3") == []
+        await scene.sp2.stop()
+        await scene.sp3.arrives("fix", instruction("A-2", ("626", "2"), order="B-2"))
+        await scene.settled()
+        assert told(scene, "sp3") == ["B-1", "B-1", "B-2", "B-2"]
+        await scene.sp1.arrives("broker", report("B-3"))
+        await scene.settled()
+        assert told(scene, "sp3")[4:] == ["B-3", "B-3"]
+
+
+async def test_who_has_never_spoken_hears_through_all(scene: Scene):
+    """Both may be marked as backup, and nobody else would tell it that there is something to answer."""
+    scene.sp2.clients = scene.sp3.clients
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        assert told(scene, "sp2") == told(scene, "sp3") == ["B-1", "B-1"]
+        await scene.sp2.arrives("fix", instruction("A-1", ("626", "2"), order="B-1"))
+        await scene.settled()
+        await scene.sp1.arrives("broker", report("B-2"))
+        await scene.settled()
+        assert told(scene, "sp2")[2:] == ["B-2", "B-2"]
+        assert told(scene, "sp3")[2:] == []
+
+
+async def test_nothing_waits_at_a_backup_that_nobody_uses(scene: Scene):
+    """The first word of the institution tells through which SP it speaks."""
+    async with running(scene):
+        scene.sp3.link.away.add("fix")
+        await scene.sp1.arrives("broker", report("B-1"))
+        await until(lambda: scene.sp3.rows("SELECT 1 FROM delivery WHERE delivered IS NULL"))
+        await scene.sp2.arrives("fix", instruction("A-1", ("626", "2"), order="B-1"))
+        await scene.settled()
+        assert scene.sp3.rows("SELECT 1 FROM delivery WHERE delivered IS NULL") == []
+        scene.sp3.link.away.clear()
+        await scene.sp3.arrives("fix", instruction("A-2", ("626", "2"), order="B-2"))
+        await scene.settled()
+        assert told(scene, "sp3") == ["B-1", "B-1"]
+
+
+async def test_nobody_is_told_that_it_has_had_what_it_keeps_to_itself(scene: Scene):
+    """An operator who is asked for an answer must not say that it has gone out here."""
+    clock, screen = MarketClock("Asia/Tokyo"), Console(file=StringIO(), width=300)
+    async with running(scene):
+        await scene.sp2.arrives("fix", instruction("A-1", ("626", "2"), order="B-1"))
+        await scene.settled()
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        with seen(scene.sp3) as view:
+            status, found = read_node_status(view), trace(view, "B-1")
+            print_status(status, clock, screen)
+            print_timeline(screen, found, clock)
+    [queue] = status.deliveries
+    assert (queue.delivered, queue.waiting, queue.held_back) == (0, 0, 2)
+    copies = [one for said in found.messages for one in said.deliveries]
+    assert [(one.delivered, one.held_back) for one in copies] == [(None, True)] * 2
+    printed = screen.file.getvalue()
+    assert "client fix: 0 delivered, 2 kept back" in printed
+    assert "kept back: the client hears through another provider" in printed
+    with closing(sqlite3.connect(scene.sp3.folder / STORE_FILE)) as store:
+        assert queue_again(store, "fix", 0, "", as_new=False) == 0

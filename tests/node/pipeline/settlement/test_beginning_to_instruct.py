@@ -1,0 +1,214 @@
+"""Custodians that come later, SPs that come later, and custodians that never answer."""
+
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from access_grants import grants
+from custodians import custodian_settings
+from forged_blocks import delegate, say
+from memory_ledger import MemoryLedger
+from messages import report
+from native_messages import broker_cancellation, response, split
+from network_setup import INVESTOR, keys_of
+from scene import Node, Scene, in_folder, running, until
+from test_instructing import Custodians, found, status
+from test_native_consent import amended
+
+from node.consortium.network_state.ledger_time import machine_clock
+from node.consortium.setup.cards import SetupError
+from node.core.keys.keyring import KeyRing
+from node.operations.governance.custodian_notes import (
+    build_instructing_switch,
+    build_phone_cancellation,
+    instruction_grants,
+)
+from node.operations.governance.key_grants import document_grants, find_sp_keys
+from node.operations.recovery.restore import restore_store
+from node.pipeline.settlement.silent_custodians import SILENT_MINUTES_MAX
+from node.reporting.inspection.store_reader import StoreReader
+
+CUSTODIAN = custodian_settings("mt", {"MT548": "MT548", "MT545": "MT545"}, institution=INVESTOR)
+INSTRUCTED = "SELECT * FROM instruction ORDER BY reference"
+ANSWERED = "SELECT * FROM custodian_answer ORDER BY position"
+HOUR = SILENT_MINUTES_MAX * 60_000_000
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    """Nobody has a custodian yet."""
+    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+
+
+async def agreed(scene: Scene, order: str) -> None:
+    """Have both sides agree on a trade."""
+    await scene.sp1.arrives("broker", report(order))
+    await scene.sp2.arrives("iso", split("block-and-two-funds", order).replace(b">K1", f">K{order}".encode()))
+    await scene.settled()
+
+
+async def with_custodian(node: Node) -> None:
+    await node.stop()
+    node.clients = (*node.clients, CUSTODIAN)
+    await node.start()
+
+
+async def without_custodian(node: Node) -> None:
+    await node.stop()
+    node.clients = tuple(one for one in node.clients if one is not CUSTODIAN)
+    await node.start()
+
+
+async def says(scene: Scene, *, begins: bool) -> None:
+    """Have the asset manager begin or end instructing."""
+    with closing(scene.sp2.reading()) as connection:
+        entry = build_instructing_switch(
+            StoreReader(scene.sp2.settings, scene.sp2.network, connection), INVESTOR, begins=begins
+        )
+    await say(scene, scene.sp2, entry)
+    await scene.settled()
+
+
+async def test_what_was_agreed_before_there_was_a_custodian_stays_out_of_it(scene: Scene):
+    """Whatever becomes of it; a store that is lost comes to the same."""
+    async with running(scene):
+        custodians = Custodians(scene)
+        await agreed(scene, "B-1")
+        await with_custodian(scene.sp2)
+        assert await custodians.told("sp2") == []
+        await agreed(scene, "B-2")
+        told = await custodians.told("sp2")
+        assert found(r":23G:(\S+)", told) == ["NEWM", "NEWM"]
+        await scene.sp1.arrives("broker", amended("B-3", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-3"))
+        assert await custodians.told("sp2") == []
+        await scene.sp1.arrives("broker", broker_cancellation("B-4", "B-2"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-2", "AFFI", ExctgPtyTxId="B-4"))
+        taken_back = await custodians.told("sp2")
+        assert found(r":20C::PREV//(\S+)", taken_back) == found(r":20C::SEME//(\S+)", told)
+
+        first, _ = found(r":20C::SEME//(\S+)", taken_back)
+        await scene.sp2.arrives("custodian", status(first, "CPRC//CAND"))
+        await scene.settled()
+        before = scene.sp2.rows(INSTRUCTED), scene.sp2.rows(ANSWERED)
+        assert len(before[0]) == 2
+        await scene.sp2.stop()
+        shutil.rmtree(scene.sp2.folder)
+        restore_store(scene.sp2.folder)
+        await scene.sp2.start()
+        await scene.settled()
+        assert (scene.sp2.rows(INSTRUCTED), scene.sp2.rows(ANSWERED)) == before
+
+
+async def test_an_sp_that_comes_later_knows_what_custodians_know(scene: Scene):
+    """It takes back what another one has instructed, and nothing that has settled counts as open."""
+    scene.sp3.keys = keys_of("sp3", (INVESTOR,))
+    async with running(scene):
+        custodians = Custodians(scene)
+        await with_custodian(scene.sp2)
+        await agreed(scene, "B-1")
+        first, second = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
+        await scene.sp2.arrives("custodian", status(first, "IPRC//REJT"))
+        await say(scene, scene.sp2, delegate(INVESTOR, "sp3", 1))
+        await scene.sp2.arrives("custodian", status(second, "MTCH//MACH"))
+        await scene.settled()
+        with closing(scene.sp2.reading()) as connection:
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            later, ring = find_sp_keys(view, INVESTOR, "sp3"), KeyRing(keys_of("sp2"))
+            told = instruction_grants(view, INVESTOR, later.of_day)
+            documents = document_grants(view, ring, INVESTOR, later.lasting, is_sp=True)
+        await say(scene, scene.sp2, *told, *documents, *grants(scene.sp3))
+        assert scene.sp3.rows(INSTRUCTED) == scene.sp2.rows(INSTRUCTED) != []
+        assert scene.sp3.rows(ANSWERED) == scene.sp2.rows(ANSWERED) != []
+
+        await scene.sp1.arrives("broker", broker_cancellation("B-2", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        assert found(r":20C::PREV//(\S+)", await custodians.told("sp2")) == [first, second]
+        assert scene.sp3.rows(INSTRUCTED) == scene.sp2.rows(INSTRUCTED)
+
+
+async def test_an_institution_ends_instructing_and_begins_again(scene: Scene):
+    """What was agreed while it instructed goes on to its end; what was agreed since does not begin."""
+    async with running(scene):
+        custodians = Custodians(scene)
+        await with_custodian(scene.sp2)
+        await agreed(scene, "B-1")
+        before = await custodians.told("sp2")
+        await says(scene, begins=False)
+        await agreed(scene, "B-2")
+        assert await custodians.told("sp2") == []
+        await scene.sp1.arrives("broker", broker_cancellation("B-3", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-3"))
+        taken_back = await custodians.told("sp2")
+        assert found(r":20C::PREV//(\S+)", taken_back) == found(r":20C::SEME//(\S+)", before)
+        await without_custodian(scene.sp2)
+        await scene.settled()
+        assert scene.sp2.alarms() == {}
+        await with_custodian(scene.sp2)
+
+        await says(scene, begins=True)
+        await scene.sp1.arrives("broker", amended("B-4", "B-2"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-2", "AFFI", ExctgPtyTxId="B-4"))
+        assert await custodians.told("sp2") == []
+        await agreed(scene, "B-5")
+        assert found(r":23G:(\S+)", await custodians.told("sp2")) == ["NEWM", "NEWM"]
+        with pytest.raises(SetupError, match="already"):
+            await says(scene, begins=True)
+
+
+async def test_instructions_wait_for_a_custodian_that_is_missing(scene: Scene):
+    """The operator hears of it, and each leaves once when the file is there."""
+    async with running(scene):
+        custodians = Custodians(scene)
+        await with_custodian(scene.sp2)
+        await agreed(scene, "B-1")
+        assert len(await custodians.told("sp2")) == 2
+        await without_custodian(scene.sp2)
+        await until(scene.sp2.alarms)
+        [(about, text)] = scene.sp2.alarms().items()
+        assert about == f"custodian missing/{INVESTOR}"
+        assert "yakujo reload" in text
+        await agreed(scene, "B-2")
+        await scene.sp1.arrives("broker", broker_cancellation("B-3", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-3"))
+        assert await custodians.told("sp2") == []
+
+        await with_custodian(scene.sp2)
+        await until(lambda: not scene.sp2.alarms())
+        assert found(r":23G:(\S+)", await custodians.told("sp2")) == ["NEWM", "NEWM", "CANC", "CANC"]
+        assert scene.sp2.rows("SELECT name FROM setting WHERE name GLOB 'waits for*'") == []
+
+
+async def test_a_person_can_say_what_a_silent_custodian_does_not(scene: Scene):
+    """The operator hears that something waits, and what takes its place goes out then."""
+    async with running(scene):
+        custodians = Custodians(scene)
+        await with_custodian(scene.sp2)
+        await agreed(scene, "B-1")
+        await custodians.told("sp2")
+        await scene.sp1.arrives("broker", amended("B-2", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        [reference] = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
+        assert scene.sp2.alarms() == {}
+        scene.sp2.clock = lambda: machine_clock() + HOUR
+        await until(scene.sp2.alarms)
+        [(about, text)] = scene.sp2.alarms().items()
+        assert about == "custodian silent/custodian"
+        assert reference in text
+
+        with closing(scene.sp2.reading()) as connection:
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            heard = build_phone_cancellation(view, reference, "Hanako Tanaka")
+        await say(scene, scene.sp2, *heard)
+        anew = await custodians.told("sp2")
+        assert found(r":19A::SETT//(\S+)", anew) == ["JPY56972603,"]
+        assert "Hanako Tanaka" in scene.sp2.rows(ANSWERED)[0][-1]
+        await until(lambda: not scene.sp2.alarms())

@@ -1,0 +1,130 @@
+"""What custodians answer is read in both standards, and says how an instruction stands."""
+
+from datetime import date
+from decimal import Decimal
+
+import pytest
+from custodians import custodian_of
+from network_setup import network
+
+from canonical.settlement.answer import CustodianAnswer, Reason, Stage
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.parsing import MessageParser, ParsedCustodianResponse
+
+READS = {
+    "mt": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},
+    "iso": {
+        "sese.024.001.14": "sese.024",
+        "sese.024.002.12": "sese.024",
+        "sese.025.002.11": "sese.025",
+        "sese.027.001.09": "sese.027",
+    },
+}
+DOCUMENT = '<Document xmlns="urn:iso:std:iso:20022:tech:xsd:{}">{}</Document>'
+UNMATCHED = DOCUMENT.format(
+    "sese.024.002.12",
+    "<SctiesSttlmTxStsAdvc><TxId><AcctOwnrTxId>Y1</AcctOwnrTxId></TxId><MtchgSts><Umtchd><Rsn>"
+    "<Cd><Cd>DMON</Cd></Cd><AddtlRsnInf>THEY HAVE EUR 1</AddtlRsnInf></Rsn></Umtchd></MtchgSts>"
+    "</SctiesSttlmTxStsAdvc>",
+)
+PART = DOCUMENT.format(
+    "sese.025.002.11",
+    "<SctiesSttlmTxConf><TxIdDtls><AcctOwnrTxId>Y1</AcctOwnrTxId><SctiesMvmntTp>DELI</SctiesMvmntTp>"
+    "<Pmt>APMT</Pmt></TxIdDtls><TradDtls><SttlmDt><Dt><Dt>2026-12-22</Dt></Dt></SttlmDt><FctvSttlmDt><Dt>"
+    "<Dt>2026-12-22</Dt></Dt></FctvSttlmDt></TradDtls><FinInstrmId><ISIN>DE0007236101</ISIN></FinInstrmId>"
+    "<QtyAndAcctDtls><SttldQty><Qty><Unit>300</Unit></Qty></SttldQty><RmngToBeSttldQty><Unit>200</Unit>"
+    "</RmngToBeSttldQty><SfkpgAcct><Id>1</Id></SfkpgAcct></QtyAndAcctDtls><SttlmParams><SctiesTxTp><Cd>TRAD"
+    "</Cd></SctiesTxTp></SttlmParams></SctiesSttlmTxConf>",
+)
+MT_UNMATCHED = """{1:F01AMGRJPJTAXXX0000000000}{2:O5481815261218CUSTDEFFAXXX00010000012612181815N}{4:
+:16R:GENL
+:20C::SEME//C1
+:23G:INST
+:16R:LINK
+:20C::RELA//Y1
+:16S:LINK
+:16R:STAT
+:25D::MTCH//NMAT
+:16R:REAS
+:24B::NMAT//DMON
+:70D::REAS//THEY HAVE EUR 1
+:16S:REAS
+:16S:STAT
+:16S:GENL
+-}"""
+
+
+def read(name: str, text: str) -> CustodianAnswer:
+    custodian = custodian_of(name, READS[name])
+    [item] = MessageParser(MasterDataIndex(network())).items(custodian, "0" * 64, text.encode())
+    assert isinstance(item, ParsedCustodianResponse), item
+    return item.answer
+
+
+@pytest.mark.parametrize(("name", "text"), [("mt", MT_UNMATCHED), ("iso", UNMATCHED)])
+def test_a_status_has_its_reasons(name: str, text: str):
+    answer = read(name, text)
+    assert answer.about == "Y1"
+    [status] = answer.statuses
+    assert (status.stage, status.reasons) == (
+        Stage.UNMATCHED,
+        (Reason(code="DMON", text="THEY HAVE EUR 1"),),
+    )
+
+
+def test_a_status_of_the_custodians_own_does_not_hide_the_others():
+    own = ":16R:STAT\n:25D::IPRC/CUST/WAIT\n:16S:STAT\n:16R:STAT"
+    answer = read("mt", MT_UNMATCHED.replace(":16R:STAT", own, 1))
+    assert [status.stage for status in answer.statuses] == [Stage.PROCESSING, Stage.UNMATCHED]
+    assert answer.statuses[0].reasons[0].text == "IPRC/CUST/WAIT"
+
+
+def test_a_reason_by_a_code_of_the_custodians_own_is_told():
+    own = UNMATCHED.replace("<Cd>DMON</Cd>", "<Prtry><Id>XY12</Id><Issr>CUST</Issr></Prtry>")
+    [status] = read("iso", own).statuses
+    assert [reason.code for reason in status.reasons] == ["XY12"]
+
+
+NOT_CANCELLED = DOCUMENT.format(
+    "sese.027.001.09",
+    "<SctiesTxCxlReqStsAdvc><CxlReqRef>Y1</CxlReqRef><PrcgSts><Dnd><Rsn><Cd><Cd>DSET</Cd></Cd></Rsn></Dnd>"
+    "</PrcgSts></SctiesTxCxlReqStsAdvc>",
+)
+
+
+@pytest.mark.parametrize(("code", "stage"), [("DSET", Stage.CANCEL_REFUSED), ("DCAN", Stage.CANCELLED)])
+def test_what_is_cancelled_already_cannot_be_cancelled_again(code: str, stage: Stage):
+    """The custodian's own cancellation has crossed ours: what takes the instruction's place can leave."""
+    fin = MT_UNMATCHED.replace("MTCH//NMAT", "CPRC//DEND").replace("NMAT//DMON", f"DEND//{code}")
+    for answer in (read("iso", NOT_CANCELLED.replace("DSET", code)), read("mt", fin)):
+        [status] = answer.statuses
+        assert (status.stage, status.reasons[0].code) == (stage, code)
+
+
+def test_a_proprietary_reason_is_not_the_standard_one_of_the_same_spelling():
+    fin = MT_UNMATCHED.replace("MTCH//NMAT", "CPRC//DEND").replace("NMAT//DMON", "DEND/CUST/DCAN")
+    iso = NOT_CANCELLED.replace("<Cd>DSET</Cd>", "<Prtry><Id>DCAN</Id><Issr>CUST</Issr></Prtry>")
+    for answer in (read("iso", iso), read("mt", fin)):
+        [status] = answer.statuses
+        assert (status.stage, status.reasons[0].code) == (Stage.CANCEL_REFUSED, "CUST/DCAN")
+
+
+def test_a_part_settles():
+    settled = read("iso", PART).settled
+    assert settled is not None
+    assert (settled.quantity, settled.remains) == (Decimal(300), Decimal(200))
+
+
+def test_what_the_custodian_itself_has_compared_is_told():
+    """It sees the other side's instruction before the depository has matched the two."""
+    [status] = read("iso", UNMATCHED.replace("MtchgSts", "IfrrdMtchgSts")).statuses
+    assert (status.stage, [reason.code for reason in status.reasons]) == (Stage.UNMATCHED, ["DMON"])
+
+
+def test_a_settlement_counts_by_the_markets_own_day():
+    late = PART.replace(
+        "<FctvSttlmDt><Dt><Dt>2026-12-22</Dt>", "<FctvSttlmDt><Dt><DtTm>2026-12-22T16:30:00Z</DtTm>"
+    )
+    settled = read("iso", late).settled
+    assert settled is not None
+    assert settled.settled_on == date(2026, 12, 23)  # in Tokyo

@@ -1,0 +1,102 @@
+"""Where several custodians share the funds, each hears of its own, and none is left out."""
+
+from collections.abc import Iterable
+from pathlib import Path
+
+import pytest
+from custodians import custodian_settings
+from memory_ledger import MemoryLedger
+from native_messages import response
+from network_setup import INVESTOR, network
+from scene import Node, Scene, in_folder, running, until
+from test_beginning_to_instruct import agreed
+from test_instructing import found, status
+from test_native_consent import amended
+
+from node.consortium.setup.settings import ClientSettings
+from node.pipeline.settlement.custodian_coverage import find_coverage_errors
+from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+
+
+def custodian(name: str, held: Iterable[str]) -> ClientSettings:
+    """One of the asset manager's."""
+    made = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR, name=name)
+    return made.model_copy(update={"funds": tuple(held)})
+
+
+async def with_custodians(node: Node, **funds: Iterable[str]) -> None:
+    """Give the asset manager these custodians, each with its funds."""
+    await node.stop()
+    node.clients = (node.clients[0], *(custodian(name, held) for name, held in funds.items()))
+    await node.start()
+
+
+def told(node: Node, name: str, pattern: str = r":23G:(\S+)") -> list[str]:
+    """What a custodian was told, in order."""
+    rows = node.rows("SELECT bytes FROM delivery WHERE client = ? ORDER BY number", name)
+    return found(pattern, [raw.decode() for (raw,) in rows])
+
+
+def settled(node: Node) -> tuple[FundSettlementStatus, ...]:
+    """How the funds settle, as the asset manager reads it."""
+    [(trade,)] = node.rows("SELECT DISTINCT trade FROM instruction")
+    return list_settlement_statuses(node.reading(), INVESTOR, trade)
+
+
+async def test_an_instruction_for_a_fund_that_no_custodian_holds_waits_for_one(scene: Scene):
+    """A new fund is easily forgotten in the custodians' files."""
+    async with running(scene):
+        await with_custodians(scene.sp2, first=["F1"])
+        await agreed(scene, "B-1")
+        assert told(scene.sp2, "first") == ["NEWM"]
+        await until(scene.sp2.alarms)
+        [(about, text)] = scene.sp2.alarms().items()
+        assert about == f"custodian missing/{INVESTOR}"
+        assert "no custodian's file here names F2 under `funds`" in text
+        assert [("no custodian was told yet" in str(one.why)) for one in settled(scene.sp2)] == [False, True]
+        await with_custodians(scene.sp2, first=["F1"], second=["F2"])
+        await until(lambda: not scene.sp2.alarms())
+        await scene.settled()
+        assert (told(scene.sp2, "first"), told(scene.sp2, "second")) == (["NEWM"], ["NEWM"])
+        assert [one.why for one in settled(scene.sp2)] == [(), ()]
+
+
+async def test_who_was_instructed_hears_of_the_cancellation(scene: Scene):
+    """Also where another custodian holds the fund by now, which gets what takes its place."""
+    async with running(scene):
+        await with_custodians(scene.sp2, first=["F1"], second=["F2"])
+        await agreed(scene, "B-1")
+        await with_custodians(scene.sp2, first=["F9"], second=["F1", "F2"])
+        await scene.sp1.arrives("broker", amended("B-2", "B-1"))  # F1's figures
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        await scene.settled()
+        assert (told(scene.sp2, "first"), told(scene.sp2, "second")) == (["NEWM", "CANC"], ["NEWM"])
+        cancellation = told(scene.sp2, "first", r":20C::SEME//(\S+)")[-1]
+        await scene.sp2.arrives("first", status(cancellation, "CPRC//CAND"))
+        await scene.settled()
+        assert (told(scene.sp2, "first"), told(scene.sp2, "second")) == (["NEWM", "CANC"], ["NEWM", "NEWM"])
+
+
+@pytest.mark.parametrize(
+    ("funds", "told"),
+    [
+        ({"first": ["F1"], "second": ["F2"]}, []),
+        ({"first": []}, []),
+        (
+            {"first": [], "second": ["F2"]},
+            ["first and second are both instructed for F2, which would settle"],
+        ),
+        ({"first": ["F1"], "second": ["F3"]}, ["no custodian's file names F2 under `funds`"]),
+    ],
+)
+def test_an_operator_hears_beforehand_how_funds_are_shared(funds: dict[str, list[str]], told: list[str]):
+    clients = [custodian(name, held) for name, held in funds.items()]
+    found = list(find_coverage_errors(clients, network()))
+    assert len(found) == len(told)
+    assert all(part in text for part, text in zip(told, found, strict=True))

@@ -1,0 +1,170 @@
+"""A custodian is instructed once both sides agree, once for each fund, and hears when that changes."""
+
+import re
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from custodians import custodian_settings
+from memory_ledger import MemoryLedger
+from messages import report
+from native_messages import broker_cancellation, response, split
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from scene import Scene, in_folder, running
+from test_native_consent import amended
+from trades import message
+
+from canonical.identifiers import FundAccount
+from canonical.message import Cancellation
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.clients.staff import encode_staff_messages, staff_name
+from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.trades import load_trade_details
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    """Both sides have a custodian that reads SWIFT MT."""
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    reads = {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"}
+    for node, name in ((scene.sp1, "broker"), (scene.sp2, "iso")):
+        custodian = custodian_settings("mt", reads, institution=client(name).institution)
+        node.clients = (*node.clients, custodian)
+    return scene
+
+
+class Custodians:
+    """What each custodian has got since it was last asked."""
+
+    def __init__(self, scene: Scene) -> None:
+        self._scene = scene
+        self._seen = {"sp1": 0, "sp2": 0}
+
+    async def told(self, sp: str) -> list[str]:
+        """The new messages, once the nodes have nothing more to do."""
+        await self._scene.settled()
+        query = "SELECT number, bytes FROM delivery WHERE client = 'custodian' AND number > ? ORDER BY number"
+        rows = self._scene.nodes[sp].rows(query, self._seen[sp])
+        self._seen[sp] = max((number for number, _ in rows), default=self._seen[sp])
+        return [raw.decode() for _, raw in rows]
+
+
+def status(about: str, told: str) -> bytes:
+    """What a custodian says of an instruction (MT548)."""
+    lines = (
+        "{1:F01ASMGJPJTAXXX0000000000}{2:O5481815261218CUSTJPJTAXXX00010000012612181815N}{4:",
+        *(":16R:GENL", f":20C::SEME//C{about[1:]}", ":23G:INST"),
+        *(":16R:LINK", f":20C::RELA//{about}", ":16S:LINK"),
+        *(":16R:STAT", f":25D::{told}", ":16S:STAT", ":16S:GENL", "-}"),
+    )
+    return "\r\n".join(lines).encode()
+
+
+def found(pattern: str, texts: list[str]) -> list[str]:
+    return [match for text in texts for match in re.findall(pattern, text)]
+
+
+def utis(scene: Scene) -> list[set[str | None]]:
+    """What both sides read of their funds' trades by the API, and the asset manager in its answers."""
+    found: list[set[str | None]] = []
+    for node, institution in ((scene.sp1, BROKER), (scene.sp2, INVESTOR)):
+        with closing(node.reading()) as connection:
+            view = StoreReader(node.settings, node.network, connection)
+            shown = load_trade_details(
+                view, AccessRights("client", institution, frozenset(Permission)), "B-1"
+            )
+            assert shown is not None
+            found.append({fund.uti for fund in shown.funds})
+    answers = scene.sp2.rows("SELECT bytes FROM delivery WHERE client = 'iso'")
+    return [*found, {uti for (raw,) in answers for uti in re.findall(r"<UnqTxIdr>(\w+)<", raw.decode())}]
+
+
+async def test_a_repeated_confirmation_is_instructed_once(scene: Scene):
+    """Its sender may repeat it before both sides agree: the fund's securities are not moved twice."""
+    async with running(scene):
+        custodians = Custodians(scene)
+        for _ in range(2):
+            await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        assert found(r":36B::SETT//UNIT/(\d+),", await custodians.told("sp1")) == ["20000", "10000"]
+
+
+async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scene: Scene):
+    async with running(scene):
+        custodians = Custodians(scene)
+        await scene.sp1.arrives("broker", report("B-1"))
+        assert await custodians.told("sp1") == []
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        receives, delivers = await custodians.told("sp2"), await custodians.told("sp1")
+        print("\n".join(receives))
+        assert found(r"\{2:I(\d+)", receives) == ["541", "541"]
+        assert found(r"\{2:I(\d+)", delivers) == ["543", "543"]
+        assert found(r":19A::SETT//(\S+)", receives) == ["JPY56972601,", "JPY28486300,"]
+        assert found(r":20U::TRRF//(\S+)", receives) == found(r":20U::TRRF//(\S+)", delivers)
+        assert len({*found(r":20C::SEME//(\S+)", receives + delivers)}) == 4
+        named = {*found(r":20U::TRRF//(\S+)", receives)}
+        assert (len(named), utis(scene)) == (2, [named] * 3)
+
+        await scene.sp1.arrives("broker", amended("B-2", "B-1"))
+        assert await custodians.told("sp2") == []
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        taken_back = await custodians.told("sp2")
+        print("\n".join(taken_back))
+        assert found(r":23G:(\S+)", taken_back) == ["CANC"]  # the figures of one fund have changed
+        assert found(r":20C::PREV//(\S+)", taken_back) == found(r":20C::SEME//(\S+)", receives)[:1]
+
+        cancellation = found(r":20C::SEME//(\S+)", taken_back)[0]
+        await scene.sp2.arrives("custodian", status(cancellation, "CPRC//CAND"))
+        anew = await custodians.told("sp2")
+        assert found(r":23G:(\S+)", anew) == ["NEWM"]
+        assert found(r":19A::SETT//(\S+)", anew) == ["JPY56972603,"]
+        assert found(r":20U::TRRF//(\S+)", anew) == found(r":20U::TRRF//(\S+)", receives)[:1]
+        assert utis(scene) == [named] * 3  # the same through the change
+
+        [first, _] = found(r":20C::SEME//(\S+)", receives)
+        await scene.sp2.arrives("custodian", status(found(r":20C::SEME//(\S+)", anew)[0], "MTCH//NMAT"))
+        assert await custodians.told("sp2") == []
+        trade = scene.sp2.rows("SELECT trade FROM instruction WHERE reference = ?", first)[0][0]
+        seen = list_settlement_statuses(scene.sp2.reading(), client("iso").institution, trade)
+        assert [(one.account, one.standing, one.stage) for one in seen] == [
+            ("F1", "instructed", "unmatched"),
+            ("F2", "instructed", None),
+        ]
+
+        await scene.sp1.arrives("broker", broker_cancellation("B-3", "B-2"))
+        assert await custodians.told("sp2") == []
+        await scene.sp2.arrives("iso", response("X-2", "AFFI", ExctgPtyTxId="B-3"))
+        rest = await custodians.told("sp2")
+        standing = [*found(r":20C::SEME//(\S+)", anew), *found(r":20C::SEME//(\S+)", receives)[1:]]
+        assert found(r":20C::PREV//(\S+)", rest) == standing
+
+
+async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_without_it(scene: Scene):
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, "matching/3", also=("F3",))
+        node.desk = ActionDispatcher(node.settings, node.network)  # lets staff send canonical messages
+    common = {"broker": BROKER, "investor": INVESTOR, "links": {"client_order": "1"}}
+    confirmation = {"confirmation": "K-1", "block": False, "funds": ("F1 20000", "F2 10000", "F3 500")}
+    figures = message({**common, "calculation": "A-1", "funds": ("F1 20000", "F2 10000")})
+    parties = {"broker": figures.broker, "investor": figures.investor}
+    withdrawal = Cancellation(reference="K-2", cancels="K-1", account=FundAccount(code="F3"), **parties)
+    confirmed, stated = (
+        encode_staff_messages((one,)).replace(b'"jasdec"', b'"proprietary"')
+        for one in (message({**common, **confirmation}), figures)
+    )
+    async with running(scene):
+        await scene.sp1.arrives(staff_name(BROKER), confirmed)
+        await scene.sp2.arrives(staff_name(INVESTOR), stated)
+        await scene.settled()
+        assert scene.sp2.rows("SELECT account FROM instruction") == []
+        await scene.sp1.arrives(staff_name(BROKER), encode_staff_messages((withdrawal,)))
+        await scene.settled()
+        [(trade,)] = scene.sp2.rows("SELECT trade FROM outcome WHERE status = 'MAGR'")
+        with closing(scene.sp2.reading()) as connection:
+            due = [
+                (fund.account, fund.quantity)
+                for fund in list_settlement_statuses(connection, INVESTOR, trade)
+            ]
+        assert due == [("F1", 20000), ("F2", 10000)]

@@ -1,0 +1,99 @@
+"""What people may have settled by hand does not leave because the book of standing details changes."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from custodians import custodian_settings
+from memory_ledger import MemoryLedger
+from messages import report
+from native_messages import split
+from network_setup import INVESTOR, founded
+from scene import Scene, in_folder, running
+from test_instructing import Custodians, found, status
+from test_standing_details_book import (
+    JONES,
+    OF_BROKER,
+    SMITH,
+    SUZUKI,
+    TANAKA,
+    WITH_BACKUP,
+    asked,
+    proposed,
+)
+
+from node.consortium.network_state.ledger_time import machine_clock
+from node.operations.recovery.restore import restore_store
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.protocol import ActionStatus
+
+DAYS = 2 * 86_400_000_000
+STANDING = """
+    SELECT number, standing FROM instruction WHERE institution = ? AND account LIKE '%F1' ORDER BY number
+"""
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    """The asset manager has a custodian that answers."""
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
+    for node in made.nodes.values():
+        node.network = founded(WITH_BACKUP, "matching/3")
+        node.desk = ActionDispatcher(node.settings, node.network)
+    custodian = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR)
+    made.sp2.clients = (*made.sp2.clients, custodian)
+    return made
+
+
+async def agreed(scene: Scene) -> list[str]:
+    """Both sides agree on a trade in two funds; what the asset manager's custodian is told."""
+    change = await proposed(scene.sp1, SMITH, **OF_BROKER, place=None)
+    assert await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is ActionStatus.DONE
+    await scene.settled()
+    await scene.sp1.arrives("broker", report("B-1"))
+    await scene.sp2.arrives("iso", split("block-and-two-funds"))
+    return await Custodians(scene).told("sp2")
+
+
+async def corrected(scene: Scene, account: str) -> None:
+    """The asset manager's book has another safekeeping account, also for what was agreed before."""
+    own = {"agent": "CUSTJPJT", "account": account}
+    change = await proposed(scene.sp2, TANAKA, own=own)
+    assert await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+    await scene.settled()
+
+
+async def test_what_a_custodian_rejected_is_not_sent_anew_by_the_book(scene: Scene):
+    """Also not when the trade is looked at again for another of its funds."""
+    async with running(scene):
+        await scene.settled()
+        assert await agreed(scene) == []
+        await corrected(scene, "11111")
+        custodians = Custodians(scene)
+        first, second = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
+        await scene.sp2.arrives("custodian", status(first, "IPRC//REJT"))
+        await scene.settled()
+        await corrected(scene, "22222")
+        await scene.sp2.arrives("custodian", status(second, "IPRC//PACK"))
+        assert await custodians.told("sp2") == []
+        assert scene.sp2.rows(STANDING, INVESTOR)[-1] == (2, "refused")
+
+
+async def test_what_was_held_back_does_not_leave_once_its_day_is_over(scene: Scene):
+    """Else the first entries of a book would instruct all that was settled otherwise before."""
+    async with running(scene):
+        await scene.settled()
+        assert await agreed(scene) == []
+        assert scene.sp2.rows(STANDING, INVESTOR) == [(1, "incomplete")]
+        for node in scene.nodes.values():
+            node.clock = lambda: machine_clock() + DAYS
+        for account in ("11111", "22222"):
+            await corrected(scene, account)
+        assert await Custodians(scene).told("sp2") == []
+        assert scene.sp2.rows(STANDING, INVESTOR) == [(1, "incomplete")]
+        await scene.sp2.stop()
+        shutil.rmtree(scene.sp2.folder)
+        restore_store(scene.sp2.folder)
+        await scene.sp2.start()
+        await scene.settled()
+        assert scene.sp2.rows(STANDING, INVESTOR) == [(1, "incomplete")]  # by the times of the ledger

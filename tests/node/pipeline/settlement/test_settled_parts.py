@@ -1,0 +1,146 @@
+"""What has settled does not settle a second time, and people hear where it is not what is agreed."""
+
+from collections.abc import AsyncIterator
+from datetime import date
+from pathlib import Path
+
+import pytest
+import pytest_asyncio
+from messages import report
+from native_messages import broker_cancellation, response, split
+from network_setup import INVESTOR
+from scene import Scene, running
+from test_instructing import Custodians, found, status
+from test_native_consent import amended
+from test_settling_view import confirmation, with_custodian
+from test_telling import day_of, viewed
+
+from node.consortium.network_state.ledger_time import from_microseconds, machine_clock
+from node.consortium.setup.cards import SetupError
+from node.operations.governance.custodian_notes import build_phone_cancellation
+from node.pipeline.settlement.fund_status import list_settlement_statuses
+from node.reporting.breaks.day_summary import explain_trade, summarize_day
+from node.reporting.trade_index.index import TradeIndex
+
+F1 = "SELECT reference, standing FROM instruction WHERE account LIKE '%F1'"
+TWO_INSTRUCTIONS = "A replaced instruction is live or has settled, and your custodian has another one, too."
+
+
+@pytest_asyncio.fixture
+async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
+    """One trade in two funds is agreed and instructed."""
+    scene = with_custodian(tmp_path)
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        yield scene
+
+
+async def consented(scene: Scene, change: bytes, reference: str) -> None:
+    """Have both sides agree on what the broker asks for."""
+    await scene.sp1.arrives("broker", change)
+    await scene.settled()
+    await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId=reference))
+    await scene.settled()
+
+
+def to_do(scene: Scene) -> list[str]:
+    """What the asset manager reads on Today of trades that would not settle as agreed."""
+    return [one.title.en for one in day_of(scene.sp2, INVESTOR).settlement]
+
+
+async def test_no_other_instruction_follows_one_that_has_settled_in_part(scene: Scene):
+    """The custodian cancels the rest: all of the changed trade would be 8,000 shares too many."""
+    [(reference, _)] = scene.sp2.rows(F1)
+    await scene.sp2.arrives("custodian", confirmation(reference, 8_000, 22_789_040))
+    await scene.settled()
+    custodians = Custodians(scene)
+    await custodians.told("sp2")
+    await consented(scene, amended("B-2", "B-1"), "B-2")
+    [cancellation] = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
+    await scene.sp2.arrives("custodian", status(cancellation, "CPRC//CAND"))
+    assert await custodians.told("sp2") == []
+    assert scene.sp2.rows(F1) == [(reference, "kept")]
+    assert to_do(scene) == ["Your custodian has settled all or a part of it by an earlier instruction."]
+    with viewed(scene.sp2) as view, pytest.raises(SetupError, match="no other one takes its place"):
+        build_phone_cancellation(view, reference, "Hanako Tanaka")
+
+
+async def test_people_hear_that_a_cancelled_instruction_settles_after_all(scene: Scene):
+    """Another one has taken its place by then."""
+    [(reference, _)] = scene.sp2.rows(F1)
+    custodians = Custodians(scene)
+    await custodians.told("sp2")
+    await consented(scene, amended("B-2", "B-1"), "B-2")
+    [cancellation] = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
+    await scene.sp2.arrives("custodian", status(cancellation, "CPRC//CAND"))
+    assert found(r":23G:(\S+)", await custodians.told("sp2")) == ["NEWM"]
+    assert to_do(scene) == []
+    await scene.sp2.arrives("custodian", confirmation(reference, 20_000, 56_972_601))
+    await scene.settled()
+    assert to_do(scene) == [TWO_INSTRUCTIONS]
+
+
+async def test_people_hear_that_a_trade_was_changed_after_it_had_settled(scene: Scene):
+    [(reference, _)] = scene.sp2.rows(F1)
+    await scene.sp2.arrives("custodian", confirmation(reference, 20_000, 56_972_601))
+    await scene.settled()
+    assert to_do(scene) == []
+    await consented(scene, amended("B-2", "B-1"), "B-2")
+    assert to_do(scene) == ["Your custodian has settled all or a part of it by an earlier instruction."]
+
+
+async def test_people_hear_that_a_cancelled_trade_can_still_settle(scene: Scene):
+    custodians = Custodians(scene)
+    await custodians.told("sp2")
+    await consented(scene, broker_cancellation("B-2", "B-1"), "B-2")
+    first, second = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
+    assert to_do(scene) == []
+    await scene.sp2.arrives("custodian", status(first, "CPRC//DEND"))
+    await scene.sp2.arrives("custodian", status(second, "CPRC//CAND"))
+    await scene.settled()
+    said = "The trade is cancelled, and your custodian has not cancelled its instruction."
+    assert to_do(scene) == [said]
+    with viewed(scene.sp2) as view:
+        told = explain_trade(view, INVESTOR, "B-1", from_microseconds(machine_clock()))
+    assert told is not None
+    assert told.reason.en == said
+
+
+async def test_people_hear_of_what_has_not_settled_on_its_day(scene: Scene):
+    """As long as the custodian reports it, up to ten days; what it has never reported is over by then."""
+    [(reference, _)] = scene.sp2.rows(F1)
+    late = status(reference, "SETT//PENF")
+    await scene.sp2.arrives("custodian", late)
+    await scene.settled()
+
+    def told(day: int) -> list[str]:
+        with TradeIndex(scene.sp2.folder) as index, viewed(scene.sp2) as view:
+            found = summarize_day(
+                view, index, INVESTOR, date(2026, 11, day), from_microseconds(machine_clock())
+            ).settlement
+        return [f"{one.title.en} {one.text.en}" for one in found]
+
+    said = "Your custodian cannot settle it yet."
+    assert told(25) == [f"{said} It settles on 2026-11-25."]
+    assert told(26) == [f"{said} It should have settled on 2026-11-25."]
+    await scene.sp2.arrives("custodian", confirmation(reference, 20_000, 56_972_601))
+    await scene.settled()
+    assert told(26) == []
+
+
+async def test_a_custodian_may_give_all_that_it_says_one_reference(scene: Scene):
+    """Its own number of the instruction, say. What it repeats counts once."""
+    [(reference, _)] = scene.sp2.rows(F1)
+    [(trade,)] = scene.sp2.rows("SELECT DISTINCT trade FROM instruction")
+    for told, stage, count in (
+        ("MTCH//NMAT", "unmatched", 1),
+        ("MTCH//MACH", "matched", 2),
+        ("MTCH//MACH", "matched", 2),
+        ("MTCH//NMAT", "unmatched", 3),
+    ):
+        await scene.sp2.arrives("custodian", status(reference, told))
+        await scene.settled()
+        assert list_settlement_statuses(scene.sp2.reading(), INVESTOR, trade)[0].stage == stage
+        assert len(scene.sp2.rows("SELECT 1 FROM custodian_answer")) == count

@@ -1,0 +1,208 @@
+"""The book of standing details: one person proposes, another approves, and instructions have the details."""
+
+import shutil
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+from custodians import custodian_settings
+from forged_blocks import act, say
+from governance_acts import delegate, signed
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from native_messages import split
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, client, founded, keys_of
+from page_users import person
+from scene import Node, Scene, in_folder, running
+
+from node.consortium.encryption import document_store
+from node.core.keys.keyring import KeyRing
+from node.core.store.store import STORE_FILE
+from node.operations.governance.key_grants import document_grants, find_sp_keys
+from node.operations.recovery.restore import restore_store
+from node.reporting.audit.audit import audit
+from node.reporting.audit.keys import AuditKeys
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.users.user import User
+
+WITH_BACKUP = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
+TANAKA, SUZUKI = person("tanaka", INVESTOR, "act", "approve"), person("suzuki", INVESTOR, "approve")
+SMITH, JONES = person("smith", BROKER, "act"), person("jones", BROKER, "approve")
+OF_F1 = {"account": "F1", "own": {"agent": "CUSTJPJT", "account": "12345"}}
+OF_BROKER = {"market": "JP", "own": {"agent": "AGNTJPJT", "account": "67890"}}
+BOOK = "SELECT institution, account, detail FROM standing_detail"
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    """The investor has a custodian and a backup SP."""
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
+    for node in made.nodes.values():
+        node.network = founded(WITH_BACKUP, "matching/3")
+        node.desk = ActionDispatcher(node.settings, node.network)
+    custodian = custodian_settings("mt", {}, institution=client("iso").institution)
+    made.sp2.clients = (*made.sp2.clients, custodian)
+    return made
+
+
+async def asked(node: Node, who: User, about: str, **what: Any) -> ActionStatus:
+    assert node.desk is not None
+    return (await node.desk.handle_as(who, about, what)).told
+
+
+async def proposed(node: Node, who: User, **detail: Any) -> str:
+    """Have somebody propose a detail; the change's id."""
+    detail = {"since": "2020-01-01", "place": "JJSDJPJT", **detail}
+    for _ in range(2):  # pressed twice, it is proposed once
+        assert await asked(node, who, "propose details", details=[detail]) is ActionStatus.PROPOSED
+    return node.rows("SELECT id FROM standing_change ORDER BY position")[-1][0].hex()
+
+
+async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene: Scene):
+    """What nobody else has approved counts for nothing; all SPs of the institution know the same book."""
+    async with running(scene):
+        await scene.settled()
+        change = await proposed(scene.sp2, TANAKA, **OF_F1)
+        wrong = await proposed(scene.sp2, TANAKA, account="F2", own={"agent": "EVILJPJT"})
+        assert (
+            await asked(scene.sp2, TANAKA, "answer details", change=change, approves="Y")
+            is ActionStatus.FORBIDDEN
+        )
+        assert scene.sp2.rows(BOOK) == []
+        await scene.settled()
+        assert (
+            await asked(scene.sp3, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
+        assert (
+            await asked(scene.sp3, SUZUKI, "answer details", change=wrong, approves="") is ActionStatus.DONE
+        )
+        change = await proposed(scene.sp1, SMITH, **OF_BROKER)
+        assert (
+            await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
+        await scene.settled()
+        ((lei, account, _),) = known = scene.sp2.rows(BOOK)
+        assert (lei, account) == (INVESTOR, "F1")
+        assert scene.sp3.rows(BOOK) == known
+        assert [lei for lei, *_ in scene.sp1.rows(BOOK)] == [BROKER]
+
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        query = "SELECT bytes FROM delivery WHERE client = 'custodian' ORDER BY number"
+        first, second = (raw.decode() for (raw,) in scene.sp2.rows(query))
+        print(first, second)
+        assert "{2:I541CUSTJPJTXXXXN}" in first
+        assert ":97A::SAFE//12345" in first
+        for text in (first, second):
+            assert ":95P::PSET//JJSDJPJT" in text
+            assert ":95P::DEAG//AGNTJPJT" in text
+            assert ":95P::SELL//BRKAJPJT\r\n:97A::SAFE//67890" in text
+        assert "EVILJPJT" not in second
+
+        keys = AuditKeys("of sp2", "sp2", KeyRing(keys_of("sp2", WITH_BACKUP["sp2"])), is_own=True)
+        found = await audit(scene.sp2.folder / STORE_FILE, scene.sp2.network, keys)
+        assert found.findings == ()
+        assert found.checked["standing details"] == 1
+        await scene.sp2.stop()
+        shutil.rmtree(scene.sp2.folder)
+        restore_store(scene.sp2.folder)
+        await scene.sp2.start()
+        await scene.settled()
+        assert scene.sp2.rows(BOOK) == known
+
+
+@pytest.mark.parametrize("typed", ["hanako tanaka", "Ｔａｎａｋａ,　Ｈａｎａｋｏ", "HanakoTanaka", "TANAKA"])
+async def test_nobody_approves_own_details_under_another_spelling(scene: Scene, typed: str):
+    """`yakujo propose details --person` takes the name as it is typed."""
+    author = TANAKA.model_copy(update={"name": typed, "full_name": typed})
+    same = TANAKA.model_copy(update={"full_name": "Hanako Tanaka"})
+    async with running(scene):
+        await scene.settled()
+        change = await proposed(scene.sp2, author, **OF_F1)
+        assert (
+            await asked(scene.sp2, same, "answer details", change=change, approves="Y")
+            is ActionStatus.FORBIDDEN
+        )
+        assert (
+            await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
+
+
+async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    """A released node passes over the book; where two entries fit alike, the client hears of both."""
+    made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["investor"]})
+    for node in made.nodes.values():
+        node.network = founded(SERVED, "matching/3")
+    made.sp3.keys = keys_of("sp3", (INVESTOR,))
+    made.sp2.desk = ActionDispatcher(made.sp2.settings, made.sp2.network)
+
+    async def approved(**detail: Any) -> None:
+        change = await proposed(made.sp2, TANAKA, **detail)
+        assert (
+            await asked(made.sp2, SUZUKI, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
+        await made.settled()
+
+    async with running(made):
+        await made.settled()
+        await approved(**OF_F1)
+        statement = signed(delegate(INVESTOR, "sp3", 1), network=made.sp2.network)
+        await say(made, made.sp2, act(statement))
+        assert made.sp3.rows(BOOK) == []
+        with closing(made.sp2.reading()) as connection:
+            view = StoreReader(made.sp2.settings, made.sp2.network, connection)
+            later, ring = find_sp_keys(view, INVESTOR, "sp3").lasting, KeyRing(keys_of("sp2"))
+            assert document_grants(view, ring, INVESTOR, later, is_sp=False) == []
+            granted = document_grants(view, ring, INVESTOR, later, is_sp=True)
+        await say(made, made.sp2, *granted)
+        assert made.sp3.rows(BOOK) == made.sp2.rows(BOOK) != []
+
+        await made.sp3.stop()
+        await approved(currency="JPY", own={"agent": "AGNTJPJT"})
+        monkeypatch.setattr(document_store, "is_internal_document", lambda _: False)
+        await made.sp3.start()
+        await made.settled()
+        assert len(made.sp3.rows(BOOK)) == 1
+        made.sp3.change("DELETE FROM setting WHERE name = 'passed over'")  # a released store has none
+        await made.sp3.stop()
+        monkeypatch.undo()
+        await made.sp3.start()
+        await made.settled()
+        assert sorted(made.sp3.rows(BOOK)) == sorted(made.sp2.rows(BOOK))
+        assert len(made.sp3.rows(BOOK)) == 2
+
+        await made.sp2.arrives("investor", file(block("A1")))
+        await made.settled()
+        ((problems,),) = made.sp2.rows("SELECT problems FROM refused")
+        assert "account F1 since 2020-01-01, and currency JPY since 2020-01-01" in problems
+
+
+async def test_an_instruction_that_was_held_back_leaves_once_the_book_has_what_it_lacks(scene: Scene):
+    """What the custodian was told stands, whatever the book says later."""
+    async with running(scene):
+        await scene.settled()
+        change = await proposed(scene.sp1, SMITH, **OF_BROKER, place=None)
+        assert (
+            await asked(scene.sp1, JONES, "answer details", change=change, approves="Y") is ActionStatus.DONE
+        )
+        await scene.settled()
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        query = "SELECT bytes FROM delivery WHERE client = 'custodian' ORDER BY number"
+        assert scene.sp2.rows(query) == []
+        for place in ("JJSDJPJT", "OTHRJPJT"):
+            change = await proposed(scene.sp2, TANAKA, account="F1", place=place)
+            assert (
+                await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y")
+                is ActionStatus.DONE
+            )
+            await scene.settled()
+            [(told,)] = scene.sp2.rows(query)
+            assert b":95P::PSET//JJSDJPJT" in told

@@ -1,0 +1,51 @@
+"""Messages keep what an instruction needs: participant numbers, accounts, and the type of transaction."""
+
+import pytest
+from mapping_scene import TESTS, said
+from network_setup import client, network
+from one_fund_trade import allocation
+from test_self_check import read
+
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.parsing import MessageParser
+
+CONFIRMATION = (TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin").read_bytes()
+AGENT = b":95R::DEAG/JASDEC/1234567"
+
+
+def broker_in(parties: bytes) -> dict[str, str]:
+    [found] = said("mt/MT515", CONFIRMATION.replace(AGENT, parties))
+    assert found.problems == ()
+    return found.document["funds"][0]["settlement"]["broker"]
+
+
+@pytest.mark.parametrize(
+    ("stated", "participant"),
+    [(AGENT, "1234567"), (b":95R::DEAG/DTCYID/00000901", "DTCYID/00000901")],
+)
+def test_a_number_keeps_its_scheme_unless_the_place_implies_it(stated: bytes, participant: str):
+    assert broker_in(stated)["participant"] == participant
+
+
+@pytest.mark.parametrize("between", [b"", b"\r\n:16S:SETPRTY\r\n:16R:SETPRTY\r\n:95P::SELL//BRKAJPJT"])
+def test_an_account_is_read_under_the_agent_or_under_its_client(between: bytes):
+    assert broker_in(AGENT + between + b"\r\n:97A::SAFE//A-1")["account"] == "A-1"
+
+
+def test_a_copy_in_swift_mt_names_the_agent_by_its_number():
+    agent = "85=1|165=2|787=S|781=2|782=DTCYUS33|783=B|784=10|782=0901|783=H|784=28|801=1|785=A-1|786=10"
+    [message, *_] = read("fix", allocation("6=2", agent)).submission.messages
+    [raw] = Client(client("mt-broker"), network(), "YKJOJPJT").copy(message)
+    assert b":95R::REAG/DTCYID/0901\r\n:97A::SAFE//A-1" in raw
+
+
+@pytest.mark.parametrize("kind", ["レポ", "貸借", "担保", "その他"])
+def test_what_is_no_trade_is_rejected_in_a_network_that_cannot_carry_its_type(kind: str):
+    path = TESTS / "golden/mapping/read/delimited/allocations/settlement-details/message.csv"
+    head, *rows = path.read_bytes().decode("cp932").replace(",12410,,", ",,BRKAJPJT,").splitlines()
+    raw = "\r\n".join((f"{head},取引種別", *(f"{row},{kind}" for row in rows), "")).encode("cp932")
+    sender = Client(client("investor"), network(), None)
+    parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/3")
+    [reply] = parser.read(sender, "allocations", sender.decode(raw), "a" * 64, None)
+    assert [one.field for one in reply.answer.problems] == ["取引種別"]

@@ -1,0 +1,129 @@
+"""What is said of a trade beside the matching: both sides read it, nobody else, and it goes with its day."""
+
+import shutil
+import sqlite3
+from contextlib import closing
+from datetime import date, timedelta
+from pathlib import Path
+
+import pytest
+from audits import own
+from forged_blocks import say, stated
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from network_setup import BROKER, INVESTOR, identity_of
+from scene import Node, Scene, in_folder, outcomes, running
+from trade_notes import heard, says, word
+
+from canonical.encoding import canonical_bytes
+from node.consortium.network.act import DestroyDay
+from node.core.store.store import STORE_FILE
+from node.operations.recovery.restore import restore_store
+from node.pipeline.publishing.outbox import queue_casework
+from node.reporting.audit.audit import audit
+
+DAY = date(2020, 1, 6)
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    made = in_folder(tmp_path, MemoryLedger())
+    for node in made.nodes.values():
+        node.today = DAY
+    return made
+
+
+async def test_both_sides_read_a_word_and_the_matching_does_not(scene: Scene):
+    """It is there once, however often it is sent; a third SP has nothing to read."""
+    async with running(scene):
+        await scene.settled()
+        assert says(scene.sp2, word(text="<b>ours</b>\n\u202eis right"), word()) == [True, False]
+        assert [one.id for one in heard(scene.sp2).said] == ["1"]  # before the ledger has it
+        await scene.settled()
+        says(scene.sp1, word(institution=BROKER, text="no"))  # may be called the same: it is another's
+        await scene.settled()
+        told = heard(scene.sp1).said
+        assert told == heard(scene.sp2).said
+        assert [one.text for one in told] == ["<b>ours</b>\n\u202eis right", "no"]
+        assert outcomes(scene.sp1) == outcomes(scene.sp2) == []
+        assert scene.sp3.rows("SELECT * FROM word") == []
+        assert "田中".encode() not in scene.sp3.bytes_on_disk()
+
+
+async def test_nobody_speaks_for_an_institution_that_it_does_not_act_for(scene: Scene):
+    async with running(scene):
+        await scene.settled()
+        with closing(sqlite3.connect(scene.sp1.folder / STORE_FILE)) as connection, connection:
+            queue_casework(connection, "word", canonical_bytes(word()), BROKER, BROKER, INVESTOR)
+        await scene.settled()
+        assert heard(scene.sp1).said == heard(scene.sp2).said == ()
+
+
+async def test_of_two_who_take_a_trade_at_once_one_has_it(scene: Scene):
+    """Who gives it back leaves it to the next; nobody gives back what another has."""
+    async with running(scene):
+        await scene.settled()
+        says(scene.sp1, word("a", institution=BROKER, saying="taken", person="Sato"))
+        says(scene.sp2, word("b", saying="taken"))
+        await scene.settled()
+        first = heard(scene.sp1)
+        assert first == heard(scene.sp2)
+        assert [first.hand] == list(first.said)
+        other, node = (INVESTOR, scene.sp2) if first.turn == "a" else (BROKER, scene.sp1)
+        says(node, word("c", institution=other, saying="handed_back", after=first.turn))
+        await scene.settled()
+        assert heard(scene.sp1) == first
+        says(node, word("d", institution=other, saying="taken", after=first.turn))
+        says(node, word("e", institution=other, saying="handed_back", after="d"))
+        await scene.settled()
+        assert heard(scene.sp1).hand is None
+        assert heard(scene.sp1).turn == "e"
+
+
+async def test_a_reminder_stands_until_the_other_side_says_something(scene: Scene):
+    async with running(scene):
+        await scene.settled()
+        says(scene.sp2, word(saying="reminder", text=""), word("2"))
+        await scene.settled()
+        assert heard(scene.sp1).awaits_reply_from(BROKER)
+        assert not heard(scene.sp1).awaits_reply_from(INVESTOR)
+        says(scene.sp1, word("3", institution=BROKER))
+        await scene.settled()
+        assert heard(scene.sp2).reminder is None
+
+
+async def restarted(*nodes: Node) -> None:
+    for node in nodes:
+        await node.stop()
+        await node.start()
+
+
+async def test_a_destroyed_day_takes_its_words_with_it(scene: Scene):
+    """The other side keeps its own; a restored node gets back what is left; audits hold."""
+    async with running(scene):
+        await scene.settled()
+        says(scene.sp2, word("1", text="of the old day"))
+        await scene.sp1.arrives("broker", report("B-0"))
+        await scene.settled()
+        for node in scene.nodes.values():
+            node.today = DAY + timedelta(days=1)
+        says(scene.sp2, word("2"))
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        await scene.settled()
+        order = stated(DestroyDay(institution=INVESTOR, number=1, day=DAY), identity_of(INVESTOR))
+        await say(scene, scene.sp2, order)
+        await restarted(scene.sp1, scene.sp2)
+        await scene.settled()
+        assert [one.id for one in heard(scene.sp2).said] == ["2"]
+        assert [one.id for one in heard(scene.sp1).said] == ["1", "2"]
+        assert b"of the old day" not in scene.sp2.bytes_on_disk()
+        for sp in ("sp1", "sp2"):
+            found = await audit(scene.nodes[sp].folder / STORE_FILE, scene.sp1.network, own(sp))
+            assert found.findings == ()
+        for node, left in ((scene.sp1, ["1", "2"]), (scene.sp2, ["2"])):
+            await node.stop()
+            shutil.rmtree(node.folder)
+            restore_store(node.folder)
+            await node.start()
+            await scene.settled()
+            assert [one.id for one in heard(node).said] == left

@@ -1,0 +1,343 @@
+"""What two nodes that have confirmed trades tell their institutions of the day."""
+
+import json
+import re
+from collections.abc import AsyncIterator, Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime, time, timedelta
+from pathlib import Path
+
+import pytest
+from api_scene import figures
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL, client
+from scene import DAY, Node, Scene, in_folder, running, until
+
+from node.consortium.network_state.ledger_time import machine_clock
+from node.core.store.archived_days import read_store
+from node.core.store.store import STORE_FILE
+from node.daemon import compose
+from node.pipeline.clients.permissions import AccessRights
+from node.reporting.breaks.counterparty_timing import (
+    CounterpartyTiming,
+    TimingTracker,
+    _last_said,
+    describe_timing,
+)
+from node.reporting.breaks.day_summary import explain_trade, summarize_day
+from node.reporting.breaks.models import Acts, Today
+from node.reporting.breaks.resubmissions import (
+    TradeFingerprint,
+    build_fingerprint,
+    extract_amounts,
+    is_resubmission,
+)
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.page.trade_timeline import build_timeline
+
+AT = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)
+HOUR = 3_600_000_000  # microseconds
+
+
+@pytest.fixture
+async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
+    """T1 is agreed, T2 differs, and the manager has said nothing of ORDER-3."""
+    async with running(in_folder(tmp_path, MemoryLedger())) as found:
+        await found.sp1.arrives("broker", report("B1", order="T1"))
+        await found.sp2.arrives("investor", file(block("A1", order="T1")))
+        await found.sp1.arrives("broker", report("B2", order="T2"))
+        await found.sp2.arrives("investor", file(block("A2", order="T2", commission="50000")))
+        await found.sp1.arrives("broker", report("B3", order="ORDER-3"))
+        await found.settled()
+        yield found
+
+
+@contextmanager
+def viewed(node: Node) -> Iterator[StoreReader]:
+    connection = read_store(node.folder / STORE_FILE)
+    try:
+        connection.execute("BEGIN")
+        yield StoreReader(node.settings, node.network, connection)
+    finally:
+        connection.close()
+
+
+def day_of(node: Node, institution: str, at: datetime = AT) -> Today:
+    with TradeIndex(node.folder) as index, viewed(node) as view:
+        return summarize_day(view, index, institution, None, at)
+
+
+async def test_each_side_reads_its_own_day(scene: Scene):
+    ours, theirs = day_of(scene.sp1, BROKER), day_of(scene.sp2, INVESTOR)
+    assert [(one.day, one.trades, one.agreed, one.open) for one in (ours, theirs)] == [(DAY, 3, 1, 2)] * 2
+    assert (ours.needs_you, ours.waits, ours.one_sided) == (1, 1, 0)
+    assert (theirs.needs_you, theirs.waits, theirs.one_sided) == (2, 0, 1)
+    differing, alone = theirs.causes
+    assert (differing.acts, differing.amount, differing.currency) == (Acts.BOTH, "6910", "JPY")
+    assert [row.reference for row in differing.rows] == ["A2"]
+    assert alone.one_sided
+    assert [row.reference for row in alone.rows] == ["B3"]
+    assert day_of(scene.sp1, RIVAL).trades == 0
+
+
+async def test_messages_that_wait_for_the_ledger_are_told(scene: Scene):
+    """No trade tells of them yet, and a day looks agreed that is not."""
+    scene.sp1.ledger.available = False
+    await scene.sp1.arrives("broker", report("B4", order="T4"))
+    await until(lambda: scene.sp1.rows("SELECT 1 FROM outbox WHERE kind = 'submission'"))
+    now = datetime.now(UTC)
+    told = day_of(scene.sp1, BROKER, now + timedelta(minutes=1)).headline
+    assert told.en.endswith("open. 1 needs you. One of your messages has not reached the other side yet.")
+    assert told.ja.endswith("貴社送信分1件がまだ相手方に届いていません。")
+    assert "messages" not in day_of(scene.sp1, BROKER, now).headline.en, "it has just come"
+    assert "messages" not in day_of(scene.sp1, RIVAL, now + timedelta(minutes=1)).headline.en
+    scene.sp1.ledger.available = True
+    await scene.settled()
+    assert "messages" not in day_of(scene.sp1, BROKER, now + timedelta(minutes=1)).headline.en
+
+
+async def test_what_was_refused_is_shown_to_its_sender_alone(scene: Scene):
+    await scene.sp2.arrives("investor", file(block("A3", order="ORDER-3", fund="NOFUND")))
+    await scene.settled()
+    alone = day_of(scene.sp2, INVESTOR).causes[0]
+    assert alone.title.en == "Your message A3 was not accepted."
+    assert "NOFUND" not in day_of(scene.sp1, BROKER).model_dump_json()
+    assert [cause.acts for cause in day_of(scene.sp1, BROKER).causes] == [Acts.BOTH, Acts.THEY]
+    await scene.sp2.arrives("investor", file(block("A3", order="ORDER-3")))
+    await scene.settled()
+    assert day_of(scene.sp2, INVESTOR).open == 1, "it was sent again, and is agreed"
+
+
+async def test_what_was_refused_is_shown_though_nobody_has_reported_the_trade(scene: Scene):
+    """Else its sender learns of it when the day is over: no trade tells that one is missing."""
+
+    def rejected() -> list[tuple[str, str, int]]:
+        found = day_of(scene.sp2, INVESTOR)
+        assert (found.trades, found.open) == (3, 2)
+        return [(cause.title.en, cause.text.en.partition(":")[0], cause.count) for cause in found.rejected]
+
+    for name in ("A7", "A8"):
+        await scene.sp2.arrives("investor", file(block(name, order=f"ORDER-{name}", fund="NOFUND")))
+    await scene.settled()
+    assert rejected() == [("2 of your messages were not accepted.", "ファンドコード", 2)]
+    assert day_of(scene.sp1, BROKER).rejected == ()
+    await scene.sp2.arrives("investor", file(block("A8", order="ORDER-A8", fund="OTHER")))
+    await scene.settled()
+    assert [count for *_, count in rejected()] == [2], "it is still one message, and still wrong"
+
+
+async def test_a_message_for_which_a_full_disk_had_no_room_needs_no_correction(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(compose, "_accepts", lambda _: lambda: False)
+    async with running(in_folder(tmp_path, MemoryLedger())) as full:
+        await full.sp2.arrives("investor", file(block("A1", order="T1")))
+        await full.settled()
+        [left] = day_of(full.sp2, INVESTOR).rejected
+    assert left.step is not None
+    assert left.step.en == "Nothing is wrong with it. Send it again later."
+
+
+async def test_what_was_refused_is_forgotten_once_it_is_sent_again(scene: Scene):
+    """Under its name, or under another one with the number of its order."""
+    for name in ("A7", "A8"):
+        await scene.sp2.arrives("investor", file(block(name, order=f"ORDER-{name}", fund="NOFUND")))
+    await scene.sp2.arrives("investor", file(block("A7", order="ORDER-A7")))
+    await scene.settled()
+    [left] = day_of(scene.sp2, INVESTOR).rejected
+    assert left.title.en == "Your message A8 was not accepted."
+    await scene.sp2.arrives("investor", file(block("A9", order="ORDER-A8")))
+    await scene.settled()
+    assert day_of(scene.sp2, INVESTOR).rejected == ()
+
+
+async def test_what_was_refused_is_forgotten_once_its_trade_is_sent_under_another_name(scene: Scene):
+    """Also without an order's number: one message for each of two that say the same."""
+
+    def rejected() -> list[str]:
+        return [cause.title.en for cause in day_of(scene.sp2, INVESTOR).rejected]
+
+    for name in ("A7", "A8"):
+        await scene.sp2.arrives("investor", file(block(name, order="", fund="NOFUND")))
+    await scene.sp2.arrives("investor", file(block("A6", order="", security="6758")))
+    await scene.settled()
+    assert rejected() == ["2 of your messages were not accepted."], "A6 is another trade"
+    await scene.sp2.arrives("investor", file(block("C7", order="")))
+    await scene.settled()
+    assert rejected() == ["Your message A8 was not accepted."]
+    await scene.sp2.arrives("investor", file(block("C8", order="")))
+    await scene.settled()
+    assert rejected() == []
+
+
+@pytest.mark.parametrize("written", ["30,000 2845.50", "30000, 2845,5", "30000 2845.5"])
+def test_a_trade_is_known_again_however_its_numbers_are_written(written: str):
+    def stated(price: str) -> TradeFingerprint:
+        terms = {"instrument": {"isin": "JP3633400001", "japan_code": "7203"}}
+        told = {"reference": "A1", "terms": terms, "block": {"quantity": "30000", "price": {"value": price}}}
+        found = build_fingerprint(told, 1)
+        assert found is not None
+        return found
+
+    text = f"7203 {written}".encode()
+    words = {*re.findall(rb"[\w.]+", text), *extract_amounts(text)}
+    assert [is_resubmission(stated(price), words, ()) for price in ("2845.5", "2846")] == [True, False]
+
+
+async def test_what_is_sent_after_a_quiet_hour_has_its_own_hour(tmp_path: Path):
+    """Ledger time stands while nobody publishes, and what was refused meanwhile is not the last word."""
+    quiet = in_folder(tmp_path, MemoryLedger())
+    for node in quiet.nodes.values():
+        node.clock = lambda: machine_clock() - HOUR
+    async with running(quiet) as scene:
+        await scene.sp1.arrives("broker", report("B1", order="ORDER-1"))
+        await scene.settled()
+        for node in scene.nodes.values():
+            node.clock = machine_clock
+        await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", fund="NOFUND")))
+        await scene.settled()
+        assert "not accepted" in day_of(scene.sp2, INVESTOR).causes[0].title.en
+        before = datetime.now(UTC)
+        await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", commission="50000")))
+        await scene.settled()
+        assert day_of(scene.sp2, INVESTOR).causes[0].title.en.startswith("Commission")
+        with viewed(scene.sp2) as view:
+            rights = AccessRights("investor", INVESTOR, frozenset())
+            told = explain_trade(view, INVESTOR, "A1", AT)
+            assert told is not None
+            [own] = [
+                one
+                for one in build_timeline(view, rights, told.trade, ("A1",))
+                if "A1" in one.references and one.kinds
+            ]
+            assert own.at >= before
+
+
+async def test_a_correction_that_was_sent_as_a_new_trade_needs_its_sender(scene: Scene):
+    """Else it would wait in vain, also where the other side's figures are accepted on the first one."""
+    await scene.sp2.arrives("investor", file(block("A3", order="ORDER-3"), block("A2-NEW", order="T2")))
+    await scene.settled()
+    ours, theirs = day_of(scene.sp2, INVESTOR), day_of(scene.sp1, BROKER)
+    assert (ours.needs_you, ours.waits) == (2, 0)
+    [cause] = [one for one in ours.causes if "twice" in one.title.en]
+    assert [row.reference for row in cause.rows] == ["A2-NEW"]
+    assert cause.step is not None
+    assert "If that is A2, " in cause.step.en
+    assert "twice" not in theirs.model_dump_json()
+
+
+async def test_the_rows_that_it_offers_close_the_trade(scene: Scene):
+    with viewed(scene.sp2) as view:
+        told = explain_trade(view, INVESTOR, "A2", AT)
+        [ready] = told.rows if told is not None else ()
+    assert ready.row.startswith("A2-R1,訂正,A2,")
+    await scene.sp2.arrives("investor", f"{ready.header}\n{ready.row}\n".encode("cp932"))
+    await scene.settled()
+    assert day_of(scene.sp2, INVESTOR).agreed == 2
+
+
+async def test_who_sends_no_rows_is_offered_none(tmp_path: Path):
+    """A client that sends the canonical layout has no mapping in which rows could be written."""
+    found = in_folder(tmp_path, MemoryLedger())
+    plain = {"format": "canonical", "mappings": "canonical", "reads": {"submission": "canonical"}}
+    found.sp2.clients = (client("investor", **plain, copies={}),)
+    sides = {"broker": {"lei": BROKER}, "investor": {"lei": INVESTOR}}
+    order = {"kind": "client_order", "value": "T1"}
+    message = figures("investor_calculation", "A1", commission=50000, links=[order]) | sides
+    async with running(found) as scene:
+        await scene.sp1.arrives("broker", report("B1", order="T1"))
+        await scene.sp2.arrives("investor", json.dumps({"messages": [message]}).encode())
+        await scene.settled()
+        with viewed(scene.sp2) as view:
+            told = explain_trade(view, INVESTOR, "A1", AT)
+    assert told is not None
+    assert told.reason.en.startswith("Commission")
+    assert told.rows == ()
+
+
+async def test_two_trades_that_are_probably_one_are_told_together(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        await scene.sp1.arrives("broker", report("B1", order="ORDER-17"))
+        await scene.sp2.arrives("investor", file(block("A1", order="ORDER-71")))
+        await scene.settled()
+        day = day_of(scene.sp2, INVESTOR)
+        [cause] = day.causes
+        assert (cause.count, cause.acts) == (1, Acts.BOTH), "there is one thing to do"
+        assert (day.trades, day.open, day.needs_you, day.waits) == (1, 1, 1, 0)
+        assert day.headline.en == "The only trade is open. 1 needs you."
+        assert [(row.reference, row.yours, row.theirs) for row in cause.rows] == [
+            ("A1", "ORDER-71", "ORDER-17")
+        ]
+
+
+async def test_why_has_both_figures_and_what_to_do(scene: Scene):
+    with viewed(scene.sp2) as view:
+        told = explain_trade(view, INVESTOR, "A2", AT)
+        assert told is not None
+        assert [(each.field, each.yours, each.theirs) for each in told.figures] == [
+            ("commission", "50000", "56910"),
+            ("net", "56965691", "56972601"),
+        ]
+        assert told.acts is Acts.BOTH, "they have agreed on no rule for it"
+        assert told.step is not None
+        assert "訂正 for A2 with commission 56,910 and net amount 56,972,601 for fund F1" in told.step.en
+        agreed = explain_trade(view, INVESTOR, "A1", AT)
+        assert agreed is not None
+        assert (agreed.acts, agreed.step) == (None, None)
+        assert explain_trade(view, INVESTOR, "nothing", AT) is None
+        assert explain_trade(view, RIVAL, "A2", AT) is None, "it is another institution's"
+
+
+@pytest.mark.parametrize(
+    ("silence", "said"),
+    [
+        (CounterpartyTiming(time(14, 10), time(15, 20)), "nothing since 14:10, and usually finish by 15:20."),
+        (CounterpartyTiming(None, time(15, 20)), "nothing today, and usually finish by 15:20."),
+        (CounterpartyTiming(time(14, 10), None), "nothing since 14:10."),
+    ],
+)
+def test_how_long_the_other_side_is_silent_is_told(silence: CounterpartyTiming, said: str):
+    words = describe_timing(silence)
+    assert words is not None
+    assert words.en == f"They have sent {said}"
+    assert describe_timing(CounterpartyTiming(None, None)) is None
+
+
+async def test_when_the_other_side_spoke_last_is_on_the_ledger(scene: Scene):
+    """What is usual is not known after one day."""
+    with TradeIndex(scene.sp1.folder) as index, viewed(scene.sp1) as view:
+        summarize_day(view, index, BROKER, None, AT)
+        assert TimingTracker().of(view, index, BROKER, INVESTOR, DAY).usual is None
+        position = index.find_position(BROKER, INVESTOR, DAY)
+        assert position is not None
+        assert index.find_position(BROKER, RIVAL, DAY) is None
+        assert _last_said(view, position, INVESTOR) is not None
+        assert _last_said(view, position, RIVAL) is None
+
+
+async def test_an_agreed_trade_that_is_corrected_by_a_new_one(scene: Scene):
+    """The other side never answers that: its sender hears so, and what to send instead."""
+    await scene.sp2.arrives(
+        "investor", file(block("A3", order="ORDER-3"), block("A1-NEW", order="T1", commission="50000"))
+    )
+    await scene.settled()
+    with viewed(scene.sp2) as view:
+        told = explain_trade(view, INVESTOR, "A1-NEW", AT)
+    assert told is not None
+    assert told.acts is Acts.YOU
+    assert "If this corrects A1, cancel this one" in told.model_dump_json()
+    waiting = day_of(scene.sp2, INVESTOR)
+    assert (waiting.open, waiting.needs_you, waiting.waits) == (2, 2, 0), "Today says the same"
+    [cause] = [one for one in waiting.causes if [row.reference for row in one.rows] == ["A1-NEW"]]
+    assert (cause.acts, cause.title, cause.step) == (told.acts, told.reason, told.step)
+    assert "agreed on the same order" not in day_of(scene.sp1, BROKER).model_dump_json()
+
+
+async def test_a_second_part_of_an_agreed_order_waits_for_the_other_side(scene: Scene):
+    """An order may be done in equal parts."""
+    await scene.sp2.arrives("investor", file(block("A3", order="ORDER-3"), block("A1-2", order="T1")))
+    await scene.settled()
+    [cause] = [one for one in day_of(scene.sp2, INVESTOR).causes if one.rows[0].reference == "A1-2"]
+    assert cause.acts is Acts.THEY

@@ -1,0 +1,30 @@
+"""A member's operator sees what the others want a vote on, without asking for it."""
+
+import datetime
+
+from governance_acts import admit
+from network_setup import network
+
+from node.consortium.network.act import RemoveMember
+from node.consortium.network_state.state import NetworkState
+from node.reporting.inspection.members import list_open_votes
+
+DAY = datetime.date(2026, 11, 20)
+
+
+def test_what_others_have_voted_for_waits_for_this_member():
+    register = NetworkState(network())
+    register.apply("sp1", RemoveMember(sp="sp3"), 4, DAY)
+    [told] = list_open_votes(register, "sp2")
+    assert told.endswith(": remove sp3, wanted by sp1")
+    assert register.proposals.open[0].id.startswith(told.partition(":")[0])
+    assert list(list_open_votes(register, "sp1")) == []
+
+
+def test_nobody_is_asked_about_what_is_decided_or_as_a_stranger():
+    register = NetworkState(network())
+    register.apply("sp1", admit("sp4", 1), 4, DAY)
+    assert list(list_open_votes(register, "sp4")) == []
+    assert len(list(list_open_votes(register, "sp3"))) == 1
+    register.apply("sp2", admit("sp4", 1), 5, DAY)
+    assert list(list_open_votes(register, "sp3")) == []

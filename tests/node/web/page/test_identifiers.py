@@ -1,0 +1,29 @@
+"""Identifiers made of digits are shown as they were stated; only amounts get thousands separators."""
+
+import pytest
+
+from canonical.message import Role
+from canonical.rules import SETTLEMENT_FIELDS
+from node.reporting.breaks.break_groups import format_both_values
+from node.reporting.breaks.reasons import FieldMismatch
+from node.web.page.digits import FigureSegment
+from node.web.page.fund_figures import build_figure_row
+
+
+@pytest.mark.parametrize("field", [*SETTLEMENT_FIELDS, "account", "instrument", "client_order"])
+def test_an_identifier_keeps_its_digits(field: str):
+    row = build_figure_row(field, "0012345", "12345", {}, differs=True)
+    assert (row.yours, row.theirs) == (
+        (FigureSegment("0012345", differs=True),),
+        (FigureSegment("12345", differs=True),),
+    )
+    assert format_both_values(FieldMismatch("F1", field, "0012345", "12345"), Role.BROKER) == (
+        "0012345",
+        "12345",
+    )
+
+
+@pytest.mark.parametrize("field", ["quantity", "price", "net", "total_net", "funds_quantity"])
+def test_an_amount_is_grouped(field: str):
+    assert build_figure_row(field, "12345", "12345", {}, differs=False).yours == (FigureSegment("12,345"),)
+    assert format_both_values(FieldMismatch("F1", field, "12345", "9001"), Role.BROKER) == ("12,345", "9,001")

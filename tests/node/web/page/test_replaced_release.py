@@ -1,0 +1,35 @@
+"""A release that is replaced under a running page: it goes on as it began."""
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from page_browser import served_page
+from page_users import let_in
+
+from node.web.page import showing
+
+
+@pytest.fixture
+def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """The folder of a release that can go."""
+    folder = tmp_path / "release"
+    shutil.copytree(showing._FOLDER / "templates", folder / "templates")
+    kept = showing._environment, showing.get_translator
+    monkeypatch.setattr(showing, "_FOLDER", folder)
+    for one in kept:
+        one.cache_clear()
+    yield folder
+    for one in kept:
+        one.cache_clear()
+
+
+async def test_pages_are_shown_after_their_files_have_gone(release: Path, tmp_path: Path):
+    sign_ins = let_in(tmp_path)
+    async with served_page(tmp_path) as page:
+        shutil.rmtree(release)
+        browser = page.browser()
+        assert "Sign in" in (await browser.get("/sign-in")).text
+        await browser.sign_in(sign_ins, "tanaka")
+        assert (await browser.get("/")).status == 200

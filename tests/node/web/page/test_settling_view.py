@@ -1,0 +1,184 @@
+"""The page tells what is agreed, what custodians were told, and what has settled."""
+
+from collections.abc import AsyncIterator
+from datetime import date
+from pathlib import Path
+from zoneinfo import ZoneInfo
+
+import pytest_asyncio
+from custodians import custodian_settings
+from memory_ledger import MemoryLedger
+from messages import report
+from native_messages import response, split
+from network_setup import BROKER, INVESTOR, SERVED, founded
+from page_users import person
+from page_views import PageViewer, viewing
+from rich.console import Console
+from scene import Scene, in_folder, running
+from test_instructing import status
+from test_native_consent import amended
+from test_telling import day_of, viewed
+from test_trade_lists import table
+
+from canonical.encoding import canonical_bytes
+from canonical.settlement.standing_details import StandingDetail
+from canonical.trade import SettlementSide
+from node.cli.trace_summary import print_trace_summary
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.operations.monitoring.custodian_answers import HOURS_TOLD, check_custodian_answers
+from node.reporting.breaks.models import Acts
+from node.reporting.breaks.unknown_answers import list_unknown_answers
+from node.reporting.inspection.rejections import list_rejected_messages, read_rejection_texts
+from node.reporting.inspection.trade_trace import trace
+from node.web.page.today_view import build_sections
+
+CASH = "/cash.csv?day=2026-11-25"
+
+
+def with_custodian(folder: Path) -> Scene:
+    """The asset manager's custodian reads SWIFT MT."""
+    scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    reads = {"MT548": "MT548", "MT545": "MT545"}
+    custodian = custodian_settings("mt", reads, institution=INVESTOR)
+    scene.sp2.clients = (*scene.sp2.clients, custodian)
+    return scene
+
+
+@pytest_asyncio.fixture
+async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
+    """One trade in two funds is agreed."""
+    scene = with_custodian(tmp_path)
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        yield scene
+
+
+def confirmation(about: str, quantity: int, amount: int, account: str = "F1") -> bytes:
+    """A custodian says that an instruction has settled (MT545)."""
+    lines = (
+        "{1:F01ASMGJPJTAXXX0000000000}{2:O5451815261218CUSTJPJTAXXX00010000012612181815N}{4:",
+        *(":16R:GENL", f":20C::SEME//S{about[1:]}", ":23G:NEWM"),
+        *(":16R:LINK", f":20C::RELA//{about}", ":16S:LINK", ":16S:GENL"),
+        *(":16R:TRADDET", ":98A::ESET//20261125", ":35B:ISIN JP3633400001", ":16S:TRADDET"),
+        *(":16R:FIAC", f":36B::ESTT//UNIT/{quantity},", f":97A::SAFE//{account}", ":16S:FIAC"),
+        *(":16R:SETDET", ":22F::SETR//TRAD", ":16R:SETPRTY", ":95P::SELL//BRKAJPJT", ":16S:SETPRTY"),
+        *(":16R:AMT", f":19A::ESTT//JPY{amount},", ":16S:AMT", ":16S:SETDET", "-}"),
+    )
+    return "\r\n".join(lines).encode()
+
+
+async def cash(seen: PageViewer) -> dict[str, list[str]]:
+    """By fund: agreed, instructed, paid."""
+    rows = await table(seen, CASH, person())
+    columns = ("To pay, agreed", "Of the agreed: to pay, instructed", "Paid")
+    return {row["Fund"]: [row[name] for name in columns] for row in rows}
+
+
+async def test_cash_tells_what_is_instructed_and_what_has_settled(scene: Scene):
+    told = {
+        account.partition(":")[2]: reference
+        for account, reference in scene.sp2.rows("SELECT account, reference FROM instruction")
+    }
+    async with viewing(scene.sp2) as seen:
+        assert await cash(seen) == {
+            "F1": ["56972601", "56972601", "0"],
+            "F2": ["28486300", "28486300", "0"],
+        }
+        await scene.sp2.arrives("custodian", confirmation(told["F2"], 10_000, 28_486_300, "F2"))
+        await scene.settled()
+        assert await cash(seen) == {
+            "F1": ["56972601", "56972601", "0"],
+            "F2": ["28486300", "0", "28486300"],
+        }
+        html = await seen.text("/cash?day=2026-11-25")
+        assert "To pay, instructed" in html
+        assert "Paid" in html
+        [(trade,)] = scene.sp2.rows("SELECT DISTINCT trade FROM instruction")
+        assert "ask it by telephone" not in await seen.text(f"/trades/{trade}")
+        scene.sp2.change("UPDATE instruction SET standing = 'cancelling' WHERE account LIKE '%F1'")
+        assert "ask it by telephone" in await seen.text(f"/trades/{trade}")
+    with viewed(scene.sp2) as view:
+        found = {one.account: (one.standing, one.settled) for one in trace(view, "B-1").settling}
+        assert found == {"F1": ("cancelling", "0"), "F2": ("settled", "10000")}
+
+
+async def test_an_answer_that_belongs_to_nothing_is_shown(scene: Scene):
+    """To the institution and to the operator, as its custodian hears nothing."""
+    console = Console(width=200)
+    await scene.sp2.arrives("custodian", status("YNOBODYSNUMBER00", "IPRC//PACK"))
+    await scene.settled()
+    [(at,)] = scene.sp2.rows("SELECT at FROM refused WHERE client = 'custodian'")
+    with viewed(scene.sp2) as view:
+        day = from_microseconds(at).astimezone(ZoneInfo(view.network.time_zone)).date()
+        [told] = list_unknown_answers(view, INVESTOR, day)
+        assert (
+            told.title.en
+            == "custodian answers about YNOBODYSNUMBER00, which is not one of your instructions."
+        )
+        assert list(list_unknown_answers(view, BROKER, day)) == []
+        line = next(
+            iter(build_sections(day_of(scene.sp2, INVESTOR).model_copy(update={"settlement": (told,)}), ""))
+        )
+        assert line.lines[0].cause is told
+
+        [refused] = list_rejected_messages(view, "custodian", None, 1)
+        assert not refused.answered
+        found = trace(view, "YNOBODYSNUMBER00")
+        with console.capture() as shown:
+            print_trace_summary(
+                console, found, read_rejection_texts(view, [said.source for said in found.messages])
+            )
+        assert "The client gets no answer: " in shown.get()
+        hour = 3_600_000_000
+        [(about, text)] = check_custodian_answers(view.connection, view.settings.clients, at + hour).items()
+        assert (about, "NOBODY" in text) == ("custodian answer/custodian", False)
+        assert (
+            check_custodian_answers(view.connection, view.settings.clients, at + (HOURS_TOLD + 1) * hour)
+            == {}
+        )
+
+
+async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Path):
+    """The broker has another agent for the investor than the investor's book, and has not named its own."""
+    scene = with_custodian(tmp_path)
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, "matching/3")
+    own = StandingDetail(
+        since=date(2020, 1, 1), place="JJSDJPJT", own=SettlementSide(agent="CUSTJPJT", account="1")
+    )
+    async with running(scene):
+        row = (INVESTOR, "", canonical_bytes(own).decode())
+        scene.sp2.change("INSERT INTO standing_detail VALUES (?, ?, ?)", *row)
+        await scene.sp1.arrives("broker", report("B-1", investor_agent="WRNGJPJT"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        assert scene.sp2.rows("SELECT 1 FROM delivery WHERE client = 'custodian'") == []
+        ours, theirs = day_of(scene.sp1, BROKER), day_of(scene.sp2, INVESTOR)
+        assert (ours.open, ours.agreed, theirs.open, theirs.agreed) == (0, 1, 0, 1)
+        [wrong] = ours.settlement
+        assert (wrong.acts, wrong.count, len(wrong.rows)) == (Acts.YOU, 1, 2)
+        assert wrong.title.en == "Investor's agent: you have WRNGJPJT, Investor says CUSTJPJT."
+        assert [(one.acts, one.title.en) for one in theirs.settlement] == [
+            (
+                Acts.THEY,
+                "Your agent: Broker has WRNGJPJT, you say CUSTJPJT. Your custodian was not instructed.",
+            ),
+            (Acts.THEY, "Broker's agent is missing, so your custodian was not instructed."),
+        ]
+        async with viewing(scene.sp2) as seen:
+            html = await seen.text("/")
+            assert "Agreed, and would not settle" in html
+            trade = theirs.settlement[0].rows[0].trade
+            assert "WRNGJPJT" in await seen.text(f"/trades/{trade}")
+
+        own = StandingDetail(since=date(2020, 1, 1), own=SettlementSide(agent="AGNTJPJT", account="2"))
+        row = (BROKER, "", canonical_bytes(own).decode())
+        scene.sp1.change("INSERT INTO standing_detail VALUES (?, ?, ?)", *row)
+        await scene.sp1.arrives("broker", amended("B-2", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        await scene.settled()
+        assert len(scene.sp2.rows("SELECT 1 FROM delivery WHERE client = 'custodian'")) == 2
+        assert day_of(scene.sp2, INVESTOR).settlement == ()
