@@ -12,9 +12,9 @@ def main() -> None:
         print(describe_version())
         return
     gc.disable()  # nothing that is imported is garbage: to look takes a fifth of a command's start
-    from node.cli import app, typed_in  # noqa: PLC0415 - this imports much
+    from node.cli import app, build_cli_for  # noqa: PLC0415 - this imports much
 
-    commands = typed_in(sys.argv[1:])
+    commands = build_cli_for(sys.argv[1:])
     gc.freeze()
     gc.enable()
     app(sys.argv[1:], commands)

@@ -8,7 +8,7 @@ from collections.abc import Set as AbstractSet
 from typing import Any
 
 from adapters.format import Fields, ShapedFields
-from adapters.mapping.converters import ConverterOptions
+from adapters.mapping.converter import RuleOptions
 from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS
 from adapters.mapping.paths import Path, Tree
 from adapters.mapping.plan import SHAPES_KEPT_MAX, ReadPlan, build_plan, compute_shape
@@ -49,7 +49,7 @@ def _read_level(
     plan: ReadPlan | None,
     native: Tree,
     canonical: Tree,
-    options: ConverterOptions,
+    options: RuleOptions,
     wanted: AbstractSet[str] | None = None,
 ) -> None:
     """Read fields and groups; `plan` says which of them, where the shape is known."""
@@ -72,7 +72,7 @@ def _read_level(
                     _read_level(group, of_entry, get_entry(native), value, options)
 
 
-def _read_group(group: GroupRule, native: Tree, canonical: Tree, options: ConverterOptions) -> None:
+def _read_group(group: GroupRule, native: Tree, canonical: Tree, options: RuleOptions) -> None:
     if group.trigger_field and group.trigger_field not in native:
         return
     for condition in group.conditions:

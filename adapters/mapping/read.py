@@ -14,7 +14,8 @@ from typing import Any
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.converters import NO_TEXT, ConversionError, ConverterOptions, flatten_text
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import NO_TEXT, flatten_text
 from adapters.mapping.currency import CURRENCY_OF_OTHER_PARTS
 from adapters.mapping.fast_read import ensure_list, read_fast
 from adapters.mapping.objections import find_relevant_doubts
@@ -51,7 +52,7 @@ class MessageReading:
     wanted: AbstractSet[str]
     line: int | None
     places: dict[str, ValueOrigin] | None
-    options: ConverterOptions = field(default_factory=ConverterOptions)
+    options: RuleOptions = field(default_factory=RuleOptions)
     document: Tree = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
 
@@ -108,9 +109,7 @@ def read_one(
     scope = PathPrefix(line=decoded.line)
     at, otherwise = mapping.currency.at, mapping.currency.default
     said = mapping.currency.get(fields) or given.get(CURRENCY_OF_OTHER_PARTS)
-    reading.options = ConverterOptions(
-        currency=_currency(reading, said, at[0] if at else "", scope, otherwise)
-    )
+    reading.options = RuleOptions(currency=_currency(reading, said, at[0] if at else "", scope, otherwise))
     _read_fields(reading, mapping.field, fields, reading.document, scope)
     for group in mapping.group:
         if group.reads and group.to_path[0].name in wanted:
@@ -170,7 +169,7 @@ def _take(
     options = reading.options
     if rule.get_currency and rule.currency:
         own = _currency(reading, rule.get_currency(native), rule.currency, scope, options.currency)
-        options = options if own == options.currency else ConverterOptions(currency=own)
+        options = options if own == options.currency else RuleOptions(currency=own)
     try:
         value = rule.decode(found, options)
     except ConversionError as error:

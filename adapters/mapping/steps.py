@@ -8,13 +8,13 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Any, TypeAlias
 
-from adapters.mapping.converters import ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
 from adapters.mapping.paths import Getter, Setter, Tree, compile_getter, compile_setter, find
 from adapters.mapping.rules import FieldRule, RuleLevel
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Rule
 
-ReadStep: TypeAlias = Callable[[Tree, Tree, ConverterOptions], None]
+ReadStep: TypeAlias = Callable[[Tree, Tree, RuleOptions], None]
 """Reads one field of a native tree into a canonical one."""
 NativePredicate: TypeAlias = Callable[[Tree], bool]
 """Whether a condition holds in a native tree."""
@@ -50,7 +50,7 @@ def _plain_step(rule: FieldRule) -> ReadStep:
         return _plainest_step(name, *rule.plain_to, decode)
     put_in = compile_setter(rule.to_paths[0])
 
-    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
+    def step(native: Tree, canonical: Tree, options: RuleOptions) -> None:
         text = native.get(name)
         if text and isinstance(text, str):
             put_in(canonical, decode(text, options))
@@ -64,10 +64,10 @@ def _plain_step(rule: FieldRule) -> ReadStep:
     return step
 
 
-def _plainest_step(name: str, to: str, decode: Callable[[str, ConverterOptions], Any]) -> ReadStep:
+def _plainest_step(name: str, to: str, decode: Callable[[str, RuleOptions], Any]) -> ReadStep:
     """Build the step for an optional field whose canonical name is at the same level."""
 
-    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
+    def step(native: Tree, canonical: Tree, options: RuleOptions) -> None:
         text = native.get(name)
         if text and isinstance(text, str):
             canonical[to] = decode(text, options)
@@ -85,7 +85,7 @@ def _step(rule: FieldRule) -> ReadStep:
     get_currency, is_single, path = rule.get_currency, rule.single, rule.at_paths[0]
     put_in = None if rule.is_check_only else _added(rule) if rule.adds else compile_setter(rule.to_paths[0])
 
-    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
+    def step(native: Tree, canonical: Tree, options: RuleOptions) -> None:
         for condition in conditions:
             if not condition.holds(native):
                 return
@@ -108,7 +108,7 @@ def _step(rule: FieldRule) -> ReadStep:
 
 
 def build_direct_step(
-    decode: Callable[[Any, ConverterOptions], Any],
+    decode: Callable[[Any, RuleOptions], Any],
     get: Getter,
     get_currency: Getter | None,
     tests: Sequence[NativePredicate],
@@ -116,7 +116,7 @@ def build_direct_step(
 ) -> ReadStep:
     """Build the reading step for a field known to be present. put_in: None if it is only checked."""
 
-    def step(native: Tree, canonical: Tree, options: ConverterOptions) -> None:
+    def step(native: Tree, canonical: Tree, options: RuleOptions) -> None:
         for holds in tests:
             if not holds(native):
                 return
@@ -141,7 +141,7 @@ def _added(rule: FieldRule) -> Setter:
     return add
 
 
-def _with_own(currency: Any, options: ConverterOptions) -> ConverterOptions:
+def _with_own(currency: Any, options: RuleOptions) -> RuleOptions:
     """The options for an amount beside which a currency may stand."""
     if not currency or currency == options.currency:
         return options
@@ -156,9 +156,9 @@ def normalize_currency(text: str) -> str:
 
 
 @lru_cache(maxsize=256)
-def currency_options(currency: str) -> ConverterOptions:
+def currency_options(currency: str) -> RuleOptions:
     """Return the converter options for a currency. Raises ConversionError if it is not ISO 4217."""
     currency = normalize_currency(currency)
     if currency and currency not in MINOR_UNITS:
         raise ConversionError(Rule.UNKNOWN_CODE, NO_CURRENCY)
-    return ConverterOptions(currency=currency)
+    return RuleOptions(currency=currency)

@@ -22,7 +22,7 @@ from node.cli.command_list import COMMANDS, RootCommandGroup
 from node.core.base.exit_codes import NOT_DONE
 from node.core.base.version import describe_version
 
-TOGETHER = {
+COMMAND_MODULES = {
     "approve": "decisions",
     "withdraw": "decisions",
     "admit": "votes",
@@ -57,7 +57,7 @@ def put_together(names: Sequence[str] = COMMANDS) -> typer.Typer:
     )
     commands.callback()(_first)  # else one command alone would be run without being named
     for name in COMMANDS:
-        command = command_of(name) if name in names else _unread
+        command = load_command(name) if name in names else _unread
         if isinstance(command, typer.Typer):
             _list_whole_sentences(command)
             commands.add_typer(command)
@@ -80,9 +80,9 @@ def _first(
     """Declare the options that precede any command."""
 
 
-def command_of(name: str) -> Any:
+def load_command(name: str) -> Any:
     """Import the command `name`, and return its function or its group of subcommands."""
-    module = import_module(f"node.cli.{TOGETHER.get(name, name)}")
+    module = import_module(f"node.cli.{COMMAND_MODULES.get(name, name)}")
     return getattr(module, name.replace("-", "_"))
 
 
@@ -97,7 +97,7 @@ def _first_sentence(text: str | None) -> str:
     return " ".join(text.partition("\n\n")[0].split()).partition(". ")[0].rstrip(".")
 
 
-def typed_in(arguments: Sequence[str]) -> typer.Typer:
+def build_cli_for(arguments: Sequence[str]) -> typer.Typer:
     """Build the command line with only the command that `arguments` name."""
     return put_together([word for word in arguments if not word.startswith("-")][:1])
 
@@ -109,7 +109,7 @@ def app(arguments: Sequence[str] | None = None, commands: typer.Typer | None = N
         with suppress(OSError):  # some pipes count as files with a place, and have none
             sys.stdout.reconfigure(errors="backslashreplace")
     try:
-        (commands or typed_in(arguments))(arguments)
+        (commands or build_cli_for(arguments))(arguments)
     except (YakujoError, OSError) as error:
         print(f"yakujo: {describe_os_error(error) if isinstance(error, OSError) else error}", file=sys.stderr)
         sys.exit(NOT_DONE)

@@ -47,7 +47,8 @@ def print_membership(found: Membership, console: Console) -> None:
     )
     for vote in found.pending:
         console.print(
-            f"vote: {shorten_description(vote.act)}: voted for by {', '.join(vote.voted)}, {vote.needed} needed"
+            f"vote: {shorten_description(vote.act)}: voted for by "
+            f"{', '.join(vote.voted)}, {vote.needed} needed"
         )
     if found.history:
         _print_table(

@@ -41,7 +41,8 @@ def practise(
             _say(f"The node does not take the other side as a client: {text}")
             raise typer.Exit(1)
     _say(
-        f"Send a trade from your system. The first one {OUTCOME_TEXTS[practice.next_outcome]}. Ctrl-C ends this."
+        "Send a trade from your system. The first one "
+        f"{OUTCOME_TEXTS[practice.next_outcome]}. Ctrl-C ends this."
     )
     try:
         while True:

@@ -13,7 +13,7 @@ from node.core.store.store import STORE_FILE, Store
 from node.daemon.ports import check_server_ports
 from node.daemon.startup import attach_ledger
 from node.pipeline.replica.assembly import build_replica
-from node.pipeline.replica.replica import LedgerHead, Watcher, head
+from node.pipeline.replica.replica import LedgerHead, Watcher, read_ledger_head
 
 
 def check_can_catch_up(settings: NodeSettings) -> None:
@@ -47,4 +47,4 @@ async def catch_up(settings: NodeSettings, watcher: Watcher) -> LedgerHead:
                     reading.cancel()
             except BaseExceptionGroup as failed:
                 raise first_exception(failed) from failed
-            return await store.write(head)
+            return await store.write(read_ledger_head)

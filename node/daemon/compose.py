@@ -47,7 +47,7 @@ from node.operations.monitoring.telemetry import build_exporter, send_metrics
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.exposed_clients import record_exposed_clients
 from node.pipeline.clients.links import build_links
-from node.pipeline.clients.parsing import MessageParser, make_parser_factory
+from node.pipeline.clients.message_parser import MessageParser, make_parser_factory
 from node.pipeline.clients.staff import ClientsWithStaff
 from node.pipeline.inbound.client_changes import ClientServices, links_by_client
 from node.pipeline.inbound.intake import MessageIntake
@@ -61,7 +61,7 @@ from node.pipeline.publishing.publisher import Publisher
 from node.pipeline.replica.assembly import MakeHandlers, build_replica, make_business_date_clock
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
-from node.pipeline.replica.replica import Replica, head
+from node.pipeline.replica.replica import Replica, read_ledger_head
 from node.reporting.audit.nightly import scrub_nightly
 from node.reporting.inspection.heartbeat import (
     ConnectedSessions,
@@ -97,9 +97,8 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
             delete_heartbeat(settings.data_folder)
             store = await stack.enter_async_context(Store(settings.data_folder / STORE_FILE))
             is_new = await _check_store(store, settings, network)
-            found = await stack.enter_async_context(
-                attach_ledger(settings, network, ring, store, create=is_new)
-            )
+            attaching = attach_ledger(settings, network, ring, store, create=is_new)
+            found = await stack.enter_async_context(attaching)
             async with asyncio.TaskGroup() as group:
                 group.create_task(found.guard.run(), name="guard")
                 group.create_task(feed_watchdog(lambda: _probe_store(store)), name="watchdog of systemd")
@@ -136,7 +135,7 @@ async def _check_store(store: Store, settings: NodeSettings, network: Network) -
     """Check a newly opened store, and return whether it is empty. Raises NetworkError."""
     await store.write(lambda connection: record_exposed_clients(connection, settings.clients))
     await store.write(lambda connection: check_network(connection, network))
-    return (await store.write(head)).sequence == 0
+    return (await store.write(read_ledger_head)).sequence == 0
 
 
 def _keep_running(
@@ -183,8 +182,7 @@ async def serve(
 ) -> None:
     """Build the inbound and outbound pipelines and the links, and run all their tasks.
 
-    make_links, make_handlers, make_workers, today, pace: replaced only in tests. others: further parts that a
-    reload changes. taken_over: called with reloaded settings. desk: handles users' actions.
+    Only tests replace make_*, today and pace. others, taken_over: get reloaded settings. desk: for actions.
     """
     to_publish, to_deliver, to_tell = asyncio.Event(), asyncio.Event(), asyncio.Event()
     changed = EventFanout(to_publish, to_deliver, to_tell)
@@ -192,23 +190,19 @@ async def serve(
     apply = partial(build_replica, settings, network, ring, store, ledger, changed=changed)
     clients, deliveries, handlers, replica = await apply(make_handlers=make_handlers, judges=workers.judges)
     parser, accepts, register = _parser(handlers), _accepts(guarded), handlers.register
-    first = StartupReplay(store.read(head).sequence, replica, ledger, pace.away)
+    first = StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, pace.away)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
-    links, today = (
-        (make_links or build_links)(settings, inbound),
-        today or make_business_date_clock(network, pace.now),
-    )
+    links = (make_links or build_links)(settings, inbound)
+    today = today or make_business_date_clock(network, pace.now)
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
     api = build_api(settings, register, clients, parser, store, accepts, first.now, to_tell, speak, desk)
     publisher = Publisher(_flights(settings, handlers, ring, today, pace), replica, store, ledger, to_publish)
     outbound = DeliverySender(links_by_client(clients, links), clients, store, to_deliver)
-    serving = ClientServices(
-        clients, links, _reloadable(links, api, others), deliveries, inbound, outbound, store
-    )
+    reloadable = _reloadable(links, api, others)
+    serving = ClientServices(clients, links, reloadable, deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
     tasks: tuple[NamedTask, ...] = (
-        *_applying(replica, workers),
-        *_start(settings.sp, clients, first, ready),
+        *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
         ("publisher", publisher.run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),

@@ -25,7 +25,7 @@ from node.daemon.route_tls import RouteTlsManager
 from node.operations.recovery.generation import Generation, load_current_generation, name_for_generation
 from node.operations.recovery.stream_refill import may_create_stream, prepare_stream
 from node.pipeline.contracts.determinism import are_sources_checked, lint_versions
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 
 
 class IntakeGate:
@@ -65,7 +65,7 @@ async def attach_ledger(
         archive = stack.enter_context(closing(read_store(path)))
 
         def archived() -> int:
-            return head(archive).sequence if is_there.is_set() or not may_make else 0
+            return read_ledger_head(archive).sequence if is_there.is_set() or not may_make else 0
 
         def is_gone() -> bool:
             return is_there.is_set() and ledger.is_gone
@@ -80,7 +80,9 @@ async def attach_ledger(
             own = server_settings(settings, chosen, network)
             guard = EmbeddedWatchdog(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
             routes = RouteTlsManager(settings, network, guard.server, ring.signing)
-            routes.prepare(load_network_state(archive, network), is_new=head(archive).sequence == 0)
+            routes.prepare(
+                load_network_state(archive, network), is_new=read_ledger_head(archive).sequence == 0
+            )
             access = _to_own(await stack.enter_async_context(guard.server))
         else:
             fence, accepting = chosen.fence_command, gate.set

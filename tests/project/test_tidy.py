@@ -76,7 +76,7 @@ BAD: list[tuple[Rule, str, str]] = [
     (direction, "canonical/a.py", "from adapters import fix"),
     (direction, "adapters/a.py", "import node.core.ledger.ledger"),
     (direction, "canonical/contracts/a.py", "from ... import node"),
-    (import_order, "node/core/store/a.py", "from node.pipeline.replica.replica import head"),
+    (import_order, "node/core/store/a.py", "from node.pipeline.replica.replica import read_ledger_head"),
     (import_order, "node/pipeline/publishing/a.py", "def f():\n    import node.cli"),
     (import_order, "node/a.py", ""),
     (import_order, "node/somewhere/a.py", ""),

@@ -23,7 +23,7 @@ from node.core.ledger.tree import append, entry_leaf, root
 from node.core.store.store import STORE_FILE, close_store, open_store, save_setting
 from node.operations.recovery.generation import Generation
 from node.operations.recovery.rebuild import adopt_generation, propose_generation, sign_generation
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 
 PASSED_OVER = b"no block at all"
 ROUNDS = 15
@@ -88,7 +88,7 @@ class StoppedNode:
 
 
 def _archive(connection: sqlite3.Connection, raw: bytes) -> None:
-    at = head(connection)
+    at = read_ledger_head(connection)
     block = _opened(raw)
     noted = (
         (block.sp, block.seq, at.size, len(block.entries), None)

@@ -126,9 +126,9 @@ def main() -> None:
     gc.disable()
     from adapters.links.fix import engine  # noqa: PLC0415 - the process that starts others needs none of it
     from node.__main__ import main as node  # noqa: PLC0415 - nor of this
-    from node.cli import typed_in  # noqa: PLC0415 - nor of this
+    from node.cli import build_cli_for  # noqa: PLC0415 - nor of this
 
-    typed_in(["run"])
+    build_cli_for(["run"])
     gc.freeze()
     channel = socket.socket(fileno=int(sys.argv[1]))
     while True:

@@ -34,7 +34,7 @@ from node.daemon import compose
 from node.daemon.periodic_tasks import TaskIntervals
 from node.daemon.workers import MakeWorkers
 from node.pipeline.replica.assembly import MakeHandlers, build_handlers
-from node.pipeline.replica.replica import LedgerHead, head
+from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
 PATIENCE_SECONDS = 20.0
@@ -188,7 +188,7 @@ class Node:
     def head(self) -> LedgerHead:
         """How far it has applied."""
         with self._asked() as connection:
-            return head(connection)
+            return read_ledger_head(connection)
 
     def reading(self) -> sqlite3.Connection:
         """Its store, as another process reads it."""

@@ -36,7 +36,8 @@ from node.consortium.nats.server import EmbeddedServer
 
 async def main():
     client, cluster, monitor = map(int, sys.argv[2:])
-    settings = NatsServerSettings("sp1", Path(sys.argv[1]), client, cluster, monitor, "test", "0123456789abcdef")
+    folder = Path(sys.argv[1])
+    settings = NatsServerSettings("sp1", folder, client, cluster, monitor, "test", "0123456789abcdef")
     async with EmbeddedServer(settings) as server:
         print(server.pid, flush=True)
         await asyncio.sleep(600)

@@ -1,4 +1,4 @@
-"""Generation of the embedded nats-server's configuration files, on which node.consortium.nats.process runs it.
+"""Writes the configuration files of the embedded nats-server.
 
 render_server_config      normal operation as a cluster member
 render_isolated_config   the same store in isolation, to inspect its contents

@@ -73,7 +73,7 @@ class EmbeddedServer:
         self.trouble: str | None = None
 
     async def __aenter__(self) -> Self:
-        """Start the server and wait until it answers; NatsServerError or what `before_start` raises if not."""
+        """Start the server and wait until it answers; raises NatsServerError, or as `before_start` does."""
         settings = self.settings
         for problem in settings_problems(settings):
             raise ServerSettingsError(problem)

@@ -61,7 +61,10 @@ def find_space_shortage(space: DiskUsage, marks: DiskThresholds, *, is_low: bool
     plenty = marks.plenty_bytes + (marks.resume_bytes if is_low else 0)
     where = f"the file system of {space.folder}"
     if space.free_bytes < low:
-        return f"{where} has {format_megabytes(space.free_bytes)} free, {format_megabytes(low)} are needed: make room"
+        return (
+            f"{where} has {format_megabytes(space.free_bytes)} free, "
+            f"{format_megabytes(low)} are needed: make room"
+        )
     if space.used_percent >= percent and space.free_bytes < plenty:
         return f"{where} is {space.used_percent} % full, messages are accepted below {percent} %: make room"
     if space.free_files is not None and space.free_files < _FREE_FILES_MIN:

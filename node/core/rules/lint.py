@@ -136,7 +136,10 @@ def _falling(tariff: Tariff, border: Decimal) -> Iterator[str]:
     """Warn where a larger trade pays less commission than a smaller one."""
     below, above = (charge_of(tariff, border + more, Decimal(0)) for more in (0, 1))
     if tariff.applied is Bands.WHOLE and above < below:
-        text = f"just above {format_number(border)} the commission falls from {format_number(below)} to {format_number(above)}"
+        text = (
+            f"just above {format_number(border)} the commission falls from "
+            f"{format_number(below)} to {format_number(above)}"
+        )
         yield f'{text}: check whether applied should be "marginal"'
 
 

@@ -50,7 +50,7 @@ def delete_at(connection: sqlite3.Connection, position: int) -> None:
 def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
     """Add the submissions under a day secret to the temporary table `gone`.
 
-    See node.pipeline.replica.shredding.
+    See node.pipeline.replica.day_shredder.
     """
     connection.execute("INSERT INTO gone SELECT position, source FROM said WHERE key_id = ?", (key_id,))
 

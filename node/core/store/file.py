@@ -208,7 +208,7 @@ def _version_of(connection: sqlite3.Connection, path: Path) -> int:
 
 
 def _is_handed_over(connection: sqlite3.Connection) -> bool:
-    """Whether a store has clients' messages and no ledger at all, as node.operations.recovery.downgrade leaves it."""
+    """Return whether a store has clients' messages and no ledger at all, as a downgrade leaves it."""
     query = "SELECT name FROM sqlite_master WHERE type = 'table' AND name IN ('raw', 'archive')"
     return [name for (name,) in connection.execute(query)] == ["raw"]
 

@@ -12,7 +12,7 @@ from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import Item, MessageParser, UnresolvedMessage, text_at
+from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage, text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
 
 _VALUES_MAX = 20  # that are told of one cause

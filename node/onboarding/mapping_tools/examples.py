@@ -107,7 +107,7 @@ def parse_example(chosen: LoadedMapping, raw: bytes) -> list[dict[str, Any]]:
 
 
 def to_example_json(read: MappingResult) -> dict[str, Any]:
-    """Convert a parsed message to its form in parse_example.json, leaving out problem texts, which may change."""
+    """Convert a parsed message to its form in said.json, without problem texts, which may change."""
     problems = [
         {"line": p.line, "field": p.field, "value": p.value, "rule": p.rule.value} for p in read.problems
     ]

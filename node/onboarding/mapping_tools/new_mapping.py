@@ -135,7 +135,8 @@ def _own_codes(fields: list[MappingTrialField]) -> Iterator[str]:
         yield "# The node would reject these. A rule with the same at and to changes the shipped one:"
     for place, field in wrong.items():
         yield f"# {field.problem}"
-        yield f"# [[field]]\n# at = {format_toml(place)}\n# to = {format_toml(re.sub(r'/[0-9]+', '', field.canonical))}"
+        to = re.sub(r"/[0-9]+", "", field.canonical)
+        yield f"# [[field]]\n# at = {format_toml(place)}\n# to = {format_toml(to)}"
         if field.rule is Rule.UNKNOWN_CODE:
             yield f'# codes = {{ {format_toml(field.text)} = "" }}'
 

@@ -194,7 +194,8 @@ def _check_date_order(columns: Mapping[str, SampleColumn], *, has_order: bool) -
     ambiguous = [value for value in dict.fromkeys(values) if value and _has_two_meanings(value)]
     if ambiguous and not has_order:
         yield (
-            f"the dates {format_examples(ambiguous)} may have the day or the month first: set `convert` of the "
+            f"the dates {format_examples(ambiguous)} may have the day or "
+            "the month first: set `convert` of the "
             "dates to date_day_first or date_month_first"
         )
 
@@ -242,7 +243,8 @@ def _check_cancellations(reading: DraftInterpretation) -> Iterator[str]:
     if action is not None and not action.is_sure:
         others = (value for value in action.column.values if value not in reading.cancels)
         yield (
-            f"{_quote(action.column.place)} is taken to say what a row does: {format_examples(reading.cancels)} "
+            f"{_quote(action.column.place)} is taken to say what a row "
+            f"does: {format_examples(reading.cancels)} "
             f"cancels a trade, and other rows ({format_examples(others)}) are trades. Check each `when`"
         )
     for column in reading.sketch.columns:
@@ -251,7 +253,8 @@ def _check_cancellations(reading: DraftInterpretation) -> Iterator[str]:
             one for one in dict.fromkeys(column.values) if one not in read and find_cancel_word(one)
         ]:
             yield (
-                f"rows with {format_examples(marked)} under {_quote(column.place)} are read as ordinary trades: add "
+                f"rows with {format_examples(marked)} under {_quote(column.place)} "
+                "are read as ordinary trades: add "
                 "a [[says]] for cancellations, or ask the client to leave such rows out"
             )
     for column in reading.unused:
@@ -260,7 +263,8 @@ def _check_cancellations(reading: DraftInterpretation) -> Iterator[str]:
         marked = [one for one in values if find_status_word(one) or (is_status and not find_cancel_word(one))]
         if not all(map(is_ordinary_status, marked)):
             yield (
-                f"{_quote(column.place)} ({format_examples(marked)}) may say that a row is no ordinary trade, and "
+                f"{_quote(column.place)} ({format_examples(marked)}) may say "
+                "that a row is no ordinary trade, and "
                 "no rule reads it: add a `when` to [[says]], or confirm that all such rows are trades"
             )
     for note in filter(find_cancel_word, reading.sketch.notes):
@@ -293,7 +297,8 @@ def _check_unused(column: SampleColumn, columns: Mapping[str, SampleColumn]) -> 
     repeats = any(columns[other].values == column.values for other in alike if other in columns)
     if not (is_zero or repeats or _follows_from_price(column, to, columns)):
         yield (
-            f"{_quote(column.place)} ({format_examples(column.values)}) looks like {to}, and no rule reads it: "
+            f"{_quote(column.place)} ({format_examples(column.values)}) "
+            f"looks like {to}, and no rule reads it: "
             "write one, or confirm that the trade is right without it"
         )
         hints = find_hints(f"{column.name} {column.second_name}")

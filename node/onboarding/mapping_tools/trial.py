@@ -37,7 +37,7 @@ from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.defaults import ConsistencyChecker
-from node.pipeline.clients.parsing import text_at
+from node.pipeline.clients.message_parser import text_at
 from node.pipeline.clients.scale import is_scale_problem
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.inbound.multipart import locate_numbered_part

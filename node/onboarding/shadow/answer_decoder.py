@@ -28,7 +28,7 @@ class AnswerSubject:
     message: str
 
 
-class UnreadableAnswerError(Exception):  # noqa: N818 - it is no fault of ours
+class UnreadableAnswerError(Exception):
     """The bytes fit none of the client's layouts. problem: what the likeliest layout found wrong."""
 
     def __init__(self, problem: Problem) -> None:

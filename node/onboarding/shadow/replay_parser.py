@@ -15,7 +15,7 @@ from node.onboarding.fix_tools.trial_parser import TrialParser
 from node.onboarding.shadow.past_messages import PastMessage
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import NO_REFERENCE, DirectReply
-from node.pipeline.clients.parsing import ParsedSubmission
+from node.pipeline.clients.message_parser import ParsedSubmission
 
 _VALUES_MAX = 1_000  # of one cause
 

@@ -9,7 +9,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from adapters.format import Fields, NativeMessage
-from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import CONVERTERS
 from adapters.mapping.paths import Path, get_first, parse_path
 from adapters.mapping.rules import HERE, FieldRule, MappingFile, RuleLevel
 
@@ -76,7 +77,7 @@ class OutboundField:
             )
             if is_date or rule.convert in _FIGURES:
                 try:
-                    return CONVERTERS[reader].decode(text, ConverterOptions())
+                    return CONVERTERS[reader].decode(text, RuleOptions())
                 except ConversionError:
                     continue
         return text.strip()

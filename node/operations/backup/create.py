@@ -18,7 +18,7 @@ from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE, read_store
 from node.operations.backup.vault import KEYS_KEPT, Vault, VaultError, create_vault, read_vault_header
 from node.pipeline.clients.settings_files import files_named_in, named_files
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 
 PIECE_BYTES = 1 << 20
 COPY, LOCK = "backup-copy.db", "backup-lock"
@@ -164,7 +164,7 @@ def _copied(store: Path, copy: Path) -> tuple[int, int, str]:
     with closing(read_store(store)) as source, closing(connect(copy, "rwc")) as target:
         source.backup(target)
         target.execute("PRAGMA journal_mode = DELETE")
-        at = head(target)
+        at = read_ledger_head(target)
         return at.sequence, at.size, at.root
 
 

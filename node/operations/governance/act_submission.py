@@ -39,7 +39,7 @@ from node.core.store.store import STORE_FILE, StoreError, close_store, fetch_all
 from node.core.store.write_lock import WriteLock
 from node.operations.governance.documents import document_entries
 from node.pipeline.publishing.outbox import is_queued, queue_public
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 
 ATTEMPTS = 3
@@ -146,7 +146,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     register = load_network_state(view.connection, view.network)
     _check_member(view, register)
     today = datetime.datetime.now(ZoneInfo(view.network.time_zone)).date()
-    for position, act in enumerate(acts, start=head(view.connection).size):
+    for position, act in enumerate(acts, start=read_ledger_head(view.connection).size):
         try:
             register.apply(view.settings.sp, act, position, today)
         except ActRejectedError as error:

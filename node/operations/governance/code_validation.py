@@ -9,7 +9,8 @@ from typing import Final, TypeVar
 
 from pydantic import ValidationError
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import CONVERTERS
 from canonical.identifiers import Instrument, LocalCode
 from node.consortium.network.act import (
     AdmitInstitution,
@@ -91,7 +92,7 @@ def _of_securities(securities: Sequence[Security]) -> Iterator[str]:
 def _meant(code: str) -> str:
     """A Japanese code, also where vendors write it as 7203.T; empty for none."""
     try:
-        found = str(CONVERTERS["security_code"].decode(code.strip(), ConverterOptions()))
+        found = str(CONVERTERS["security_code"].decode(code.strip(), RuleOptions()))
         return found if Instrument(japan_code=found).japan_code == found else ""
     except (ConversionError, ValidationError):
         return ""

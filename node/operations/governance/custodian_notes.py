@@ -17,7 +17,7 @@ from node.consortium.setup.cards import SetupError
 from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
 from node.core.store.store import fetch_all
 from node.operations.governance.key_grants import KeyOfDay
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.pipeline.settlement.instructing_range import (
     build_end_entry,
     build_start_entry,
@@ -78,7 +78,7 @@ def build_instructing_switch(view: StoreReader, lei: str, *, begins: bool) -> Do
     if begins == (span.until is None):
         how = "instructs its custodians already" if begins else "does not instruct custodians any more"
         raise SetupError(f"{view.name_of(lei)} {how}")
-    size = head(view.connection).size
+    size = read_ledger_head(view.connection).size
     return (
         build_start_entry(view.register, lei, size) if begins else build_end_entry(view.register, lei, size)
     )

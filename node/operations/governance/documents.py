@@ -22,7 +22,7 @@ from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import DocumentEntry
 from node.core.rules.document import RulesDocument
 from node.core.rules.needed_version import find_version_problem
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
 
 
@@ -101,7 +101,7 @@ def read_proposed_document(view: StoreReader, act: DocumentAgreement) -> Private
 def _in_vain(view: StoreReader, document: PrivateDocument) -> str | None:
     """Describe what the rules need that the current matching version lacks; None if nothing."""
     rules = parse_rules_document(document)
-    chosen = view.register.contracts.at(head(view.connection).size).contract
+    chosen = view.register.contracts.at(read_ledger_head(view.connection).size).contract
     return find_version_problem(rules.rules, chosen) if rules is not None else None
 
 

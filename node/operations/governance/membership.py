@@ -7,7 +7,7 @@ from node.consortium.network.network_file import Institution, Member
 from node.consortium.network_state.replay import list_governance_acts, load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
 
 
@@ -81,7 +81,7 @@ def read_membership(view: StoreReader) -> Membership:
     return Membership(
         name=view.network.name,
         network=view.network.id.hex(),
-        size=head(view.connection).size,
+        size=read_ledger_head(view.connection).size,
         members=tuple(_member(one, register) for one in register.now.members),
         institutions=tuple(_institution(one, register) for one in register.now.institutions),
         pending=tuple(sorted(pending, key=lambda vote: vote.act)),

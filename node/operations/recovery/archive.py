@@ -23,7 +23,7 @@ from node.core.ledger.tree import (
 )
 from node.core.store.store import fetch_all
 from node.operations.recovery.generation import Generation, GenerationError
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 
 LEAVES_AT_ONCE = 10_000
 
@@ -52,7 +52,7 @@ def read_archive(connection: sqlite3.Connection) -> ArchiveSummary:
     with closing(memory_tree()) as tree:
         sequence, size, blocks = _read_blocks(connection, tree)
         found = root(tree, size)
-    at = head(connection)
+    at = read_ledger_head(connection)
     if (at.sequence, at.size) != (sequence, size):
         told = f"the node has recorded sequence {at.sequence} with {at.size} entries as its last"
         raise ArchiveDamagedError(f"{told}, but its archive ends at {sequence} with {size}")

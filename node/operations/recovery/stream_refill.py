@@ -27,7 +27,7 @@ from node.core.store.connections import unwrap_udf_errors
 from node.core.store.store import fetch_all, read_setting, read_store
 from node.operations.recovery.generation import Generation, GenerationStatement
 from node.pipeline.publishing.publisher import RESTORING
-from node.pipeline.replica.replica import LedgerHead, head
+from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 
 WINDOW_BLOCKS = 64
 WINDOW_BYTES = 4 * 1024 * 1024
@@ -77,7 +77,7 @@ def may_create_stream(store: Path, generation: Generation | None, *, is_new: boo
     with closing(read_store(store)) as archive:
         if generation is None:
             return is_new and read_setting(archive, RESTORING) is None
-        return head(archive).sequence <= generation.statement.sequence
+        return read_ledger_head(archive).sequence <= generation.statement.sequence
 
 
 async def prepare_stream(stream: RefillableStream, store: Path, generation: Generation | None) -> None:
@@ -87,7 +87,7 @@ async def prepare_stream(stream: RefillableStream, store: Path, generation: Gene
     not as signed, LedgerUnavailableError if filling stalls, and StoreError for an unreadable archived day.
     """
     with closing(read_store(store)) as archive, unwrap_udf_errors():
-        at = head(archive)
+        at = read_ledger_head(archive)
         if generation is not None:
             await _carry_over(stream, archive, at, generation.statement)
         if at.sequence > 0:

@@ -3,7 +3,7 @@
 client, canonical_client          a client with its format and mappings, or one that needs none
 settings_files, exposed_clients   clients' configuration files; clients that strangers could log on as
 links                             the transports that carry clients' bytes
-parsing                           bytes to messages
+message_parser                    bytes to messages
 code_lookup, defaults             resolves parties, securities and accounts; fills in and cross-checks fields
 native_fields                     finds the native field behind a canonical one
 known_fields                      strips fields that older releases do not know

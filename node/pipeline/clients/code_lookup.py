@@ -13,7 +13,8 @@ from unicodedata import normalize
 
 from pydantic import ValidationError
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import CONVERTERS
 from canonical.base import Canonical
 from canonical.calendar import Calendar
 from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party
@@ -279,7 +280,7 @@ def _japan_code_of(security: Security) -> str | None:
     """
     said = normalize("NFKC", security.japan_code or "").strip()
     try:
-        code = CONVERTERS["security_code"].decode(said, ConverterOptions())
+        code = CONVERTERS["security_code"].decode(said, RuleOptions())
         return Instrument(isin=security.isin, japan_code=code).japan_code
     except (ConversionError, ValidationError):
         return None

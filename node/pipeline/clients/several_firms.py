@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from adapters.mapping.converters import CONVERTERS, ConverterOptions
+from adapters.mapping.converter import RuleOptions
+from adapters.mapping.converters import CONVERTERS
 from adapters.mapping.paths import Tree
 from canonical.identifiers import Party
 from canonical.problems import Problem, Rule
@@ -28,7 +29,7 @@ def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Ite
 def _may_be_one(one: str, other: str, directory: MasterDataIndex) -> bool:
     """Whether two codes may name the same firm. A BIC is a firm's all over the world."""
     parties = [
-        try_validate(Party, CONVERTERS["party"].decode(code, ConverterOptions(issuer="FIX")))
+        try_validate(Party, CONVERTERS["party"].decode(code, RuleOptions(issuer="FIX")))
         for code in (one, other)
     ]
     bics = [party.bic for party in parties if party is not None and party.bic is not None]

@@ -26,7 +26,7 @@ from canonical.result import AnyOutcome, Receipt, Rejection, Result
 from node.core.store import decrypted_table
 from node.pipeline.contracts.ambiguous_matches import add_ambiguity_advice
 from node.pipeline.contracts.in_force import find_replacement, iter_messages_in_force
-from node.pipeline.contracts.likely_corrections import agreed_before, find_unpaired_duplicates
+from node.pipeline.contracts.likely_corrections import find_agreed_duplicates, find_unpaired_duplicates
 from node.pipeline.outbound.after_consent import ASK_OTHER, CONSENTS
 
 Adviser = Callable[[Answer], Answer]
@@ -58,7 +58,11 @@ def find_adviser(
         and (open_ := find_unpaired_duplicates(alone.working, half))
     ):
         return lambda answer: with_corrected(answer, open_)
-    if half.role is role and isinstance(outcome, Receipt) and (agreed := agreed_before(alone.working, half)):
+    if (
+        half.role is role
+        and isinstance(outcome, Receipt)
+        and (agreed := find_agreed_duplicates(alone.working, half))
+    ):
         return partial(_with_agreed, ", ".join(agreed))
     partner = likely_partner(alone, half) if isinstance(outcome, Result) else None
     return (lambda answer: with_partner(answer, partner)) if partner is not None else None

@@ -29,7 +29,7 @@ LOOKED_AT_MAX = 50  # an order may be done in many parts
 _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
 
 
-def agreed_before(working: Working, half: Half) -> tuple[Reference, ...]:
+def find_agreed_duplicates(working: Working, half: Half) -> tuple[Reference, ...]:
     """Return the references of the sender's agreed trade with the same order and block, if any.
 
     A trade with identical fund figures does not count: an order may be executed in equal parts.

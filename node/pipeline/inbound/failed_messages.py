@@ -15,7 +15,7 @@ from node.core.store.raw_table import StoredArrival
 from node.core.store.set_aside import WorkItem, WorkKind, find_state, list_queued, mark_queued, remove
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_rejection
-from node.pipeline.clients.parsing import (
+from node.pipeline.clients.message_parser import (
     Item,
     MessageParser,
     ParsedSubmission,

@@ -13,7 +13,7 @@ from typing_extensions import override
 
 from canonical.submission import read_submission
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.parsing import Item, MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import Item, MessageParser, ParsedSubmission
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 
 

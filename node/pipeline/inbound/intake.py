@@ -29,7 +29,7 @@ from node.core.store.set_aside import list_queued
 from node.core.store.store import Store
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import (
+from node.pipeline.clients.message_parser import (
     MessageParser,
     ParsedSubmission,
     get_reference,

@@ -10,7 +10,7 @@ from adapters.mapping.rules import PartsRule
 from node.core.store import raw_table
 from node.core.store.part_table import PARTS_MAX, HeldPart, PartGroup, PartPosition, awaits_head, list_held
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.parsing import UnresolvedMessage, decode_with_sources, text_at
+from node.pipeline.clients.message_parser import UnresolvedMessage, decode_with_sources, text_at
 
 _DIGITS_MAX = len(str(PARTS_MAX))
 HELD, ANSWERED = "held", "answered"

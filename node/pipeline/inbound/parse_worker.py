@@ -19,7 +19,7 @@ from node.core.base.worker_process import run_worker
 from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.parsing import Item, UnresolvedMessage, make_parser_factory
+from node.pipeline.clients.message_parser import Item, UnresolvedMessage, make_parser_factory
 from node.pipeline.clients.served_clients import ServedSettings
 from node.pipeline.inbound.fast_path import UnavailableStore, UnchangedSubmission, try_fast_path
 from node.pipeline.settlement.ssi import has_ssis

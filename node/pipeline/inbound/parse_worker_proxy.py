@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 
 from node.core.base.worker_process import Worker
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.inbound.parse_worker import ParsedItems, ParseRequest, ReceivedBytes
 from node.pipeline.outbound.deliveries import DeliveryRouter

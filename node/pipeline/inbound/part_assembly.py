@@ -22,22 +22,11 @@ from canonical.message import Cancellation, Kind, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.result import Source
 from canonical.submission import Submission
-from node.core.store.part_table import (
-    HeldPart,
-    PartGroup,
-    awaits_head,
-    drop,
-    find_groups,
-    find_held,
-    hold,
-    is_complete,
-    list_held,
-    list_incomplete,
-    reject_head,
-)
+from node.core.store import part_table
+from node.core.store.part_table import HeldPart, PartGroup
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
-from node.pipeline.clients.parsing import (
+from node.pipeline.clients.message_parser import (
     CheckedMessage,
     Item,
     MessageParser,
@@ -108,7 +97,7 @@ class PartAssembler:
         if place is None:
             alone = self._items_alone(client, item)
             return [PartOutcome(raw, number, _with_block_so_far(connection, client, one)) for one in alone]
-        if rule.head_lacks and place.number and not list_held(connection, place.group):
+        if rule.head_lacks and place.number and not part_table.list_held(connection, place.group):
             by_itself = list(self._items_alone(client, item))
             if any(
                 isinstance(one, ParsedSubmission) and adds_missing_funds(connection, one.submission)
@@ -126,13 +115,15 @@ class PartAssembler:
                 if found is not None:
                     refused = _already_said(client, item, self._read_alone(client, item).said, *found)
                     return [PartOutcome(raw, number, refused)]
-        if not rule.last and list_held(connection, place.group, place.number):
+        if not rule.last and part_table.list_held(connection, place.group, place.number):
             said, problems = self._own_faults(connection, client, place.group, place.number, item)
             if problems:  # what it was to correct stays
                 return [PartOutcome(raw, number, _refusal_of_part(client, item, said, problems))]
-        hold(connection, place, raw, number, own_reference(client.mapping(item.name), item.decoded))
+        part_table.hold(
+            connection, place, raw, number, own_reference(client.mapping(item.name), item.decoded)
+        )
         self._decoded.add(connection, client, raw, number, item)
-        if not is_complete(connection, place.group):
+        if not part_table.is_complete(connection, place.group):
             return []
         return list(self._whole_trade(connection, client, place.group, PartOutcome(raw, number, item)))
 
@@ -152,7 +143,7 @@ class PartAssembler:
                 key, said = joined
                 said = said if said.reference else self._read_alone(client, item).said
                 yield replace(one, item=_status_reply(client, item, said, f"received; {key} is complete"))
-            elif (place := find_held(connection, one.raw, one.number)) and not _parts_rule(
+            elif (place := part_table.find_held(connection, one.raw, one.number)) and not _parts_rule(
                 client, item.name
             ).last:
                 group, number = place
@@ -165,7 +156,7 @@ class PartAssembler:
                         one, item=_status_reply(client, item, said, f"received; {group[2]} is complete")
                     )
                 elif not number and self._is_late(connection, client, group[2], said):
-                    drop(connection, group, [number])
+                    part_table.drop(connection, group, [number])
                     text = f"received; {group[2]} is complete, and goes by that name"
                     yield replace(one, item=_status_reply(client, item, said, text))
                 else:
@@ -182,7 +173,7 @@ class PartAssembler:
         self, connection: sqlite3.Connection, clients: Mapping[str, Client], now: int
     ) -> Iterator[tuple[Client, Iterator[PartOutcome]]]:
         """Yield the outcomes of waiting message parts, trade by trade. now: in microseconds since 1970."""
-        waiting = list_incomplete(connection)
+        waiting = part_table.list_incomplete(connection)
         self._seen = {key: since for key, since in self._seen.items() if (key[0], since) in waiting}
         for group, since in waiting:
             client, seconds = clients.get(group[0]), (now - since) / 1_000_000
@@ -210,13 +201,13 @@ class PartAssembler:
 
         Naming the block message, or the key that all parts share, cancels all of them.
         """
-        for group in find_groups(connection, client.name, asked.cancels):
-            rule, held = _parts_rule(client, group[1]), list_held(connection, group)
+        for group in part_table.find_groups(connection, client.name, asked.cancels):
+            rule, held = _parts_rule(client, group[1]), part_table.list_held(connection, group)
             named = [part for part in held if part.reference == asked.cancels]
             if group[2] == asked.cancels or rule.last or (rule.head_lacks and not named[0].number):
                 named = held
             parts = [self._decoded.open(connection, client, group[1], part) for part in named]
-            drop(connection, group, [part.number for part in named])
+            part_table.drop(connection, group, [part.number for part in named])
             left = describe_missing_parts(connection, group, rule) if len(named) < len(held) else ""
             text = f"{asked.cancels} is taken back" + (f"; {group[2]} waits for {left}" if left else "")
             answer = _status_answer(asked.source, AnswerStatus.CANCELLED, text)
@@ -279,11 +270,11 @@ class PartAssembler:
     ) -> Iterator[PartOutcome]:
         """The whole trade once more where single parts repeat it: the client hears how it stands."""
         found: list[PartOutcome] = []
-        for part in list_held(connection, group) if not _parts_rule(client, group[1]).last else ():
+        for part in part_table.list_held(connection, group) if not _parts_rule(client, group[1]).last else ():
             item = self._decoded.open(connection, client, group[1], part)
             said = self._read_alone(client, item).said
             if messages := self._standing_trade(connection, client, item, said):
-                drop(connection, group, [part.number])
+                part_table.drop(connection, group, [part.number])
                 sender, echo = client.institution.lei, client.echo(item.name, item.decoded)
                 submission = Submission(sender=sender, source=item.source, messages=messages)
                 ready = ParsedSubmission(
@@ -309,16 +300,16 @@ class PartAssembler:
 
         That is all funds without a message about their block; or the block and its funds, however counted.
         """
-        held = list_held(connection, group)
+        held = part_table.list_held(connection, group)
         is_headless = bool(held and held[0].number)
         if not held or not _parts_rule(client, group[1]).head_lacks:
             return
-        if is_headless and (list_missing_parts(held) != (0,) or awaits_head(connection, group)):
+        if is_headless and (list_missing_parts(held) != (0,) or part_table.awaits_head(connection, group)):
             return
         decoded = [self._decoded.open(connection, client, group[1], part).decoded for part in held]
         for item in self._parser().read(client, group[1], decoded, digest_parts(held), None):
             if isinstance(item, ParsedSubmission):
-                drop(connection, group, [part.number for part in held])
+                part_table.drop(connection, group, [part.number for part in held])
                 self._note_what_parts_became(connection, client, group, held, item.source)
                 named = (
                     with_unused_reference(connection, item.submission) if held[0].number else item.submission
@@ -341,12 +332,13 @@ class PartAssembler:
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
     ) -> Iterator[PartOutcome]:
         """What is still missing, told once of the first part that is there."""
-        held = list_held(connection, group)
+        held = part_table.list_held(connection, group)
         if not held:  # complete by now
             return
         part = self._decoded.open(connection, client, group[1], held[0])
         said = self._read_alone(client, part).said
-        text = f"{group[2]} still waits for {describe_missing_parts(connection, group, _parts_rule(client, group[1]))}"
+        missing = describe_missing_parts(connection, group, _parts_rule(client, group[1]))
+        text = f"{group[2]} still waits for {missing}"
         told = _status_reply(client, part, said, text, AnswerStatus.PENDING)
         answer = told.answer.model_copy(update={"id": f"{digest_parts(held)[:40]}-missing"})
         yield PartOutcome(held[0].raw, held[0].item, replace(told, answer=answer))
@@ -355,14 +347,14 @@ class PartAssembler:
         self, connection: sqlite3.Connection, client: Client, group: PartGroup, last: PartOutcome
     ) -> Iterator[PartOutcome]:
         """All parts as one message; or the refusals of those that are wrong, while the others wait."""
-        held = list_held(connection, group)
+        held = part_table.list_held(connection, group)
         parts = [self._decoded.open(connection, client, group[1], part) for part in held]
         decoded = [part.decoded for part in parts]
         checked = self._parser().check(client, group[1], decoded, digest_parts(held))
         whole = list(self._parser().build_item(client, group[1], decoded, digest_parts(held), checked))
         refused = next((item for item in whole if isinstance(item, DirectReply)), None)
         if refused is None or _parts_rule(client, group[1]).last:
-            drop(connection, group, [part.number for part in held])
+            part_table.drop(connection, group, [part.number for part in held])
             by_itself = not _parts_rule(client, group[1]).head_lacks  # there is no head that speaks for all
             if by_itself or len({part.raw for part in held}) > 1:  # the ledger's receipt is the head's
                 self._joined |= {
@@ -411,9 +403,9 @@ class PartAssembler:
         self, connection: sqlite3.Connection, group: PartGroup, numbers: Sequence[int]
     ) -> None:
         """Hold wrong parts no longer. Where one of them is about the block, the others wait for it."""
-        drop(connection, group, numbers)
+        part_table.drop(connection, group, numbers)
         if 0 in numbers:
-            reject_head(connection, group)
+            part_table.reject_head(connection, group)
 
     def _own_faults(
         self,
@@ -424,7 +416,7 @@ class PartAssembler:
         item: UnresolvedMessage,
     ) -> tuple[MappingResult, tuple[Problem, ...]]:
         """What a part says, and what is wrong with it whatever the others say. number: 0 for the head."""
-        heads = list_held(connection, group, 0) if number else []
+        heads = part_table.list_held(connection, group, 0) if number else []
         head = self._decoded.open(connection, client, item.name, heads[0]).decoded if heads else None
         checked = (
             self._read_alone(client, item)

@@ -17,7 +17,7 @@ from node.core.store.raw_table import StoredArrival
 from node.core.store.set_aside import savepoint, set_aside
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_rejection
-from node.pipeline.clients.parsing import (
+from node.pipeline.clients.message_parser import (
     Item,
     MessageParser,
     ParsedCustodianResponse,

@@ -13,8 +13,8 @@ from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from node.core.store import decrypted_table, raw_table
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.message_parser import decode_with_sources
 from node.pipeline.clients.native_fields import find_native_field, strip_selectors
-from node.pipeline.clients.parsing import decode_with_sources
 from node.pipeline.history.by_reference import find_ledger_submissions
 from node.pipeline.history.earlier_fund_messages import find_earlier_fund_message
 

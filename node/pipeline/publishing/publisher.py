@@ -164,7 +164,7 @@ class OwnBlockTracker:
 
 
 class LedgerReader(Protocol):
-    """The part of node.pipeline.replica.replica.Replica that the publisher uses; its members are described there."""
+    """The part of `Replica` that the publisher uses; its members are described there."""
 
     caught_up: asyncio.Event
     reached: int

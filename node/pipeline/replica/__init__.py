@@ -1,13 +1,13 @@
 """Apply the ledger to the store: every node checks, archives and applies each block in the same way.
 
-replica                              reads blocks in order
-entry_applier                        dispatches each entry to the handler of its kind
-governance, checkpoints, shredding   three handlers: governance acts, signed roots, destroyed days
-destroyed_days                       members' judgements of entries that depended on a destroyed day
-invalid_blocks, skipped_entries      invalid blocks; entries that could not be matched on arrival
-failed_entries                       entries that are set aside after an exception
-lookahead                            selects entries for match workers before a batch is stored
-assembly                             wires these together, for a node and for audits
-divergence                           finds where another node's ledger begins to differ
-reminders                            submits reminders when a deadline has passed
+replica                                 reads blocks in order
+entry_applier                           dispatches each entry to the handler of its kind
+governance, checkpoints, day_shredder   three handlers: governance acts, signed roots, destroyed days
+destroyed_days                          members' judgements of entries that depended on a destroyed day
+invalid_blocks, skipped_entries         invalid blocks; entries that could not be matched on arrival
+failed_entries                          entries that are set aside after an exception
+lookahead                               selects entries for match workers before a batch is stored
+assembly                                wires these together, for a node and for audits
+divergence                              finds where another node's ledger begins to differ
+reminders                               submits reminders when a deadline has passed
 """

@@ -38,10 +38,10 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.replica.checkpoints import CheckpointHandler
+from node.pipeline.replica.day_shredder import DayShredder
 from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
-from node.pipeline.replica.shredding import Shredding
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
@@ -125,7 +125,7 @@ def build_handlers(
     documents = DocumentStore(register, ring)
     casework = CaseworkRecorder(register, secrets.own)
     custodians = CustodianResponseHandler(register, secrets.own, instructing)
-    shredding = Shredding(register, secrets, submissions, keys, (casework, custodians))
+    shredding = DayShredder(register, secrets, submissions, keys, (casework, custodians))
     return EntryHandlers(
         register=register,
         secrets=secrets,

@@ -17,7 +17,7 @@ from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.ledger.tree import subtree_hash
 from node.core.store.alarms import active_alarms, reword_alarm
 from node.core.store.store import Store, fetch_all
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 
 LOOK_SECONDS = 2.0
 
@@ -82,7 +82,7 @@ def serve_hash_request(connection: sqlite3.Connection, question: bytes) -> bytes
     except cbor.CborInvalidError:
         return b""
     is_within = 0 <= height < 63 and number >= 0 and (number + 1) << height <= size  # noqa: PLR2004 - bits of a position
-    if not is_within or size > head(connection).size:
+    if not is_within or size > read_ledger_head(connection).size:
         return b""
     return subtree_hash(connection, height, number, size)
 

@@ -25,7 +25,7 @@ from node.core.ledger.entry import DayKeysEntry
 from node.core.store.alarms import clear_alarm, raise_alarm
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.versions import MatchingVersion
-from node.pipeline.replica.shredding import Shredding
+from node.pipeline.replica.day_shredder import DayShredder
 
 log = structlog.get_logger(__name__)
 _lines = ThrottledLog(log)
@@ -35,7 +35,7 @@ class GovernanceHandler:
     """Applies governance acts from the ledger. Writer thread only."""
 
     def __init__(
-        self, register: NetworkState, secrets: DaySecrets, shredding: Shredding, deferral: DeferralQueue
+        self, register: NetworkState, secrets: DaySecrets, shredding: DayShredder, deferral: DeferralQueue
     ) -> None:
         self._register = register
         self._secrets = secrets

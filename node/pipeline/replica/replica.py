@@ -219,7 +219,7 @@ class Replica:
         if self.own.is_restoring:
             return None
         if before is None:
-            at = head(connection)
+            at = read_ledger_head(connection)
             before = LedgerCursor(at.sequence, at.size, self._last_seq, self._time)
         return look_ahead(self.application, before, batch)
 
@@ -252,7 +252,7 @@ class Replica:
         stored = settings_matching(connection, "seq/*")
         self._last_seq = {name.removeprefix("seq/"): int(value) for name, value in stored.items()}
         self._time.load(connection)
-        return head(connection)
+        return read_ledger_head(connection)
 
     def _live(self, connection: sqlite3.Connection) -> None:
         """From here on own blocks are those that this store has made, and this node attests."""
@@ -269,7 +269,7 @@ class Replica:
         judged: what judges have come to; it does not count where what it rests on has changed since. What
         raises here stops the node, and its caches with it.
         """
-        at = head(connection)
+        at = read_ledger_head(connection)
         size = at.size
         self._decides = judged is None or judged.rests_on != self.application.state_token()
         self.application.judged = NOTHING if judged is None or self._decides else judged.rows
@@ -370,7 +370,7 @@ def _batch(first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") 
     return batch
 
 
-def head(connection: sqlite3.Connection) -> LedgerHead:
+def read_ledger_head(connection: sqlite3.Connection) -> LedgerHead:
     """Return how far the store has applied the ledger."""
     text = read_setting(connection, "head")
     if text is None:

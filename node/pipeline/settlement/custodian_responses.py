@@ -28,7 +28,7 @@ from node.core.ledger.entry import SealedEntry
 from node.core.store import instruction_table
 from node.core.store.store import fetch_all
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.parsing import ParsedCustodianResponse
+from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.dispatch import restore_quantity_type

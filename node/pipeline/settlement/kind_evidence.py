@@ -20,7 +20,7 @@ from canonical.submission import Submission
 from node.consortium.network.network_file import Network
 from node.core.store import decrypted_table, raw_table
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.parsing import decode_with_sources, find_mapping
+from node.pipeline.clients.message_parser import decode_with_sources, find_mapping
 from node.pipeline.clients.security_kind import KIND, detect_security_kind, iter_prices
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.clients.staff import build_staff_client, staff_name

@@ -22,7 +22,7 @@ from node.core.ledger.ledger import LedgerFinding, LedgerUnavailableError, PeerH
 from node.core.ledger.tree import root
 from node.core.store.store import fetch_all
 from node.pipeline.replica.entry_applier import EntryApplier
-from node.pipeline.replica.replica import CatchUpReporter, LedgerHead, Replica, Watcher, head
+from node.pipeline.replica.replica import CatchUpReporter, LedgerHead, Replica, Watcher, read_ledger_head
 from node.reporting.audit.report import AuditNotes
 from node.reporting.audit.stores import AuditedStore, ScratchStore, StoredBlock
 
@@ -127,7 +127,7 @@ class ArchiveReplay:
         self._end_if_compared()
 
     def _reached(self) -> LedgerHead:
-        return self._sound if self._have_parted else head(self._scratch.connection)
+        return self._sound if self._have_parted else read_ledger_head(self._scratch.connection)
 
     def _may_follow(self, after: int, row: StoredBlock) -> bool:
         if row.sequence == after + 1:

@@ -18,7 +18,7 @@ from node.core.store import archive_table
 from node.core.store.archived_days import ArchivedDayReader
 from node.core.store.integrity import BLOCKS, MESSAGES, find_digest_mismatches, find_structure_damage
 from node.core.store.store import fetch_all
-from node.pipeline.replica.replica import LedgerHead, head
+from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 
 FINDINGS_MAX = 1_000
 _CHUNK_BLOCKS = 32  # of at most 900 KiB
@@ -229,6 +229,6 @@ def _ends(connection: sqlite3.Connection) -> tuple[LedgerHead, int]:
     """The node's head and the last block that is archived, of one moment."""
     connection.execute("BEGIN")
     try:
-        return head(connection), archive_table.last_sequence(connection)
+        return read_ledger_head(connection), archive_table.last_sequence(connection)
     finally:
         connection.execute("COMMIT")

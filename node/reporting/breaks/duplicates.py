@@ -11,7 +11,7 @@ from canonical.contracts.facade import Standing, half_key, link_key, relationshi
 from canonical.message import Role
 from node.core.store.store import fetch_all
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.trades import agreed_with
+from node.reporting.inspection.trades import find_agreed_twins
 from node.reporting.trade_index.trades import IndexedTrade
 
 _HALVES = """
@@ -51,7 +51,7 @@ class DuplicateFinder:
         rows = fetch_all(view.connection, _AGREED, json.dumps([*keys]), Standing.AGREED.value)
         agreed = {key for (key,) in rows}
         for name, (_, links) in self._links.items():
-            if not agreed.isdisjoint(links) and (earlier := agreed_with(view, name)):
+            if not agreed.isdisjoint(links) and (earlier := find_agreed_twins(view, name)):
                 yield name, earlier
 
     def _read_links(self, view: StoreReader, alone: Sequence[IndexedTrade]) -> None:

@@ -34,7 +34,7 @@ from node.pipeline.contracts.matching_status import (
 )
 from node.pipeline.inbound.large_files import FileProgress, list_file_progress
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.audit.nightly import read_report
 from node.reporting.audit.scrub import ScrubReport
 from node.reporting.inspection.failed_backups import find_backup_failure
@@ -166,14 +166,11 @@ class NodeStatus(OutputModel):
 def read_node_status(
     view: StoreReader, wrong_files: Sequence[str] = (), *, is_brief: bool = False
 ) -> NodeStatus:
-    """Collect the node's current status. wrong_files: errors in client files that it has not loaded.
-
-    is_brief: skip the counts that scan the whole store, for frequent polling.
-    """
+    """Collect the node's status. wrong_files: errors in clients' files. is_brief: skip whole-store counts."""
     connection, folder, register = view.connection, view.settings.data_folder, view.register
     pulse = read_heartbeat(folder) if (running := is_running(folder)) else None
     queues = _queues_of(view, is_brief=is_brief)
-    at, last = head(connection), _last_block(view)
+    at, last = read_ledger_head(connection), _last_block(view)
     clock = read_time_status(connection, [one.sp for one in register.now.members], own=view.settings.sp)
     waits, expiring = find_matching_wait(connection, register.contracts, at.size), _expiring(view)
     standing, alarms = list_member_statuses(connection, register, at.size), _alarms(connection)

@@ -28,7 +28,7 @@ from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.inbound.large_files import list_file_progress
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.reporting.inspection.ignored_fields import add_ignored_fields
 from node.reporting.inspection.lost_fields import add_lost_fields
@@ -73,7 +73,8 @@ def trace(view: StoreReader, asked: str) -> Trace:
     rows = [row for name in names if (row := read_trade_row(view, name)) is not None]
     for name in names:
         sources |= dict.fromkeys(_sources_of(view, name))
-    waits = find_matching_wait(view.connection, view.register.contracts, head(view.connection).size)
+    size = read_ledger_head(view.connection).size
+    waits = find_matching_wait(view.connection, view.register.contracts, size)
     sources |= dict.fromkeys([*_find_pending(view, asked), *_never_ordered(view, asked)])
     failed = [one.item for one in list_failed(view.connection)]
     held = [item for item in failed if item.kind is WorkKind.MATCHING]

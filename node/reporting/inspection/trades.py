@@ -34,7 +34,7 @@ from canonical.result import (
 from canonical.trade import Side
 from node.core.base.output_model import OutputModel
 from node.core.store.store import fetch_all
-from node.pipeline.contracts.likely_corrections import agreed_before
+from node.pipeline.contracts.likely_corrections import find_agreed_duplicates
 from node.pipeline.history.own_references import find_own_references
 from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import find_current_result, find_last, has_results
@@ -282,10 +282,10 @@ def find_corrected(view: StoreReader, trade: str) -> tuple[str, ...]:
     return corrected(Working(view.state), half) if half is not None else ()
 
 
-def agreed_with(view: StoreReader, trade: str) -> tuple[str, ...]:
+def find_agreed_twins(view: StoreReader, trade: str) -> tuple[str, ...]:
     """Return the same side's agreed messages that an unmatched trade repeats for the same order."""
     half = view.record(half_key(trade), Half)
-    return agreed_before(Working(view.state), half) if half is not None else ()
+    return find_agreed_duplicates(Working(view.state), half) if half is not None else ()
 
 
 def find_near_match(view: StoreReader, trade: str, alone: Alone | None = None) -> Partner | None:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from node.consortium.network.network_file import Network
-from node.pipeline.replica.replica import Watcher, head
+from node.pipeline.replica.replica import Watcher, read_ledger_head
 from node.reporting.audit.audit import audit
 from node.reporting.audit.keys import AuditKeys
 from node.reporting.audit.report import AuditReport
@@ -53,7 +53,7 @@ class _Check:
 
     def compare(self, stored: sqlite3.Connection, own: sqlite3.Connection) -> None:
         """Count of the store, and of the replay, up to the same position."""
-        last = min(head(stored).size, head(own).size) - 1
+        last = min(read_ledger_head(stored).size, read_ledger_head(own).size) - 1
         asked = self._asked if self._asked.position is not None else replace(self._asked, position=last)
         self.replayed = build_report(own, self._network, asked)
         try:

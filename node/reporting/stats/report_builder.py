@@ -11,7 +11,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.replay import load_network_state
 from node.core.ledger.tree import TreeDamagedError, root
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.stats.final_counts import load_timeline
 from node.reporting.stats.outcome_counter import StatisticsError, count_outcomes
 from node.reporting.stats.report import (
@@ -101,7 +101,7 @@ def assert_served(connection: sqlite3.Connection, network: Network, sp: str, ins
 
 
 def _position(connection: sqlite3.Connection, asked: StatsQuery) -> int:
-    last = head(connection).size - 1
+    last = read_ledger_head(connection).size - 1
     if asked.position is not None and asked.position > last:
         raise StatisticsError(f"this node's last ledger entry is number {last}: give that or a lower number")
     position = last if asked.position is None else asked.position

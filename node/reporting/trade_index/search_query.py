@@ -140,7 +140,7 @@ class SearchQuery:
             raise SearchLimitError(SearchLimit.TOO_MANY_WORDS)
 
 
-def typed(line: str, today: date) -> SearchQuery:
+def parse_search_line(line: str, today: date) -> SearchQuery:
     """Parse a typed search line into a query. Raises SearchLimitError.
 
     A date without a year means its latest occurrence up to `today`.

@@ -136,5 +136,8 @@ def _shown(side: SideFigures, name: str) -> str:
     """Format a process's CPU time, also as a multiple of QuickFIX's."""
     for one in side.processes:
         if one.name == name:
-            return f"{format_figure(one.processor_microseconds)} ({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"
+            return (
+                f"{format_figure(one.processor_microseconds)} "
+                f"({one.to_plain_quickfix_ratio:.1f} times QuickFIX)"
+            )
     return "-"

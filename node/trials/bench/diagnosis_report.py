@@ -113,7 +113,10 @@ def _times(times: Sequence[TimeFigures]) -> Table:
     found = build_table(title, "", "pairs", "median", "quartiles", "p99")
     for each in times:
         name = "as drawn" if each.funds is None else f"{each.funds} funds"
-        quartiles = f"{format_figure(each.lower_quartile_milliseconds)} to {format_figure(each.upper_quartile_milliseconds)}"
+        quartiles = (
+            f"{format_figure(each.lower_quartile_milliseconds)} to "
+            f"{format_figure(each.upper_quartile_milliseconds)}"
+        )
         middle, most = format_figure(each.median_milliseconds), format_figure(each.p99_milliseconds)
         found.add_row(name, f"{each.pairs:,}", middle, quartiles, most)
     return found

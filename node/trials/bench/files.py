@@ -29,7 +29,7 @@ from node.core.base.logs import LogLevel, configure_logging
 from node.core.store.store import STORE_FILE, Store, fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import remove_all

@@ -286,10 +286,12 @@ def print_page_report(report: PageBenchReport, console: Console) -> None:
     ratio = " to ".join(map(format_figure, (report.lowest_processor_ratio, report.highest_processor_ratio)))
     filling = format_figure(report.filling_processor_microseconds)
     for line in (
-        f"processor time for a message, with the page open to without: {format_figure(report.processor_ratio)}"
+        "processor time for a message, with the page open to without: "
+        f"{format_figure(report.processor_ratio)}"
         f" ({ratio} in {report.runs} rounds)",
         f"the page's own processor time: {format_figure(report.page_share_percent)} % of the node's",
-        f"seen within a second: {format_figure(report.changes_seen_within_a_second_percent)} % of the changes, at"
+        f"seen within a second: {format_figure(report.changes_seen_within_a_second_percent)} "
+        "% of the changes, at"
         f" {format_figure(report.messages_per_second)} messages a second",
         f"memory of the page's process: {format_figure(report.page_memory_megabytes)} MB",
         f"trades written and index filled in {report.filling_seconds:.0f} s: the index takes {filling} µs of"

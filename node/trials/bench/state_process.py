@@ -35,7 +35,7 @@ class StateProcess:
         self._process.shutdown()
 
     def match(self, funds: int, trades: int) -> tuple[int, dict[str, float], float]:
-        """Match both sides of `trades` new trades of `funds` funds, and return what BenchMatchingState.match does.
+        """Match both sides of `trades` new trades of `funds` funds, as BenchMatchingState.match does.
 
         The third value is the CPU seconds that plain JSON parsing takes for the same bytes.
         """

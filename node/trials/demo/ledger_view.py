@@ -9,7 +9,7 @@ from node.core.ledger.tree import root
 from node.core.store.file import connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import StoreError, fetch_all
-from node.pipeline.replica.replica import LedgerHead, head
+from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 from node.trials.demo.api_client import DemoApiClient
 from node.trials.demo.clients import DemoClient, DemoFixClient
 from node.trials.demo.mqtt_client import DemoMqttClient
@@ -18,10 +18,10 @@ from node.trials.demo.providers import DemoProvider
 _ENGINES_OWN = {"8", "9", "10", "34", "43", "49", "52", "56", "122"}
 
 
-def head_of(provider: DemoProvider) -> LedgerHead:
+def read_node_head(provider: DemoProvider) -> LedgerHead:
     """Return the head of the ledger as far as a provider's node has applied it."""
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
-        return head(connection)
+        return read_ledger_head(connection)
 
 
 def is_idle(provider: DemoProvider) -> bool:
@@ -40,7 +40,7 @@ def is_idle(provider: DemoProvider) -> bool:
 def entries_applied(provider: DemoProvider) -> int:
     """Return how many ledger entries a node has applied; 0 if its store cannot be read yet."""
     try:
-        return head_of(provider).size
+        return read_node_head(provider).size
     except (StoreError, sqlite3.Error):
         return 0
 
@@ -50,7 +50,7 @@ def check_ledger_roots(providers: tuple[DemoProvider, ...]) -> Iterator[str]:
 
     Roots are compared at the shortest ledger, since a node may be one checkpoint ahead of the others.
     """
-    size = min(head_of(provider).size for provider in providers)
+    size = min(read_node_head(provider).size for provider in providers)
     roots = {provider.sp: _root_at(provider, size) for provider in providers}
     if len(set(roots.values())) != 1:
         yield f"the ledgers differ at {size} entries: {roots}"

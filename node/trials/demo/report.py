@@ -18,7 +18,7 @@ from node.trials.demo.custodians import (
     parse_instructions,
 )
 from node.trials.demo.figures import BLOCK
-from node.trials.demo.ledger_view import head_of
+from node.trials.demo.ledger_view import read_node_head
 from node.trials.demo.market import (
     BROKER,
     EXTRA_MANAGERS,
@@ -236,7 +236,7 @@ def _example(demo: Demo, firm: DemoFirm) -> str:
 
 
 def _head(demo: Demo, sp: str) -> NodeHead:
-    head = head_of(demo.providers[sp])
+    head = read_node_head(demo.providers[sp])
     return NodeHead(provider=sp, blocks=head.sequence, entries=head.size, chain=head.root)
 
 

@@ -11,7 +11,7 @@ from node.consortium.nats.health import find_copy_damage
 from node.consortium.setup.data_folder import STREAM
 from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.ledger.block import BlockFault
-from node.trials.demo.ledger_view import head_of
+from node.trials.demo.ledger_view import read_node_head
 from node.trials.demo.providers import DemoProvider
 from node.trials.drill.nats_access import connect_to_server, publish_raw, query_stream_copy
 from node.trials.drill.network import PATIENCE_SECONDS, DrillNetwork
@@ -97,7 +97,7 @@ def _events(provider: DemoProvider, logged: int) -> Iterator[dict[str, Any]]:
 
 async def _unhealed(stage: DrillNetwork, provider: DemoProvider) -> list[str]:
     """Wait for the server's copy to be repaired; if it is not, report how it differs from the archive."""
-    due, found = head_of(provider).sequence, None
+    due, found = read_node_head(provider).sequence, None
     for _ in range(round(PATIENCE_SECONDS)):
         found = await query_stream_copy(provider)
         if found is not None and found.messages >= due and find_copy_damage(found) is None:

@@ -27,7 +27,7 @@ from node.reporting.inspection.heartbeat import read_heartbeat
 from node.trials.demo.answer_checker import AnswerChecker
 from node.trials.demo.answers import CANCELLED, RECEIVED
 from node.trials.demo.errors import DemoError
-from node.trials.demo.ledger_view import check_outcomes, head_of
+from node.trials.demo.ledger_view import check_outcomes, read_node_head
 from node.trials.demo.market import DemoFirm
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider, ProviderProcess
@@ -141,7 +141,7 @@ class DrillNetwork(Demo):
         """Wait until these nodes, by default all, have applied the ledger up to the same head."""
         chosen = tuple(providers or self.providers.values())
         what = f"{', '.join(provider.sp for provider in chosen)} have applied the same"
-        await self.wait_for(lambda: len({head_of(provider) for provider in chosen}) == 1, what)
+        await self.wait_for(lambda: len({read_node_head(provider) for provider in chosen}) == 1, what)
 
     async def answered(self, blocks: Sequence[ScenarioBlock]) -> None:
         """Wait until all expected answers of these blocks have arrived, so no node alone holds any part."""
@@ -295,7 +295,7 @@ class DrillNetwork(Demo):
 
     def format_heads(self) -> str:
         """Format the nodes' distinct ledger heads for the log."""
-        found = {head_of(provider) for provider in self.providers.values()}
+        found = {read_node_head(provider) for provider in self.providers.values()}
         told = sorted(f"{head.sequence} blocks, {head.size} entries, root {head.root}" for head in found)
         return "; ".join(told)
 

@@ -15,7 +15,7 @@ from node.core.store.raw_table import StoredArrival
 from node.core.store.store import Store
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.inbound.failed_messages import FailedMessage, read_one_by_one
 from node.pipeline.outbound.pending_delivery import ANSWER
 from node.reporting.inspection.store_reader import StoreReader

@@ -20,7 +20,7 @@ from node.core.base.named_tasks import run_together
 from node.core.store.internal_errors import report_request_error
 from node.core.store.store import Store
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.permissions import AccessRights, get_access_rights
 from node.reporting.inspection.heartbeat import CatchUpProgress
 from node.web.action_handlers.dispatcher import ActionDispatcher

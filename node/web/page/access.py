@@ -15,7 +15,7 @@ from adapters.messages import LANGUAGES
 from node.consortium.setup.page_settings import PageSettings
 from node.pipeline.clients.permissions import Permission
 from node.web.page.multipart import parse_text_fields
-from node.web.page.showing import HEADERS, render_page
+from node.web.page.renderer import HEADERS, render_page
 from node.web.page.views import Viewer
 from node.web.users.origins import Origin, list_origins
 from node.web.users.proxy import AuthProxy
@@ -208,7 +208,9 @@ _LACKS = {
     Permission.INSTITUTION: "your institution hears of trades alone: ask the broker or the asset manager",
     Permission.CASH: "your institution hears of no amounts: ask the broker or the asset manager",
     Permission.ACT: "your role lets you look alone: ask your service provider for the role `act`",
-    Permission.APPROVE: "your role does not let you approve: ask your service provider for the role `approve`",
+    Permission.APPROVE: (
+        "your role does not let you approve: ask your service provider for the role `approve`"
+    ),
     Permission.NODE: "this is for the service provider's operators",
 }
 

@@ -19,7 +19,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
 from node.web.api.parameters import Day
 from node.web.page.export import Rows, csv_response, text
-from node.web.page.showing import get_translator
+from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import search_trade_lines, wait_for_full_index
 from node.web.page.trades_view import open_trades_url

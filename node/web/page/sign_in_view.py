@@ -11,7 +11,7 @@ from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
 from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from node.consortium.setup.page_settings import PageSettings
 from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
-from node.web.page.showing import render_page
+from node.web.page.renderer import render_page
 from node.web.page.views import Viewer
 from node.web.users.files import fold_name
 from node.web.users.login_throttle import LoginThrottledError, PasswordLogin, TotpNotEnrolledError

@@ -36,7 +36,7 @@ from node.web.page import (
 from node.web.page.access import safe_local_path
 from node.web.page.change_watcher import StoreChangeWatcher
 from node.web.page.node_client import ActionClient
-from node.web.page.showing import load_templates, render_page
+from node.web.page.renderer import load_templates, render_page
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult

@@ -30,8 +30,8 @@ from node.web.page.assignments import AssignedTrade, list_assignments
 from node.web.page.digits import Pieces, highlight_difference
 from node.web.page.facts_cache import FactsCache
 from node.web.page.pending_approvals import load_pending_approvals
+from node.web.page.renderer import Translator, get_translator, in_language
 from node.web.page.short_list import FIRST, LEFT_OUT_MIN, HiddenBreaks, select_breaks
-from node.web.page.showing import Translator, get_translator, in_language
 from node.web.page.sources import PageData
 from node.web.page.third_party_view import show_third_party_home
 from node.web.page.views import PageView, Viewer, ViewResult

@@ -18,7 +18,7 @@ from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.reasons import Kind
 from node.reporting.inspection.calculation import calculate_trade
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.trades import agreed_with, find_corrected
+from node.reporting.inspection.trades import find_agreed_twins, find_corrected
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.trade_models import ListedTrade, TradeShown
@@ -171,7 +171,7 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
 
 def _earlier(store: StoreReader, trade: str) -> tuple[str, ...]:
     """Return own messages that this trade may be meant to correct: open ones, else agreed ones."""
-    return find_corrected(store, trade) or agreed_with(store, trade)
+    return find_corrected(store, trade) or find_agreed_twins(store, trade)
 
 
 def _title(store: StoreReader, trade: ListedTrade, at: datetime) -> Words:

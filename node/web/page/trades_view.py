@@ -22,12 +22,12 @@ from node.reporting.trade_index.search_query import (
     TRADES_MAX,
     SearchLimitError,
     SearchQuery,
+    parse_search_line,
     parse_typed_amount,
-    typed,
 )
 from node.web.page.export import Rows, csv_response, text
 from node.web.page.facts_cache import FactsCache
-from node.web.page.showing import Translator, get_translator
+from node.web.page.renderer import Translator, get_translator
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import TradeLine, TradeLines, search_trade_lines, wait_for_full_index
 from node.web.page.views import PageView, Viewer, ViewResult
@@ -124,7 +124,7 @@ def _page(
 ) -> TradeSearchPage:
     meant = SearchQuery()
     try:
-        meant = search_of(asked, at.astimezone(ZoneInfo(store.network.time_zone)).date())
+        meant = build_search(asked, at.astimezone(ZoneInfo(store.network.time_zone)).date())
         filled = index.catch_up(store, SECONDS_MAX)
         if meant.needs_reader:
             known = kept(rights.institution)
@@ -143,9 +143,9 @@ def _page(
         return TradeSearchPage(TradeLines((), None), meant, wrong=f"unclear_{error}")
 
 
-def search_of(asked: Mapping[str, str], today: date) -> SearchQuery:
+def build_search(asked: Mapping[str, str], today: date) -> SearchQuery:
     """Parse URL parameters into a search. Raises SearchLimitError, InvalidFilterError."""
-    said = typed(asked.get("words", ""), today)
+    said = parse_search_line(asked.get("words", ""), today)
     first, last = (_day(asked, name) for name in _DAYS)
     days = [one for one in (said.traded, _range(first, last)) if one is not None]
     least, most = (_amount(asked, name) for name in _AMOUNTS)

@@ -20,7 +20,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
-from node.web.page.showing import Translator
+from node.web.page.renderer import Translator
 from node.web.page.views import ViewResult
 from node.web.uploads.changes import Outcome, PreviewedTrade
 from node.web.uploads.findings import Finding

@@ -13,7 +13,7 @@ from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
 from node.web.page.multipart import MULTIPART, find_uploaded_file
 from node.web.page.node_client import ActionClient
-from node.web.page.showing import get_translator
+from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.upload_preview import PreviewPage, build_page
 from node.web.page.views import PageView, Viewer, ViewResult

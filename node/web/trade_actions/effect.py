@@ -27,7 +27,7 @@ from node.consortium.setup.page_settings import Act
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.pending_submissions import has_pending_cancellation, iter_pending_submissions

@@ -18,7 +18,7 @@ from canonical.submission import Submission
 from node.core.store.archive_table import count_entries
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, EARLIER
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
 from node.pipeline.clients.upload_defaults import generate_reference
 from node.pipeline.history.versions import SentVersions, find_versions

@@ -36,7 +36,7 @@ _EXACT_DECIMALS: Final = 2  # a price with fewer is taken as exact; with more, a
 _UNSTATED_CHARGES_MAX: Final = Decimal("0.05")  # of the gross amount
 
 
-class Figures(NamedTuple):
+class RowBasis(NamedTuple):
     """What a row's amounts follow from. quantity: the row's. terms: the trade's values by meaning."""
 
     quantity: Decimal
@@ -78,7 +78,7 @@ def sends_amounts(layout: Layout) -> bool:
 
 
 def check_amounts(
-    layout: Layout, row: Row, figures: Figures, errors: list[Finding], warnings: list[Finding]
+    layout: Layout, row: Row, figures: RowBasis, errors: list[Finding], warnings: list[Finding]
 ) -> Tree:
     """Return a row's amounts as those of a canonical fund, and add a finding for each that does not fit."""
     stated = {
@@ -121,7 +121,7 @@ def _check_cells(layout: Layout, row: Row) -> list[Finding]:
     return found
 
 
-def _split_tax(layout: Layout, figures: Figures, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
+def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
     """Return the commission without tax, and the tax."""
     commission, treatment = stated[COMMISSION], layout.tax_treatment
     if treatment != TAX_INCLUDED:
@@ -135,7 +135,7 @@ def _split_tax(layout: Layout, figures: Figures, stated: Mapping[str, Decimal]) 
 
 
 def _tolerances(
-    layout: Layout, figures: Figures, name: str, stated: Mapping[str, Decimal]
+    layout: Layout, figures: RowBasis, name: str, stated: Mapping[str, Decimal]
 ) -> tuple[Decimal, Decimal]:
     """Return by how much an amount may differ without a word, and with a warning.
 

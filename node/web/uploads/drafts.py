@@ -16,7 +16,7 @@ from canonical.rules import Rules
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.clients.defaults import DefaultsFiller
 from node.pipeline.clients.upload_defaults import generate_reference
-from node.web.uploads.charges import Figures, check_amounts, sends_amounts
+from node.web.uploads.charges import RowBasis, check_amounts, sends_amounts
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
 from node.web.uploads.meanings import (
@@ -259,7 +259,7 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: Rules) -> N
     amounts = list[Tree]()
     for row in draft.rows if not draft.cancels else ():
         own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
-        figures = Figures(total(own) or document["block"]["quantity"], draft.terms, rules)
+        figures = RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules)
         amounts.append(check_amounts(layout, row, figures, draft.errors, draft.warnings))
     if is_sent:
         price = document["block"]["price"]

@@ -8,7 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import CONVERTERS
 from adapters.mapping.paths import find, get_first, parse_path, put
 
 NAMES = st.text("abc54", min_size=1, max_size=3)
@@ -45,7 +46,7 @@ def test_no_path(text: str) -> None:
 def test_number_is_digits_alone(text: str) -> None:
     """No exponent, space, foreign digit or word ever becomes a price."""
     with pytest.raises(ConversionError):
-        CONVERTERS["decimal"].decode(text, ConverterOptions())
+        CONVERTERS["decimal"].decode(text, RuleOptions())
 
 
 @pytest.mark.parametrize(
@@ -53,30 +54,30 @@ def test_number_is_digits_alone(text: str) -> None:
     [("100", "100"), ("100.0", "100"), ("0100", "100"), ("+5", "5"), (".5", "0.5"), ("5.", "5")],
 )
 def test_number_counts_by_its_value(text: str, value: str) -> None:
-    assert CONVERTERS["decimal"].decode(text, ConverterOptions()) == Decimal(value)
+    assert CONVERTERS["decimal"].decode(text, RuleOptions()) == Decimal(value)
 
 
 @pytest.mark.parametrize("text", ["12,34", "1,2345", ",123", "1,234,", "1,234,56"])
 def test_misplaced_thousands_mark_is_refused(text: str) -> None:
     with pytest.raises(ConversionError):
-        CONVERTERS["grouped_decimal"].decode(text, ConverterOptions())
+        CONVERTERS["grouped_decimal"].decode(text, RuleOptions())
 
 
 @pytest.mark.parametrize("name", ["date_basic", "date_iso"])
 @given(day=st.dates(min_value=date(1000, 1, 1)))
 def test_date_has_one_way_to_be_written(name: str, day: date) -> None:
     converter = CONVERTERS[name]
-    text = converter.encode(day, ConverterOptions())
+    text = converter.encode(day, RuleOptions())
     assert text is not None
-    assert converter.decode(text, ConverterOptions()) == day
+    assert converter.decode(text, RuleOptions()) == day
     for wrong in (text[:-1], text + "0", text.replace("0", "O", 1) + "x", " " + text[1:]):
         with pytest.raises(ConversionError):
-            converter.decode(wrong, ConverterOptions())
+            converter.decode(wrong, RuleOptions())
 
 
 @given(text=st.text(max_size=60), longest=st.integers(4, 80))
 def test_text_that_is_cut_shows_it(text: str, longest: int) -> None:
-    told = CONVERTERS["text"].encode(text, ConverterOptions(characters_max=longest)) or ""
+    told = CONVERTERS["text"].encode(text, RuleOptions(characters_max=longest)) or ""
     assert told == text or (len(told) == longest and told.endswith("..."))
 
 
@@ -96,4 +97,4 @@ def test_text_that_is_cut_shows_it(text: str, longest: int) -> None:
 )
 def test_money_loses_the_rest_of_a_binary_fraction_alone(text: str, currency: str, amount: str) -> None:
     """Decimals that may be meant stay, and are rejected for what they are."""
-    assert CONVERTERS["money"].decode(text, ConverterOptions(currency=currency))["amount"] == Decimal(amount)
+    assert CONVERTERS["money"].decode(text, RuleOptions(currency=currency))["amount"] == Decimal(amount)

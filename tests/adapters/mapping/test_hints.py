@@ -13,7 +13,8 @@ from node.onboarding.mapping_tools.hints import (
 )
 
 TEXTS = {
-    FigureHints(): "ALL|TOP 10|TRY|Avg Price|千葉銀行|1,000株|1'000|10,000|dd/mm/yyyy|円谷|ハンドル|Lot No|EUR001|"
+    FigureHints(): "ALL|TOP 10|TRY|Avg Price|千葉銀行|1,000株|1'000|10,000|"
+    "dd/mm/yyyy|円谷|ハンドル|Lot No|EUR001|"
     "口座|国内税|Price excl. commission|Operation|M Fund|(1,000)|T+2|株式約定連絡票（国内株式）|7203.T",
     FigureHints(
         "USD"

@@ -1,4 +1,4 @@
-"""One trade says the same in every format, but for what a format has no room for (`format_round_trips.LOSSES`).
+"""One trade says the same in every format, but for the losses in `format_round_trips.LOSSES`.
 
 golden/faces/<trade>/trade.json             the trade, as the canonical layout has its terms and funds
                      canonical.json         a submission over the API

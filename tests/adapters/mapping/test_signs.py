@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import CONVERTERS
 from node.onboarding.mapping_tools.check import check_mapping_file
 from node.onboarding.mapping_tools.new_mapping import draft_new_mapping, save_new_mapping
 from node.onboarding.mapping_tools.selection import select_mapping
@@ -123,7 +124,7 @@ def test_funds_within_a_trade_tell_its_side_and_quantity(tmp_path: Path):
 )
 def test_what_has_no_one_sign_has_no_side(quantities: list[str], why: str):
     with pytest.raises(ConversionError, match=why):
-        CONVERTERS["side_of_quantity"].decode([quantities], ConverterOptions())
+        CONVERTERS["side_of_quantity"].decode([quantities], RuleOptions())
 
 
 @pytest.mark.parametrize("converter", ["sum", "side_of_quantity"])
@@ -131,7 +132,7 @@ def test_what_has_no_one_sign_has_no_side(quantities: list[str], why: str):
 def test_an_object_among_the_quantities_is_a_problem_of_its_sender(converter: str, odd: dict[str, str]):
     """And no fault of the node."""
     with pytest.raises(ConversionError, match="one value is expected"):
-        CONVERTERS[converter].decode([["100", odd]], ConverterOptions())
+        CONVERTERS[converter].decode([["100", odd]], RuleOptions())
 
 
 def test_only_numbers_have_a_sign(tmp_path: Path):

@@ -8,9 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from adapters.mapping.converters import CONVERTERS, ConversionError, ConverterOptions
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.converters import CONVERTERS
 
-YEN = ConverterOptions(currency="JPY")
+YEN = RuleOptions(currency="JPY")
 
 
 @pytest.mark.parametrize(
@@ -163,7 +164,7 @@ def test_the_cause_is_told_where_it_is_plain(text: str, cause: str):
 
 def test_a_price_in_dollars_may_have_parts_of_32_behind_an_apostrophe():
     """Dealers in bonds write 110'165 for 110 and 16.5/32."""
-    dollars = ConverterOptions(currency="USD")
+    dollars = RuleOptions(currency="USD")
     with pytest.raises(ConversionError, match="an apostrophe, before thousands or parts of 32"):
         CONVERTERS["grouped_price"].decode("110'165", dollars)
     assert CONVERTERS["grouped_price"].decode("1'110.5", dollars)["value"] == Decimal("1110.5")

@@ -30,7 +30,7 @@ from canonical.submission import Submission
 from canonical.trade import FundFigures
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import ParsedSubmission
+from node.pipeline.clients.message_parser import ParsedSubmission
 from node.pipeline.history.by_reference import find_ledger_submissions
 from node.pipeline.history.message_state import MessageState, build_consent_echo, find_consented_funds
 from node.pipeline.history.sides import find_message_records, find_sides_by_reference, iter_fund_lines

@@ -16,7 +16,7 @@ from canonical.trade import Allocation, FundFigures
 from node.core.store import decrypted_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import (
+from node.pipeline.clients.message_parser import (
     Item,
     MessageParser,
     ParsedSubmission,

@@ -21,7 +21,7 @@ from canonical.submission import Submission
 from node.consortium.network.network_file import Institution
 from node.core.store import decrypted_table
 from node.core.store.store import fetch_all
-from node.pipeline.clients.parsing import text_at
+from node.pipeline.clients.message_parser import text_at
 from node.pipeline.history.by_reference import find_ledger_submissions, find_pending_messages
 from node.pipeline.history.short_references import resolve_alias
 from node.pipeline.history.sides import find_linked_sides, find_sides_by_reference, load_side

@@ -8,7 +8,7 @@ from canonical.problems import Problem
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.history.short_references import expand_aliases
 from node.pipeline.inbound.part_assembly import CancellationRequest, extract_cancellation

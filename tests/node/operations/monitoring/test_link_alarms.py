@@ -43,7 +43,9 @@ async def test_news_is_told_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(link_alarms, "NEWS_SECONDS", 0.0)
     found: dict[str, str] = {}
     members = dict.fromkeys(get_protocol_members(AlertLink), print)
-    link = SimpleNamespace(**{**members, "faults": lambda: dict(found), "has_news": lambda: bool(found)})
+    link = SimpleNamespace(
+        **{**members, "faults": lambda: dict(found), "has_new_faults": lambda: bool(found)}
+    )
     async with Store(tmp_path / STORE_FILE) as store:
         watching = asyncio.create_task(watch_links({"fix": cast(Link, link)}, store))
         await asyncio.sleep(0)

@@ -16,7 +16,7 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.scale import find_scale_problems
 from node.pipeline.clients.security_kind import KIND
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages

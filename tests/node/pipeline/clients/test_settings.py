@@ -16,7 +16,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.links import build_links
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 from node.web.api.service import http_settings
 
 NODE = """

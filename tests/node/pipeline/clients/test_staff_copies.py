@@ -12,7 +12,7 @@ from node.consortium.setup.settings import load_valid_settings
 from node.consortium.setup.trial import make_trial
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 
 CLIENTS = Path(__file__).parents[4] / "conf" / "clients"
 NAMES = ("broker-xml", "manager-cp932", "manager-fixed-width", "manager-json")

@@ -12,8 +12,8 @@ from scene import Node, Scene, in_folder, running, until
 
 from adapters.link import OversizedInput
 from node.core.ledger.entry import KeyEntry, SealedEntry
-from node.pipeline.clients import parsing
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients import message_parser
+from node.pipeline.clients.message_parser import MessageParser
 
 
 @pytest.fixture
@@ -123,7 +123,7 @@ async def test_what_cannot_be_read_is_refused_and_kept(scene: Scene, name: str):
 
 async def test_a_message_larger_than_an_entry_is_refused(scene: Scene, monkeypatch: pytest.MonkeyPatch):
     """It could never be ordered: its sender is told to split it."""
-    monkeypatch.setattr(parsing, "PLAINTEXT_BYTES_MAX", 1500)
+    monkeypatch.setattr(message_parser, "PLAINTEXT_BYTES_MAX", 1500)
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-1")))
         await scene.settled()

@@ -20,7 +20,7 @@ from canonical.submission import SUBMISSION, Submission, read_submission
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission, UnresolvedMessage
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 
 # The samples' own codes, as those of the scene.

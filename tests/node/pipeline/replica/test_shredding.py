@@ -24,7 +24,7 @@ from node.core.keys.identity import sign_statement
 from node.core.ledger.entry import ActEntry, KeyEntry, SealedEntry
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
-from node.pipeline.replica.shredding import Shredding
+from node.pipeline.replica.day_shredder import DayShredder
 from node.reporting.inspection.trades import list_trades
 from node.web.uploads.preview import Upload
 from node.web.uploads.storage import load_upload, save_upload
@@ -318,7 +318,7 @@ async def test_what_was_agreed_on_a_destroyed_day_is_never_called_open(
 ):
     """The broker's report is of the day before. Members of earlier releases put no statuses on the ledger."""
     if not is_told:
-        monkeypatch.setattr(Shredding, "_tell_what_stands", lambda *_: None)
+        monkeypatch.setattr(DayShredder, "_tell_what_stands", lambda *_: None)
     async with running(scene):
         await scene.settled()
         for name in ("AGREED", "ALONE"):
@@ -339,7 +339,7 @@ async def test_what_was_agreed_on_a_destroyed_day_is_never_called_open(
 async def test_what_leans_on_a_day_destroyed_before_members_told_of_it_is_unknown(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr(Shredding, "_tell_what_stands", lambda *_: None)
+    monkeypatch.setattr(DayShredder, "_tell_what_stands", lambda *_: None)
     async with running(scene):
         await over_midnight(scene)
         await say(scene, scene.sp2, shred(INVESTOR))

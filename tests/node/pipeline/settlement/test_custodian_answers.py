@@ -9,7 +9,7 @@ from network_setup import network
 
 from canonical.settlement.answer import CustodianAnswer, Reason, Stage
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser, ParsedCustodianResponse
+from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
 
 READS = {
     "mt": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},

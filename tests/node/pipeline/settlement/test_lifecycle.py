@@ -18,7 +18,7 @@ from canonical.settlement.next_step import taking_back
 from canonical.settlement.reconciliation import with_discrepancies
 from canonical.trade import SettlementSide
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser, ParsedCustodianResponse
+from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
 
 SENT = replace(
     instruction(Movement.RECEIVE),

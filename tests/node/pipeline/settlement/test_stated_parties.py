@@ -8,7 +8,7 @@ from test_self_check import read
 
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 
 CONFIRMATION = (TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin").read_bytes()
 AGENT = b":95R::DEAG/JASDEC/1234567"

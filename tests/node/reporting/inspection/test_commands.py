@@ -14,7 +14,7 @@ from running_node import Daemon, as_data, free_ports, until, yakujo
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.settings import load_settings
 from node.daemon.preflight import check_processors
-from node.pipeline.replica.replica import head
+from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import open_reader
 from node.reporting.inspection.trade_trace import TraceNotFoundError, trace
 
@@ -300,7 +300,7 @@ def test_inspection_is_a_library(node: Daemon):
     """What the commands print is there for programs too."""
     settings = load_settings(node.folder / "node.toml")
     with open_reader(settings) as view:
-        assert head(view.connection).size >= 3
+        assert read_ledger_head(view.connection).size >= 3
         assert trace(view, TRADE).trades[0].status == "MAGR"
         with pytest.raises(TraceNotFoundError, match="give a reference"):
             trace(view, " ")

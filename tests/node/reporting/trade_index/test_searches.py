@@ -21,7 +21,12 @@ from node.reporting.trade_index import trade_search
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.file import INDEX_FILE
 from node.reporting.trade_index.index import TradeIndex
-from node.reporting.trade_index.search_query import SearchLimit, SearchLimitError, SearchQuery, typed
+from node.reporting.trade_index.search_query import (
+    SearchLimit,
+    SearchLimitError,
+    SearchQuery,
+    parse_search_line,
+)
 
 TODAY = date(2026, 12, 1)
 SONY = {"isin": "JP3435000009"}
@@ -119,7 +124,7 @@ ALL = [LONG_NAME, "B-100%_7", "B-77", "B-ALPHA-014"]
     ],
 )
 def test_a_typed_line(index: TradeIndex, line: str, found: list[str]):
-    assert names(index, typed(line, TODAY)) == found
+    assert names(index, parse_search_line(line, TODAY)) == found
 
 
 @pytest.mark.parametrize(
@@ -154,7 +159,7 @@ def test_pages_and_exports_have_each_trade_once(index: TradeIndex):
 
 def test_only_of_ones_own(index: TradeIndex):
     assert names(index, SearchQuery(), RIVAL) == ["B-100%_7"]
-    assert names(index, typed("alpha", TODAY), RIVAL) == []
+    assert names(index, parse_search_line("alpha", TODAY), RIVAL) == []
     assert names(index, SearchQuery(), "nobody") == []
 
 
@@ -189,7 +194,7 @@ def test_a_price_is_not_looked_for_in_every_trade(tmp_path: Path, monkeypatch: p
                 many.execute(query)
         monkeypatch.setattr(trade_search, "SECONDS_MAX", 0)  # whatever looks at all of them is refused
         for line, found in (("9999.25", 0), ("2,845.5", 1), ("7203 2845.5", 1)):
-            assert len(index.search(BROKER, typed(line, TODAY)).trades) == found, line
+            assert len(index.search(BROKER, parse_search_line(line, TODAY)).trades) == found, line
 
 
 def test_an_unknown_reference_is_told_also_without_an_index(tmp_path: Path):
@@ -209,7 +214,7 @@ def test_too_much_is_refused(index: TradeIndex):
         ("a b c d e f g h i", SearchLimit.TOO_MANY_WORDS),
     ):
         with pytest.raises(SearchLimitError) as caught:
-            typed(line, TODAY)
+            parse_search_line(line, TODAY)
         assert caught.value.reason is reason
     with pytest.raises(SearchLimitError):
         index.search(BROKER, SearchQuery(reference="x" * 201))

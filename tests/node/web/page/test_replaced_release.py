@@ -8,16 +8,16 @@ import pytest
 from page_browser import served_page
 from page_users import let_in
 
-from node.web.page import showing
+from node.web.page import renderer
 
 
 @pytest.fixture
 def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """The folder of a release that can go."""
     folder = tmp_path / "release"
-    shutil.copytree(showing._FOLDER / "templates", folder / "templates")
-    kept = showing._environment, showing.get_translator
-    monkeypatch.setattr(showing, "_FOLDER", folder)
+    shutil.copytree(renderer._FOLDER / "templates", folder / "templates")
+    kept = renderer._environment, renderer.get_translator
+    monkeypatch.setattr(renderer, "_FOLDER", folder)
     for one in kept:
         one.cache_clear()
     yield folder

@@ -16,7 +16,7 @@ from openpyxl.comments import Comment
 from openpyxl.styles import Font
 from uploading import NETWORK, answered, confirmed, empty_view, errors, open_topics, sent
 
-from node.web.page.showing import get_translator
+from node.web.page.renderer import get_translator
 from node.web.uploads.plausibility import find_warnings
 from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.questions import Question

@@ -17,11 +17,11 @@ from uploading import NETWORK, confirmed, errors, open_topics, read, sent
 from canonical.message import AllocationInstruction, Confirmation, ExecutionNotice, InvestorCalculation
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser
+from node.pipeline.clients.message_parser import MessageParser
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.clients.stored_upload import unpack_upload
 from node.reporting.breaks.japanese_problems import translate_problem
-from node.web.page.showing import get_translator
+from node.web.page.renderer import get_translator
 from node.web.page.upload_preview import describe
 from node.web.uploads.values import read_date
 

@@ -12,9 +12,9 @@ from network_setup import INVESTOR, SERVED, founded
 
 from node.core.store import store
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.parsing import MessageParser, ParsedSubmission
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
-from node.web.page.showing import get_translator
+from node.web.page.renderer import get_translator
 from node.web.page.upload_preview import describe
 from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.questions import Question

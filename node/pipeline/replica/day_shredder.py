@@ -33,7 +33,7 @@ from node.pipeline.trade_notes.recorder import CaseworkRecorder, delete_trade_no
 log = structlog.get_logger(__name__)
 
 
-class Shredding:
+class DayShredder:
     """Carries out institutions' orders. Used by the writer's thread alone."""
 
     def __init__(
