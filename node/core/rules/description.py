@@ -100,10 +100,8 @@ def describe_rules(rules: Rules) -> Iterator[RuleLine]:
     yield "average_price", f"{MODES[average.mode]} to {average.decimals} decimals"
     yield "gross", f"quantity x price, {MODES[rules.gross]} to the currency's minor units"
     lot = rules.allocation.lot
-    yield (
-        "allocation.lot",
-        f"in lots of {format_number(lot)}" if lot else "in single units, as no lot is agreed",
-    )
+    units = f"in lots of {format_number(lot)}" if lot else "in single units, as no lot is agreed"
+    yield "allocation.lot", units
     yield "allocation.remainder", REMAINDERS[rules.allocation.remainder]
     yield from _commission(rules.commission)
     yield from _tax(rules.consumption_tax)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "f26e843c1fafdc62d4713a3bfd8b971f84ca1c6abd7d43e4b5fa105b121b0524"
+JUDGED = "be3405869e25c58b915e027bee86acd10115ad6acb8e2fa80e72e2967f044f12"
 """The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
 
 # All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.

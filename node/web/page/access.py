@@ -66,7 +66,7 @@ class PageAccess:
 
         return Route("POST", path, answer, bytes_max, bodies=bodies)
 
-    def greet(self, method: str, headers: Mapping[str, str]) -> None:
+    def check_request(self, method: str, headers: Mapping[str, str]) -> None:
         """Reject a request for an unknown host, or a POST from another origin. See BrowserPolicy."""
         origin = self._origin(headers)
         if origin is None:
@@ -75,7 +75,7 @@ class PageAccess:
         if method not in _LOOKING and headers.get("Origin") != str(origin):
             raise http_error(403, f"only a form of the page itself can do this: open {origin}")
 
-    def name_of(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
+    def authenticate(self, method: str, headers: Mapping[str, str], peer: str, path: str) -> str:
         """Return the signed-in user's name, or raise a redirect to sign-in or a 401. See BrowserPolicy."""
         cookie = self.session_cookie(headers)
         is_click = headers.get("Sec-Fetch-Mode", "navigate") == "navigate"
@@ -90,12 +90,12 @@ class PageAccess:
         place = f"{SIGN_IN_PATH}?to={quote(path, safe='')}"
         raise HttpError(HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place}))
 
-    def place_of(self, headers: Mapping[str, str], peer: str) -> str:
+    def rate_limit_key(self, headers: Mapping[str, str], peer: str) -> str:
         """Return the browser's IP address or network, for rate limits. See BrowserPolicy."""
         address = self.proxy.client_address(headers, peer) if self.proxy else peer
         return normalize_address(address) if address else ""
 
-    def dressed(self, headers: Mapping[str, str]) -> Mapping[str, str]:
+    def response_headers(self, headers: Mapping[str, str]) -> Mapping[str, str]:
         """Return the security headers for a response, with HSTS over TLS. See BrowserPolicy."""
         origin = self._origin(headers)
         if origin is None or not origin.is_encrypted:

@@ -236,4 +236,4 @@ class SignInPages:
         self._refused.record(self._address(call), LogonRejectedError(reason, name))
 
     def _address(self, call: HttpRequest) -> str:
-        return self._guard.place_of(call.headers, call.peer)
+        return self._guard.rate_limit_key(call.headers, call.peer)

@@ -63,8 +63,8 @@ class PageSite:
         self._asking = asking
         self._signing_in = signing_in
         self._guard = guard = signing_in.guard
-        self.greet, self.name_of = guard.greet, guard.name_of
-        self.place_of, self.dressed = guard.place_of, guard.dressed
+        self.check_request, self.authenticate = guard.check_request, guard.authenticate
+        self.rate_limit_key, self.response_headers = guard.rate_limit_key, guard.response_headers
         self._sources, self._changes = sources, changes
         self.views: tuple[PageView, ...] = (
             *today_view.views(sources),
@@ -99,7 +99,7 @@ class PageSite:
             Route("GET", "/language/{language}", _choose, is_open=True),
         )
 
-    def refusal(self, reply: HttpResponse, headers: Mapping[str, str]) -> HttpResponse:
+    def render_error(self, reply: HttpResponse, headers: Mapping[str, str]) -> HttpResponse:
         """Render an error response as an HTML page. See BrowserPolicy."""
         if reply.status < HTTPStatus.BAD_REQUEST:
             return reply

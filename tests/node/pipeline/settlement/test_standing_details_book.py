@@ -67,10 +67,8 @@ async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene:
         await scene.settled()
         change = await proposed(scene.sp2, TANAKA, **OF_F1)
         wrong = await proposed(scene.sp2, TANAKA, account="F2", own={"agent": "EVILJPJT"})
-        assert (
-            await asked(scene.sp2, TANAKA, "answer details", change=change, approves="Y")
-            is ActionStatus.FORBIDDEN
-        )
+        own_approval = await asked(scene.sp2, TANAKA, "answer details", change=change, approves="Y")
+        assert own_approval is ActionStatus.FORBIDDEN
         assert scene.sp2.rows(BOOK) == []
         await scene.settled()
         assert (
