@@ -108,7 +108,8 @@ def acting_party(acts: Acts, name: str, kind: Kind | None = None) -> Words:
     """Name who must act. name: of the counterparty. kind: why the trade is open, if it is."""
     if acts is not Acts.THEY:
         return words(f"party_{acts}", name=name)
-    return words(_THIRD_PARTIES[kind], name=name) if kind in _THIRD_PARTIES else untranslated(name)
+    code = _THIRD_PARTIES.get(kind) if kind is not None else None
+    return words(code, name=name) if code else untranslated(name)
 
 
 def _mismatch_title(group: BreakGroup) -> Words:

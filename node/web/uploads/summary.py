@@ -75,7 +75,7 @@ def summarise(messages: Sequence[Message], role: Role) -> UploadedTrade | None:
         *(fund for message in stating for fund in getattr(message, "funds", ()))
     ] or getattr(first, "allocations", ())
     block = getattr(first, "block", None)
-    price = block.price if block is not None else parts[0].price
+    price = block.price if block is not None else next(part.price for part in parts)
     assert price is not None  # only a confirmation of single funds has no block
     return UploadedTrade(
         reference=first.reference,

@@ -1,7 +1,7 @@
 """Checks the totals and counts that an upload states against its rows."""
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from itertools import accumulate
 
@@ -50,7 +50,7 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
 
 
 def _running_sums(
-    layout: Layout, rows: Sequence[GridRow], index: int, sides: dict[int, object], starts: dict[int, int]
+    layout: Layout, rows: Sequence[GridRow], index: int, sides: Mapping[int, object], starts: dict[int, int]
 ) -> list[list[Decimal]]:
     """Return a column's running sums: of all rows, of those that are sent, by side, and net of the sides."""
     numbers = (read_number(row.cells[index], layout.decimal_mark) for row in rows)
