@@ -1,4 +1,4 @@
-"""What a link is: a transport to one or more clients. It moves bytes and understands nothing in them.
+"""A link is a transport to one or more clients. It moves bytes and understands nothing in them.
 
 A link calls `receive` for each thing that arrives and acknowledges to its transport only after `receive`
 has returned: by then the bytes are stored durably. `send` returns when the transport has taken the bytes

@@ -23,7 +23,7 @@ class RelationshipStarts:
             self._first.setdefault(lei, delegation)
 
     def record_relationship(self, broker: str, investor: str, position: int) -> None:
-        """Record the ledger position at which two institutions began their relationship."""
+        """Set, or replace, the ledger position at which two institutions began their relationship."""
         self._begun[broker, investor] = position
 
     def served_from_start(

@@ -94,7 +94,7 @@ class WatchdogReport:
         )
 
     def say(self, word: ServerCondition, text: str) -> None:
-        """Set the server's condition and its explanation, and log any change."""
+        """Set the server's condition and its explanation. Log a new condition, or a grave one's new text."""
         shown = self.state.word
         changed = word is not self._word
         graver = word in GRAVE and text != self._text

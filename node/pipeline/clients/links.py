@@ -23,7 +23,7 @@ def build_links(settings: NodeSettings, refusals: RejectionHandler) -> dict[str,
 
 
 class NullRejectionHandler:
-    """A no-op implementation of Refusals, for links that never receive messages."""
+    """A no-op implementation of RejectionHandler, for links that never receive messages."""
 
     async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Ignore a message that the link's engine rejected."""

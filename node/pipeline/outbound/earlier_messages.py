@@ -43,7 +43,7 @@ _OWN = (LinkKind.INVESTOR_BLOCK, LinkKind.BROKER_BLOCK)
 
 
 def add_ended_funds(connection: sqlite3.Connection, lei: str, answer: Answer) -> Answer:
-    """Add to an answer about a cancelled or unmatched trade the funds that its recipient had named."""
+    """Complete an answer about an ended trade from its recipient's messages: `cancels`, and missing funds."""
     if not answer.trade or answer.status not in _ENDED:
         return answer
     if answer.funds:
@@ -102,7 +102,7 @@ WithheldCheck = Callable[[Message], OfAccount]
 """A function that tells for which accounts a message's amounts were withheld from the counterparty."""
 
 
-def nothing_withheld(message: Message) -> OfAccount:  # noqa: ARG001 - as Waited has it
+def nothing_withheld(message: Message) -> OfAccount:  # noqa: ARG001 - as WithheldCheck has it
     """Return a predicate saying that no account's amounts were withheld: the default check."""
     return lambda _: False
 

@@ -125,7 +125,10 @@ def diff_table(
     size: int | None,
     equal: Counter[str],
 ) -> Iterator[RowPair]:
-    """Yield a table's rows that differ between two stores, counting the others in `equal`."""
+    """Yield a table's rows that differ between two stores, counting the others in `equal`.
+
+    own: the replayed store. size: where a partial replay stopped; tables without `within` are then skipped.
+    """
     if size is not None and table.within is None:
         return
     names, keys = _columns(own, table, has_limit=size is not None)

@@ -48,7 +48,7 @@ _SOON = 2 * _HOUR  # minutes, which are counted one by one
 def format_headline(
     trades: int, open_trades: int, needs_you: int, left: timedelta | None, *, is_past: bool = False
 ) -> Words:
-    """Summarise the day in a sentence or two. left: until the next deadline."""
+    """Summarise the day in a sentence or two. left: time to the deadline. is_past: it is an earlier day."""
     if not trades:
         return words("headline_none_past" if is_past else "headline_none")
     if not open_trades:

@@ -1,4 +1,4 @@
-"""What the index keeps of a trade beside its summary: cash flows, search words, and whether it would fail."""
+"""Indexed data of a trade beside its summary: cash flows, search words, and whether it would fail."""
 
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence

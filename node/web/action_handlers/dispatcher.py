@@ -46,7 +46,7 @@ async def _resume(tools: HandlerContext) -> None:
 
 
 class ActionDispatcher:
-    """Routes each user request to its handler, under a lock per firm so that firms never block."""
+    """Routes each user request to its handler, under a lock per firm and scope; a busy lock gives LATER."""
 
     def __init__(self, settings: NodeSettings, network: Network) -> None:
         self._settings = settings

@@ -68,5 +68,5 @@ def note_lapse(connection: sqlite3.Connection, approval: UserAction) -> None:
 
 
 def is_lapse_recorded(connection: sqlite3.Connection, approval: UserAction) -> bool:
-    """Tell whether this node has recorded that an approval has lapsed."""
+    """Tell whether this node has recorded that an approval was not sent because the trade changed first."""
     return bool(fetch_all(connection, _IS_NOTED, approval.institution, approval.about))

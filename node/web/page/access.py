@@ -205,8 +205,8 @@ class PageAccess:
 _LACKS = {
     Permission.OWN: "this shows what an institution has sent, and you belong to none",
     Permission.TRADES: "this shows an institution's trades, and you belong to none",
-    Permission.INSTITUTION: "your institution hears of trades alone: ask the broker or the asset manager",
-    Permission.CASH: "your institution hears of no amounts: ask the broker or the asset manager",
+    Permission.INSTITUTION: "your institution gets only copies: ask the broker or the asset manager",
+    Permission.CASH: "your institution receives no amounts: ask the broker or the asset manager",
     Permission.ACT: "your role lets you look alone: ask your service provider for the role `act`",
     Permission.APPROVE: (
         "your role does not let you approve: ask your service provider for the role `approve`"
@@ -231,7 +231,7 @@ def redirect_page(path: str, language: str) -> HttpResponse:
 
     Browsers send a SameSite=Strict cookie only if the navigation starts on this site.
     """
-    return render_page("onward.html", language, to=safe_local_path(path))
+    return render_page("redirect.html", language, to=safe_local_path(path))
 
 
 def safe_local_path(path: str) -> str:

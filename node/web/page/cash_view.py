@@ -136,7 +136,7 @@ class DayCash:
 class CashPage:
     """The cash screen's data. shown: the chosen day by currency, the busiest first.
 
-    others: the other days from today on. complete_from: see Filled. is_agreed_alone: the user is a third
+    others: the days from today on. complete_from: see IndexProgress. is_agreed_alone: the user is a third
     party, which sees no open trades.
     """
 

@@ -89,7 +89,7 @@ async def _show_preview(sources: PageData, call: HttpRequest, reader: Viewer) ->
 
     found = await sources.ask(question)
     if found is None:
-        return ViewResult("no_list.html", status=HTTPStatus.NOT_FOUND)
+        return ViewResult("upload_expired.html", status=HTTPStatus.NOT_FOUND)
     proposal, page, waits = found
     told = call.query.get("answered", "")
     if told not in _ANSWERS:

@@ -71,7 +71,7 @@ async def _habit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         "submitting": f"yakujo submit {name}.json --document {name}.document.json",
         "file": name,
     }
-    return ViewResult("habit.html", values)
+    return ViewResult("recurring_difference.html", values)
 
 
 async def _document(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:

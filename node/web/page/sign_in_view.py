@@ -174,7 +174,7 @@ class SignInPages:
 
         A page leads there and no redirect: the content security policy keeps a form's redirects on this site.
         """
-        template = "onward.html" if proxy.sign_out_url else "signed_out.html"
+        template = "redirect.html" if proxy.sign_out_url else "signed_out.html"
         shown = render_page(template, self._guard.choose_language(call.headers, None), to=proxy.sign_out_url)
         return replace(shown, cookies=(self._guard.session_cookie_header(call.headers, ""),))
 

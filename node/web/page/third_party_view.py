@@ -39,7 +39,7 @@ async def show_third_party_home(sources: PageData, reader: Viewer) -> ViewResult
     rights = reader.rights
     question = partial(build_third_party_page, rights, sources.now())
     found = await sources.query_cached(("heard", rights.client, rights.institution), question)
-    return ViewResult("heard.html", {"page": found, "most": TRADES_MAX})
+    return ViewResult("third_party.html", {"page": found, "most": TRADES_MAX})
 
 
 def build_third_party_page(

@@ -95,7 +95,7 @@ async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> 
 
     page = await sources.ask(build)
     if page is None:
-        return ViewResult("no_list.html", status=HTTPStatus.NOT_FOUND)
+        return ViewResult("upload_expired.html", status=HTTPStatus.NOT_FOUND)
     sent = call.query.get("sent", "")
     return page.show(name=name, sent=sent if sent in _RESULTS else "", shows_all="layout" in call.query)
 

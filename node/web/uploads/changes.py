@@ -34,7 +34,7 @@ from node.web.uploads.unread import AMEND, CANCEL, SKIP
 
 
 class Outcome(StrEnum):
-    """What sending does with a trade."""
+    """The effect of sending an upload on one of its trades."""
 
     ERROR = "error"
     UNDECIDED = "undecided"  # it would change an earlier trade, and the person has not confirmed that

@@ -37,7 +37,7 @@ _UNSTATED_CHARGES_MAX: Final = Decimal("0.05")  # of the gross amount
 
 
 class RowBasis(NamedTuple):
-    """What a row's amounts follow from. quantity: the row's. terms: the trade's values by meaning."""
+    """The basis of a row's amounts. quantity: the row's. terms: the trade's values by meaning."""
 
     quantity: Decimal
     terms: Mapping[str, Any]

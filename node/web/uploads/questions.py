@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 
 class Scope(StrEnum):
-    """What an answer applies to."""
+    """The reach of an answer."""
 
     COLUMN = "column"  # saved with the layout
     LAYOUT = "layout"  # saved with the layout

@@ -241,7 +241,7 @@ EXPORT = (
     "Order ID,Block ID,Alloc ID,Status,PM,Trader,Order Date,Trade Date,Settle Date,Side,Ticker,ISIN,SEDOL,"
     "Security Name,Order Qty,Filled Qty,Leaves Qty,Alloc Qty,Limit Price,Arrival Price,Avg Price,Ccy,FX Rate,"
     "Account,Exec Broker,Comm Rate (bps),Commission,Tax,Gross Amount,Net Amount\n"
-    "9{n},BL{n},AL{n},Filled,Sato,Kim,11/19/2026,11/20/2026,11/25/2026,Sell,7203,JP3633400001,6900643,"
+    "9{n},BL{n},AL{n},Filled,Sato,Kim,11/09/2026,11/1{n}/2026,11/25/2026,Sell,7203,JP3633400001,6900643,"
     "TOYOTA,5000,1000,4000,1000,2860,2857,2800.5,JPY,1,F1,Broker,10,2800,280,2800500,2797420\n"
 )
 
