@@ -7,7 +7,7 @@ from typing import Any
 from fix_peers import Inbox, deliver, free_port, report, running, session, value
 
 
-class QuickfixClient:
+class Client:
     """A quickfix initiator that connects to the link under test."""
 
     def __init__(self, folder: Path) -> None:
@@ -23,7 +23,7 @@ class QuickfixClient:
         self._inbox = Inbox()
         self._stack = AsyncExitStack()
 
-    async def __aenter__(self) -> "QuickfixClient":
+    async def __aenter__(self) -> "Client":
         engine = running([self._session], self._folder / "engine", self._inbox)
         self._engine = await self._stack.enter_async_context(engine)
         return self

@@ -29,7 +29,7 @@ class RejectedMessage(OutputModel):
     answered: bool = True
 
 
-# The same bytes may come in several files: the id of a refusal names the arrival (see inbound/processing.py).
+# The same bytes may come in several files: the id of a refusal names the arrival (see inbound/processor.py).
 # What the ledger has refused has no such id, and came once.
 _REFUSED = """
     SELECT refused.at, refused.client, refused.reference, COALESCE(raw.origin, ''), text, problems, source

@@ -373,4 +373,4 @@ if (one("state")) {
   one("keys-on").addEventListener("change", (event) => localStorage.setItem("keys", event.target.checked ? "on" : "off"));
 }
 
-document.querySelector("form[data-sends-itself]")?.requestSubmit(); // a one-time address: see signing_in.py
+document.querySelector("form[data-sends-itself]")?.requestSubmit(); // a one-time address: see sign_in_view.py

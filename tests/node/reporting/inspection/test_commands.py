@@ -85,7 +85,7 @@ def test_no_part_of_a_node_leaves_its_memory_on_the_disk(node: Daemon):
     """The daemon and its nats-server, which hold keys and messages."""
     daemon = psutil.Process(node.process.pid)
     children = daemon.children(recursive=True)
-    parts = [daemon, *(child for child in children if "warm.py" not in str(child.cmdline()))]  # tests' own
+    parts = [daemon, *(child for child in children if "fork_server" not in str(child.cmdline()))]
     assert len(parts) > 1
     assert {part.rlimit(psutil.RLIMIT_CORE) for part in parts} == {(0, 0)}
 
