@@ -1,6 +1,7 @@
 """The stored form of an upload: a header with the previewed messages and the user's answers, then the file.
 
-Older releases stored a mapping in place of the messages; such an upload is still read with it.
+Older releases stored a mapping in place of the messages; such an upload is still read with it. Its
+constants are the defaults of rules at "@nowhere", a place that no file has.
 """
 
 import hashlib

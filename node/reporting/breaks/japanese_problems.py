@@ -12,7 +12,6 @@ _DAYS: Final = frozenset(("trade_date", "settlement_date"))
 _NUMBERS: Final = frozenset(
     ("quantity", "price", "gross", "commission", "consumption_tax", "charge", "accrued", "net")
 )
-_OF_FILES: Final = frozenset(("file_undecodable", "file_structure", "row_structure"))
 _POWER: Final = re.compile(r"\d[Ee][+-]?\d+$")  # as spreadsheets shorten long numbers
 
 
@@ -23,8 +22,6 @@ def translate_problem(problem: Problem) -> str:
 
 def _fault_of(problem: Problem) -> str:
     """Name the fault of a problem without a code: its rule, or a more exact name."""
-    if problem.field in NO_FIELDS and (name := f"{problem.field}_{problem.rule}") in _OF_FILES:
-        return name
     if problem.rule is Rule.MALFORMED:
         return _malformed(problem)
     if path_segments(problem) & {"net"} and problem.rule is Rule.SUM:

@@ -160,7 +160,8 @@ def describe(say: Translator, finding: Finding | Problem) -> str:
     """Return the text of a finding or a problem in the reader's language."""
     problem = finding if isinstance(finding, Problem) else finding.problem
     if problem is not None:
-        return translate_problem(problem) if say.language == "ja" else problem.text
+        of_file = say.texts.get(f"problem_{problem.field}_{problem.rule}")  # advice that fits spreadsheets
+        return (of_file or translate_problem(problem)) if say.language == "ja" else problem.text
     assert isinstance(finding, Finding)
     values = {name: _number(one) if isinstance(one, Decimal) else one for name, one in finding.values.items()}
     if "meaning" in values:

@@ -40,7 +40,7 @@ class Node:
         """The same origin again is not stored twice."""
         self.arrivals.setdefault(arrival.origin, arrival)
 
-    async def refused_unread(self, oversized: OversizedInput) -> None:
+    async def reject_oversized(self, oversized: OversizedInput) -> None:
         """It would be answered."""
         self.oversized.append(oversized)
 

@@ -61,7 +61,7 @@ class Scene:
 @pytest.fixture
 async def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
     """The guard at work, in haste."""
-    for name in ("TICK", "LOOK", "ILL", "STALL", "GROUP"):
+    for name in ("TICK", "POLL", "ILL", "STALL", "GROUP"):
         monkeypatch.setattr(guarding, f"{name}_SECONDS", 0.02)
     server = NatsServerSettings("sp1", tmp_path / "nats", 1, 2, 3, "test", "x" * 16, ("127.0.0.1:9",))
     settings = WatchdogSettings("LEDGER", 3, lambda: made.members, tmp_path, NEVER_LOW)

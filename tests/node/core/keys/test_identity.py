@@ -51,7 +51,7 @@ def test_an_identity_loads_as_it_was_made(tmp_path: Path, protection: bytes | No
     assert loaded.lei == made.lei == LEI
     assert loaded.public_text == made.public_text
     parse_signing_key(loaded.public_text)
-    assert repr(loaded) == f"Identity(lei={LEI!r})"
+    assert repr(loaded) == f"InstitutionIdentity(lei={LEI!r})"
 
 
 @pytest.mark.parametrize("protection", [None, b"correct horse"])
