@@ -117,7 +117,7 @@ def test_whenever_it_is_interrupted_doing_it_again_completes_it(
         return step_of
 
     with monkeypatch.context() as patch:
-        for name in ("salvage", "save_setting", "close_store", "sync"):
+        for name in ("salvage", "save_setting", "close_store", "sync_folder"):
             patch.setattr(restoring, name, dying(getattr(restoring, name)))
         for name in ("replace", "mkdir"):
             patch.setattr(Path, name, dying(getattr(Path, name)))
