@@ -2109,7 +2109,7 @@ class Client(Caller):
         return found
 
     def write_note(self, name: str, body: WrittenNote, *, idempotency_key: str | None = None) -> TradeNotes:
-        """Write a note to both sides of a trade, take it in hand, hand it back, or remind the other side.
+        """Add a note to a trade for both sides, assign or release the trade, or remind the counterparty.
 
         name: A reference of the trade, or its id.
         idempotency_key: A submission that is sent again with the same key is processed only once.

@@ -52,6 +52,8 @@ def retry(
     they return if the error does. The node must run, except for --list. Exit code 1: something is still set
     aside.
     """
+    if only_list and dismiss:
+        raise typer.BadParameter("--list changes nothing, so it cannot be combined with --dismiss")
     if only_list:
         _print_list(folder, as_json=as_json)
     order = OperatorCommand(word=DISMISS, reference=dismiss) if dismiss else OperatorCommand(word=RETRY)

@@ -136,7 +136,7 @@ OPERATIONS = (
         "write_note",
         "post",
         "/v1/trades/{name}/notes",
-        "Write a note to both sides of a trade, take it in hand, hand it back, or remind the other side.",
+        "Add a note to a trade for both sides, assign or release the trade, or remind the counterparty.",
         {202: TradeNotes},
         named="A reference of the trade, or its id.",
         takes=WrittenNote,

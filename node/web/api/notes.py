@@ -80,8 +80,8 @@ async def write_note(
     if told is not ActionStatus.DONE:
         raise http_error(
             409,
-            "nothing was said: a note needs a text, and only an open trade is taken, handed back by the side "
-            "that has it, or reminded of",
+            "nothing was added: a note needs a text, assignments and reminders need an open trade, and only "
+            "the assigned side can release it",
         )
     return await questions.ask(lambda view: load_trade_notes(view, rights, spoken.trade))
 
