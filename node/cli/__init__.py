@@ -55,7 +55,7 @@ def put_together(names: Sequence[str] = COMMANDS) -> typer.Typer:
         pretty_exceptions_enable=False,
         rich_markup_mode=None,
     )
-    commands.callback()(_first)  # else one command alone would be run without being named
+    commands.callback()(_first)  # otherwise Typer runs a lone command without its name
     for name in COMMANDS:
         command = load_command(name) if name in names else _unread
         if isinstance(command, typer.Typer):
@@ -74,7 +74,7 @@ def _unread() -> None:
 def _first(
     *,
     version: Annotated[
-        bool, typer.Option("--version", help="Print the release, and end.", callback=_tell, is_eager=True)
+        bool, typer.Option("--version", help="Print the version and exit.", callback=_tell, is_eager=True)
     ] = False,
 ) -> None:
     """Declare the options that precede any command."""
@@ -105,8 +105,8 @@ def build_cli_for(arguments: Sequence[str]) -> typer.Typer:
 def app(arguments: Sequence[str] | None = None, commands: typer.Typer | None = None) -> None:
     """Run the command in `arguments`, by default those of the process, and exit with its code."""
     arguments = sys.argv[1:] if arguments is None else arguments
-    if isinstance(sys.stdout, TextIOWrapper):  # a terminal's character set may lack those of names
-        with suppress(OSError):  # some pipes count as files with a place, and have none
+    if isinstance(sys.stdout, TextIOWrapper):  # the terminal may not encode every name
+        with suppress(OSError):  # some pipes wrongly claim to be seekable
             sys.stdout.reconfigure(errors="backslashreplace")
     try:
         (commands or build_cli_for(arguments))(arguments)

@@ -16,7 +16,7 @@ from node.operations.monitoring.receivers import NoticeDeliveryError, Send, buil
 
 alarm = typer.Typer(
     name="alarm",
-    help="Check that people hear of a node's alarms.",
+    help="Test the delivery of a node's alarms.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -32,14 +32,14 @@ class AlarmTestResult(OutputModel):
 
 @alarm.callback()
 def _group() -> None:
-    """Keep `test` a command of its own, though it is the only one."""
+    """Keep `test` a subcommand, although it is the only one."""
 
 
 @alarm.command("test")
 def send_test_alarm(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
-    """Send a test notice to the webhook and the mail addresses of node.toml, and say what they answered.
+    """Send a test alarm to the webhook and mail addresses in node.toml, and print the responses.
 
-    It works with and without a running node. Exit code 1: at least one of them has not accepted it.
+    The node need not be running. Exit code 1: at least one of them did not accept it.
     """
     settings = load_without_clients(folder / NODE_FILE)
     network = settings.network_file

@@ -18,7 +18,7 @@ def assemble(
         Path,
         typer.Argument(
             metavar="PLAN",
-            help="The plan of the network, without keys, such as conf/plan.toml.",
+            help="The network plan, without keys, such as conf/plan.toml.",
             show_default=False,
         ),
     ],
@@ -31,10 +31,10 @@ def assemble(
         NETWORK_FILE
     ),
 ) -> None:
-    """Make the network file from a plan and the founders' cards, and print the network's id.
+    """Build the network file from a plan and the founders' cards, and print the network's id.
 
-    Every founder runs this command alone, with the same plan and the same cards in any order. Compare the id
-    with the other founders over another channel: equal ids mean equal files. Then run `yakujo sign`.
+    Each founder runs this command independently, with the same plan and the same cards in any order. Compare
+    the id with the other founders over another channel: equal ids mean equal files. Then run `yakujo sign`.
     """
     if output.exists():
         raise SetupError(f"{output} exists and is not overwritten: name another file with --output")

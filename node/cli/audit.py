@@ -56,18 +56,18 @@ def audit(
     keys: Keys = None,
     passphrase_file: PassphraseFile = None,
     without_keys: Annotated[
-        bool, typer.Option("--without-keys", help="Check only what is public. Matching is not repeated.")
+        bool, typer.Option("--without-keys", help="Check only public data, without replaying the matching.")
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Check a whole archive: apply every ledger block again and compare every result.
+    """Audit a whole archive: replay every ledger block and compare every result.
 
     The audit checks the signature, number and order of all blocks, why some were skipped, the tree, the
     checkpoints and the governance acts. With keys it also checks every submission, decision, outcome and
-    attestation, and the state of the matching. It works next to a running node. It also works without one:
-    FOLDER then holds network.toml and a copy of a node's yakujo.db. It needs as much room in the temporary
-    directory as the store takes. The output names what could not be checked. Exit code 0: everything is
-    right. 1: something is wrong. 2: the audit could not be done.
+    attestation, and the matching state. It can run beside a running node, or without a node if FOLDER holds
+    network.toml and a copy of a node's yakujo.db. It needs temporary disk space equal to the store's size.
+    The output names what could not be checked. Exit code 0: no errors. 1: errors were found. 2: the audit
+    could not run.
     """
     if without_keys and keys is not None:
         raise SettingsError("--keys and --without-keys cannot be used together")
@@ -80,7 +80,7 @@ def audit(
         reads = load_own_keys(settings, is_own=archive is None)
     else:
         reads = no_keys()
-    # What a replay logs, the node has logged when it was new.
+    # The node already logged these events when they happened.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     with progress_bar(shown=sys.stderr.isatty()) as watcher:
         found = asyncio.run(audited(path, network, reads, watcher))

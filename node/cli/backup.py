@@ -45,20 +45,20 @@ from node.reporting.inspection.failed_backups import record_backup_failure
 
 backup = typer.Typer(
     name="backup",
-    help="Back up a running node, encrypted for one reader, and bring it back.",
+    help="Back up a running node, encrypted for one reader, and restore it.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
 
 Target = Annotated[
-    Path, typer.Argument(metavar="DIRECTORY", help="The directory with the backups.", show_default=False)
+    Path, typer.Argument(metavar="DIRECTORY", help="The backup directory.", show_default=False)
 ]
 ReaderKey = Annotated[
     Path,
     typer.Option(
         "--key",
         metavar="READER",
-        help="The reader's folder, made by `yakujo keys reader`, for whom the backups are encrypted.",
+        help="The folder of the reader for whom the backups are encrypted, from `yakujo keys reader`.",
         show_default=False,
     ),
 ]
@@ -97,23 +97,24 @@ def take_backup_command(
         Path | None,
         typer.Option(
             metavar="CARD",
-            help="For the first backup in a directory: the reader.toml of whoever can restore from it.",
+            help="For a directory's first backup: the reader.toml of the reader who can restore it.",
             show_default=False,
         ),
     ] = None,
     keep: Annotated[
-        int | None, typer.Option(min=1, help="Delete all backups but the latest ones.", show_default=False)
+        int | None, typer.Option(min=1, help="Keep only this many of the latest backups.", show_default=False)
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Take a backup of a node, whether it runs or not.
+    """Back up a node, whether or not it is running.
 
-    It holds the settings, clients' files, keys and store of one moment. The directory grows by what is new
-    since the last backup. Nobody but the reader can restore from it, so keep that key off this machine.
+    A backup is a consistent snapshot of the settings, client files, keys and store. Only changes since the
+    last backup are added to the directory. Only the reader's key can restore it, so keep that key off this
+    machine.
     """
     card = load_grantee_keys(reader).lasting if reader is not None else None
     settings = load_node_settings(folder)
-    # as a timer takes them
+    # --keep marks a scheduled backup
     noted = record_backup_failure(settings.data_folder) if keep is not None else nullcontext()
     with noted, progress_bar(shown=sys.stderr.isatty(), what="bytes") as progress:
         taken = take_backup(settings, folder.absolute(), target, card, keep=keep, progress=progress)
@@ -133,7 +134,7 @@ def take_backup_command(
 def list_all(
     target: Target, *, key: ReaderKey, passphrase_file: PassphraseFile = None, as_json: AsJson = False
 ) -> None:
-    """List the backups in a directory, the oldest first."""
+    """List the backups in a directory, oldest first."""
     vault = _opened(target, key, passphrase_file)
     lists = [(name, read_manifest(vault, name)) for name in vault.list_backups()]
     found = [
@@ -162,15 +163,20 @@ def restore(
     key: ReaderKey,
     name: Annotated[
         str | None,
-        typer.Option("--backup", metavar="NAME", help="By default the newest.", show_default=False),
+        typer.Option(
+            "--backup",
+            metavar="NAME",
+            help="The backup to restore. By default the newest.",
+            show_default=False,
+        ),
     ] = None,
     passphrase_file: PassphraseFile = None,
     as_json: AsJson = False,
 ) -> None:
-    """Restore a node into a new folder, and check its ledger before anybody uses it.
+    """Restore a node into a new folder, and check its ledger before use.
 
     The check recomputes the tree over all entries and compares it with what the members have signed. Exit
-    code 1: something is wrong with the ledger; use another backup.
+    code 1: the ledger is invalid; use another backup.
     """
     vault = _opened(target, key, passphrase_file)
     with progress_bar(shown=sys.stderr.isatty(), what="files") as progress:

@@ -37,8 +37,8 @@ class BenchSubject(StrEnum):
 Measured = Annotated[
     BenchSubject,
     typer.Argument(
-        metavar="WHAT",  # with all its values, a longer name would not fit into a window
-        help="The whole node, or only its ledger, matching, diagnosis, API, page, processes, or reading.",
+        metavar="WHAT",  # a longer name and its choices would overflow the terminal
+        help="The whole node, or only its ledger, matching, diagnosis, API, page, processes or parsing.",
     ),
 ]
 Messages = Annotated[
@@ -46,7 +46,7 @@ Messages = Annotated[
     typer.Option(
         min=2,
         max=100_000,
-        help="Messages in one run of the node, half of them from the broker. 500 by default.",
+        help="Messages per node run, half of them from the broker. 500 by default.",
     ),
 ]
 Pairs = Annotated[
@@ -54,32 +54,30 @@ Pairs = Annotated[
     typer.Option(
         min=1,
         max=1_000_000,
-        help="For the diagnosis: random pairs of sides that differ. 10,000 by default.",
+        help="For diagnosis: the number of random mismatched pairs. 10,000 by default.",
     ),
 ]
 Seed = Annotated[
     int | None,
-    typer.Option(
-        help="For the diagnosis and a soak: an equal seed gives equal pairs and trades. 1 by default."
-    ),
+    typer.Option(help="For diagnosis and soak: the random seed for pairs and trades. 1 by default."),
 ]
 Runs = Annotated[
     int,
     typer.Option(
         min=1,
         max=100,
-        help="How many runs, but for matching, diagnosis and a soak. The report shows the median.",
+        help="The number of runs, except for matching, diagnosis and soak. The median is reported.",
     ),
 ]
 Members = Annotated[
     int | None,
-    typer.Option(help="Nodes of the network, 1 or 3, all on this machine. 1 by default, 3 for the ledger."),
+    typer.Option(help="The number of nodes, 1 or 3, all on this machine. 1 by default, 3 for the ledger."),
 ]
 Directory = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
-        help="The folder for files during the run: its disk is measured. By default the temporary directory.",
+        help="The working folder, whose disk is measured. By default the temporary directory.",
         show_default=False,
     ),
 ]
@@ -87,8 +85,8 @@ Schemas = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
-        help="For SWIFT: the folder with the schemas of iso20022.org, such as setr.027.001.05.xsd. By "
-        "default lxml validates by a schema with the same rules.",
+        help="For swift: the folder of iso20022.org schemas, such as setr.027.001.05.xsd. By default lxml "
+        "validates against an equivalent schema.",
         show_default=False,
     ),
 ]
@@ -97,21 +95,21 @@ Minutes = Annotated[
     typer.Option(
         min=0.1,
         max=100_000,
-        help="For a soak: how long, after the warm-up. 60 by default.",
+        help="For soak: the duration after the warm-up. 60 by default.",
         show_default=False,
     ),
 ]
 Trades = Annotated[
     float | None,
     typer.Option(
-        min=0.01, max=100, help="For a soak: block trades per second. 0.5 by default.", show_default=False
+        min=0.01, max=100, help="For soak: block trades per second. 0.5 by default.", show_default=False
     ),
 ]
 Table = Annotated[
     Path | None,
     typer.Option(
         metavar="FILE",
-        help="For a soak: this CSV file gets a row each minute. By default yakujo-soak.csv.",
+        help="For soak: the CSV file that gets a row per minute. By default yakujo-soak.csv.",
         show_default=False,
     ),
 ]
@@ -120,23 +118,20 @@ Older = Annotated[
     typer.Option(
         min=0,
         max=10_000_000,
-        help="For the page: trades of earlier days in the store. 100,000 by default. For a node: messages in "
-        "the store. It takes turns with a node whose store is empty.",
+        help="For page: stored trades of earlier days, 100,000 by default. For node: stored messages; the "
+        "node is compared with one whose store is empty.",
         show_default=False,
     ),
 ]
 Funds = Annotated[
     int | None,
-    typer.Option(
-        min=1, max=1_000, help="For a node: funds of each message. 10 by default.", show_default=False
-    ),
+    typer.Option(min=1, max=1_000, help="For node: funds per message. 10 by default.", show_default=False),
 ]
 Beside = Annotated[
     Path | None,
     typer.Option(
         metavar="DIRECTORY",
-        help="For a node: another release, as a checkout or an environment. Its node and one of this release "
-        "take turns.",
+        help="For node: another release to compare with, as a checkout or an environment.",
         show_default=False,
     ),
 ]
@@ -145,14 +140,13 @@ Processes = Annotated[
     typer.Option(
         min=1,
         max=64,
-        help="For a node: it has so many, and takes turns with a node that has one, of this release or of "
-        "--beside. For processes: the most that are tried, 4 by default. For the page: the node has so "
-        "many, 1 by default.",
+        help="The number of processes. For node: compared with a single-process node of this release or of "
+        "--beside. For processes: the maximum, 4 by default. For page: 1 by default.",
         show_default=False,
     ),
 ]
 Quick = Annotated[
-    bool, typer.Option("--quick", help="Use only a few messages, blocks or pairs, to see that it works.")
+    bool, typer.Option("--quick", help="Run a smoke test with only a few messages, blocks or pairs.")
 ]
 
 
@@ -176,25 +170,26 @@ def bench(
     quick: Quick = False,
     as_json: AsJson = False,
 ) -> None:
-    """Measure a node from the raw FIX message to the native result, or one part of it alone.
+    """Benchmark a node from raw FIX message to native result, or one of its components.
 
-    The parts are the ledger, the matching, the diagnosis and the reading of messages. For a node and for the
-    ledger the same run also measures the limits of this machine: plain NATS publishing of the same bytes, and
-    for a node plain QuickFIX parsing and plain SQLite commits. That takes less than a minute. With --beside,
-    two releases take turns, so that they can be compared while other programs run. The matching is measured
-    with 1,000 to 1,000,000 open funds, next to plain JSON parsing of the same bytes. That takes some minutes
-    and some gigabytes. For the diagnosis the report says how many planted conventions it finds, and how many
-    errors it wrongly takes for a convention. That takes some minutes too. FIX messages are read by Yakujo and
-    by QuickFIX in turns, for some seconds. With "swift", Yakujo reads ISO 20022 and SWIFT MT messages, and
-    lxml the ISO 20022 messages. With "files", it reads CSV files of 10,000 to 1,000,000 rows, for a quarter
-    of an hour. With "api", one client asks a node alone and beside another client that has statistics counted
-    all the time, for some minutes. With "page", a node works with and without a page that somebody has open.
-    The page is then asked beside many older trades. With "processes", nodes with 1, 2, 3 and 4 processes take
-    turns, for some minutes.
+    "node" and "ledger" also measure this machine's baseline: plain NATS publishing of the same bytes and, for
+    a node, plain QuickFIX parsing and SQLite commits (under a minute). With --beside, two releases alternate,
+    so that they can be compared on a busy machine.
+
+    "matching" runs with 1,000 to 1,000,000 open funds, against plain JSON parsing of the same bytes (a few
+    minutes and gigabytes). "diagnosis" reports how many planted conventions are found, and how many errors
+    are mistaken for one (a few minutes).
+
+    FIX parsing is compared with QuickFIX (a few seconds). "swift" parses ISO 20022 and SWIFT MT messages, and
+    compares ISO 20022 with lxml. "files" parses CSV files of 10,000 to 1,000,000 rows (15 minutes).
+
+    "api" measures one client, alone and while another keeps requesting statistics (a few minutes). "page"
+    measures a node with and without an open web page, then the page with many older trades stored.
+    "processes" compares nodes with 1, 2, 3 and 4 processes (a few minutes).
 
     With "soak", three nodes and clients of every kind trade for an hour, after a warm-up of seven minutes.
     Each minute it prints latency, processor time, memory, open files and disk. At the end it compares the
-    first ten minutes with the last ten. Exit code 1: they are not alike, or an answer was missing or wrong.
+    first ten minutes with the last ten. Exit code 1: they differ, or an answer was missing or wrong.
     """
     asked: dict[str, Any] = {"messages": messages, "pairs": pairs, "seed": seed, "members": members}
     asked |= {"directory": directory, "schemas": schemas, "minutes": minutes, "trades": trades}
@@ -205,7 +200,7 @@ def bench(
     _measure(subject, runs, named | {"quick": quick}, as_json=as_json)
 
 
-_IN_TURNS: Final = {"beside", "older", "processes"}  # have two nodes take turns
+_IN_TURNS: Final = {"beside", "older", "processes"}  # these compare two nodes
 _FIELDS: Final = {"directory": "folder", "trades": "trades_per_second"}
 _NETWORK: Final = "a node and its ledger: for other subjects no network is started, or always the same"
 _WHOLE: Final = {BenchSubject.NODE, BenchSubject.PROCESSES}
@@ -240,7 +235,7 @@ _TAKEN_BY: Final[dict[str, tuple[set[BenchSubject], str]]] = {
 
 
 def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
-    """Raise SettingsError where an option does not fit what is measured."""
+    """Raise SettingsError if an option does not apply to the benchmark's subject."""
     if given.get("members", MEMBERS[0]) not in MEMBERS:
         raise SettingsError("--members is 1 or 3")
     for name in given:
@@ -256,7 +251,7 @@ def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
 def _measure(subject: BenchSubject, runs: int, asked: dict[str, Any], *, as_json: bool) -> None:
     from node.trials import bench as measurement  # noqa: PLC0415 - what it imports takes a while and serves it alone
 
-    configure_logging(level=LogLevel.WARNING)  # to standard error: the report alone is printed
+    configure_logging(level=LogLevel.WARNING)  # to stderr: stdout is for the report only
     kinds: dict[BenchSubject, tuple[type[BaseModel], Callable[..., Any], dict[str, Any]]] = {
         BenchSubject.NODE: (measurement.BenchOptions, measurement.run_bench, {"runs": runs}),
         BenchSubject.LEDGER: (measurement.LedgerOptions, measurement.run_ledger_bench, {"rounds": runs}),

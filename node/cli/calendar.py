@@ -9,7 +9,7 @@ from node.core.rules.calendar_draft import draft_calendar, format_calendar
 
 calendar = typer.Typer(
     name="calendar",
-    help="Draft a market's business days, for people to review and members to agree on.",
+    help="Draft a market's business days for members to review and approve.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -17,7 +17,7 @@ calendar = typer.Typer(
 
 @calendar.callback()
 def _group() -> None:
-    """Keep `make` a command of its own, though it is the only one."""
+    """Keep `make` a subcommand, although it is the only one."""
 
 
 @calendar.command()

@@ -25,13 +25,15 @@ def cancelled(
     person: Annotated[
         str,
         typer.Option(
-            metavar="NAME", help="The full name of who has heard it from the custodian.", show_default=False
+            metavar="NAME",
+            help="The full name of the person who received the custodian's confirmation.",
+            show_default=False,
         ),
     ],
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Record that a custodian has cancelled an instruction, if it does not answer the cancellation itself.
+    """Record that a custodian has cancelled an instruction without answering the cancellation message.
 
     The institution's other SPs are informed too. The replacement instruction is then sent.
     """

@@ -24,8 +24,8 @@ COLOURS = {CheckSeverity.OK: "green", CheckSeverity.WARNING: "yellow", CheckSeve
 def check(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Check a node before it starts: settings, network, keys, mappings, ports, folders, nats-server.
 
-    The check changes nothing and can run next to a running node: it then says what `yakujo reload` would do.
-    Exit code 1: there is at least one error.
+    The check changes nothing and can run next to a running node: it then reports what `yakujo reload` would
+    do. Exit code 1: there is at least one error.
     """
     found: list[PreflightCheck] = [*_checks(folder), *_on_reload(folder)]
     if as_json:

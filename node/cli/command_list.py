@@ -12,75 +12,75 @@ from typer.core import TyperGroup
 from typing_extensions import override
 
 LISTED = {
-    "Set up a node and run it": {
-        "init": "Make a node's folder: a trial, or a member's keys",
+    "Set up and run a node": {
+        "init": "Create a node's folder for a trial or a member",
         "check": "Check settings, keys, mappings and ports",
         "run": "Run the node until SIGTERM or Ctrl-C",
-        "install": "Make the node a service of systemd",
+        "install": "Install the node as a systemd service",
         "reload": "Apply changed settings without a restart",
     },
-    "Look at a node and its trades": {
+    "Inspect a node and its trades": {
         "status": "Show the node's health, and what needs your attention",
-        "today": "Say what is open, why, and who must act",
+        "today": "Show open trades, their breaks, and who must act",
         "why": "Explain one open trade in a few lines",
-        "trades": "List the trades, the latest first",
-        "trace": "Show the status of one trade, the reasons and its history",
+        "trades": "List trades, latest first",
+        "trace": "Show one trade's status, reasons and history",
         "refused": "List rejected messages, and what clients received",
         "stats": "Count trades: on time, late, still open, corrected",
-        "alarm": "Send a test notice to everybody who is told of alarms",
+        "alarm": "Send a test alarm to all recipients",
     },
-    "Connect clients and look after them": {
-        "page": "Let people open the node's page in a browser",
-        "practise": "Answer a client in a trial, each trade otherwise",
+    "Connect and support clients": {
+        "page": "Manage the users of the node's web page",
+        "practise": "Act as a client's counterparty in a trial network",
         "map": "Write the mapping for a client's files",
-        "fix": "Manage FIX sessions, and set up clients that use FIX",
+        "fix": "Manage FIX sessions and onboard FIX clients",
         "replay": "Check a client's past messages; nothing is sent",
-        "resend": "Deliver answers to a client again",
-        "cancelled": "Say that a custodian has cancelled, by telephone",
-        "instructing": "Say that an institution no longer instructs custodians",
-        "shadow": "Try a node beside the system that it is to replace",
+        "resend": "Resend answers to a client",
+        "cancelled": "Record a cancellation that a custodian gave by phone",
+        "instructing": "Stop or resume instructions to custodians",
+        "shadow": "Compare a node with the system that it will replace",
     },
     "Found a network": {
-        "identity": "Make an institution's identity, with which it signs",
-        "delegate": "Let an SP act for an institution",
-        "assemble": "Make the network file from the founders' cards",
+        "identity": "Create an institution's identity (its signing key)",
+        "delegate": "Authorize an SP to act for an institution",
+        "assemble": "Build the network file from the founders' cards",
         "sign": "Sign the network file as a founder",
     },
-    "Decide with other members and institutions": {
-        "members": "List the members, who acts for whom, and open votes",
-        "decisions": "List proposals, and who voted for them",
+    "Govern the network": {
+        "members": "List members, delegations and open votes",
+        "decisions": "List proposals and their votes",
         "propose": "Propose rules, master data, a correction and more",
         "approve": "Approve a pending proposal",
         "withdraw": "Withdraw a vote from a pending proposal",
-        "document": "Show what two institutions agree on",
-        "rules": "Show, check, compare and try rules of two institutions",
+        "document": "Show a document agreed between two institutions",
+        "rules": "Show, check, compare and try matching rules",
         "calendar": "Draft a market's business days",
         "admit": "Vote to admit an SP as a member",
         "remove": "Vote to remove a member",
-        "relocate": "Move a former member's copy of the ledger",
+        "relocate": "Move a former member's ledger replica",
         "replace-key": "Vote to replace a member's signing key",
         "submit": "Put an institution's signed statement on the ledger",
-        "revoke": "Write the statement that an SP no longer acts for it",
-        "replace-identity": "Write the statement that another identity signs",
+        "revoke": "Write a statement that revokes an SP's delegation",
+        "replace-identity": "Write a statement that replaces an identity",
     },
     "Keys, proofs and audits": {
-        "keys": "Manage a node's keys, and who can read which messages",
+        "keys": "Manage a node's keys and read access to messages",
         "prove": "Export a proof that an entry is on the ledger",
-        "verify": "Check such a proof without a node or a network",
-        "audit": "Check a whole archive: apply it again and compare",
+        "verify": "Verify a proof offline",
+        "audit": "Replay a whole archive and verify every result",
     },
-    "Keep and repair a node's data": {
-        "backup": "Back up a running node, and bring it back",
+    "Back up and repair a node's data": {
+        "backup": "Back up a running node, or restore a backup",
         "retry": "Retry work that an internal error has set aside",
-        "scrub": "Read the whole archive again and check it",
+        "scrub": "Check the whole archive for corruption",
         "restore": "Replace a damaged or lost store with a new one",
         "rebuild": "Rebuild the ledger's stream after most servers lost it",
         "downgrade": "Convert the store for an earlier release",
     },
-    "Demonstrate and measure": {
+    "Demos and benchmarks": {
         "demo": "Confirm a day's trades through three SPs on this machine",
-        "drill": "Cause a fault, and check that the promises for it hold",
-        "bench": "Measure a node from raw message to native result",
+        "drill": "Inject a fault and check that the guarantees hold",
+        "bench": "Benchmark a node from raw message to native result",
     },
 }
 """The help's headings with their commands. Each command fits one line of 80 columns."""
@@ -88,7 +88,7 @@ LISTED = {
 COMMANDS = tuple(name for group in LISTED.values() for name in group)
 
 
-_EXAMPLE = datetime(2026, 11, 20, 15, 50)  # noqa: DTZ001 - as somebody types it
+_EXAMPLE = datetime(2026, 11, 20, 15, 50)  # noqa: DTZ001 - naive, like user input
 _FORMS = re.compile(r"does not match the formats (.+)\.$")
 
 
@@ -114,7 +114,7 @@ class RootCommandGroup(TyperGroup):
             error.message = _in_words(error.message)
             raise
 
-    def format_commands(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - typer gives it
+    def format_commands(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002 - required by Typer
         """List the commands under their headings."""
         width = max(map(len, COMMANDS))
         for heading, group in LISTED.items():

@@ -42,7 +42,7 @@ Named = Annotated[
     str,
     typer.Argument(
         metavar="ID",
-        help="The proposal's id, or its first digits, from `yakujo decisions`.",
+        help="The proposal's id or a prefix of it, from `yakujo decisions`.",
         show_default=False,
     ),
 ]
@@ -61,9 +61,9 @@ AsInstitution = Annotated[
 def decisions(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """List proposals and decisions: who voted, how many votes are needed, and when each takes effect.
 
-    It also shows which matching version (contract) judges which entries, what each member has installed, how
-    many members must vote for each kind of decision, the network's deadlines and its markets. It shows the
-    ledger as far as this node has applied it. `yakujo prove decision:ID` exports the proofs.
+    It also shows which matching version (contract) applies to which entries, what each member has installed,
+    how many members must vote for each kind of decision, the network's deadlines and its markets. It shows
+    the ledger as far as this node has applied it. `yakujo prove decision:ID` exports the proofs.
     """
     with open_reader(load_lenient_settings(folder)) as view:
         found = read_decisions(view)
@@ -108,7 +108,7 @@ def approve(
         number = _next_number(register, own)
         save_statement(countersign(own, proposal.act, view.network, number), output)
         return
-    act: GovernanceAct = proposal.act  # type: ignore[assignment] # the register holds acts of the union alone
+    act: GovernanceAct = proposal.act  # type: ignore[assignment] # the network state holds only these acts
     submit_and_exit(settings, act, 0 if no_wait else wait, as_json=as_json)
 
 
@@ -146,7 +146,7 @@ def print_decisions(found: DecisionReport, console: Console) -> None:
         said = ", ".join(f"{word.by} at {word.position}" for word in one.said) or "-"
         since = str(one.effective_from) if one.effective_from is not None else "-"
         rows.append((one.id[:SHORT_DIGITS], shorten_description(one.act), said, _state(one), since))
-    if rows:  # fingerprints stand whole, also in a narrow window: people compare them before they vote
+    if rows:  # never wrap fingerprints: users compare them before they vote
         print_wide_table(console, names, rows, words=len(names), again=1)
     for choice in found.contracts:
         contract = (

@@ -32,7 +32,7 @@ def delegate(
         str | None,
         typer.Option(
             metavar="NAME",
-            help="The name of a network that is being founded: sign the card for it.",
+            help="The name of a network being founded: sign the card for it.",
             show_default=False,
         ),
     ] = None,
@@ -56,11 +56,10 @@ def delegate(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Let an SP act for an institution: read its messages and send messages for it.
+    """Authorize an SP to read and send an institution's messages.
 
     Compare the card's fingerprint with the SP over another channel. With --founding the command signs the
-    card and writes it again, for `yakujo assemble`. With --network it writes a statement, for `yakujo
-    submit`.
+    card and rewrites it, for `yakujo assemble`. With --network it writes a statement, for `yakujo submit`.
     """
     own = load_identity(identity, read_secret(passphrase_file))
     last = until.date() if until else None
@@ -86,7 +85,7 @@ def revoke(
     """Write an institution's statement that an SP no longer acts for it.
 
     `yakujo submit` puts it on the ledger. From that entry on the SP cannot send messages for the institution
-    and gets no new keys to read with. It keeps what it could read before.
+    and gets no new keys for reading. It can still read what it could before.
     """
     own = load_identity(identity, read_secret(passphrase_file))
     save_statement(sign_revocation(own, validate_sp_name(sp), load_network(network), number), output)

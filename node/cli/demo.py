@@ -14,16 +14,18 @@ from node.core.base.exit_codes import FOUND
 def demo(
     *,
     blocks: Annotated[int, typer.Option(min=1, max=100_000, help="The number of block trades.")] = 200,
-    seed: Annotated[int, typer.Option(help="Another seed gives other trades and mistakes.")] = 1,
+    seed: Annotated[int, typer.Option(help="The random seed for trades and errors.")] = 1,
     keep: Annotated[
         Path | None,
         typer.Option(
-            metavar="FOLDER", help="Keep all files of nodes and clients in this folder.", show_default=False
+            metavar="FOLDER", help="Keep all node and client files in this folder.", show_default=False
         ),
     ] = None,
-    details: Annotated[bool, typer.Option("--details", help="Show all that happened, as tables.")] = False,
+    details: Annotated[
+        bool, typer.Option("--details", help="Show everything that happened, as tables.")
+    ] = False,
     stay: Annotated[
-        bool, typer.Option("--stay", help="Go on until Ctrl-C, with pages on which the firms see their day.")
+        bool, typer.Option("--stay", help="Keep running until Ctrl-C, and serve the firms' web pages.")
     ] = False,
     as_json: AsJson = False,
 ) -> None:

@@ -22,7 +22,7 @@ def document(
         str,
         typer.Argument(
             metavar="ID",
-            help="The proposal's id, or its first digits, from `yakujo decisions`.",
+            help="The proposal's id or a prefix of it, from `yakujo decisions`.",
             show_default=False,
         ),
     ],
@@ -38,7 +38,7 @@ def document(
         Path | None,
         typer.Option(
             metavar="FILE",
-            help="Write the document with its key to this file, to show a third party what was agreed on.",
+            help="Write the document and its key to this file, to prove the agreement to a third party.",
             show_default=False,
         ),
     ] = None,
@@ -46,7 +46,7 @@ def document(
     """Show the document that two institutions agree on: rules as TOML, or a correction as it was given.
 
     Only the nodes of the two institutions' SPs can read it. With --opening the file also holds the document's
-    key. Whoever has that file can compute the id that the ledger shows: SHA-256 over network, sides, kind,
+    key. Anyone with that file can compute the id that the ledger shows: SHA-256 over network, sides, kind,
     text and key.
     """
     with open_reader(load_node_settings(folder)) as view:

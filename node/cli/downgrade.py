@@ -5,11 +5,11 @@ from node.operations.recovery.downgrade import downgrade as downgraded
 
 
 def downgrade(folder: Folder = HERE) -> None:
-    """Convert the store for an earlier release, to go back to it.
+    """Convert the store for a rollback to an earlier release.
 
-    Stop the node first. The command keeps what is not on the ledger: clients' messages, submissions that wait
-    to be published, answers. It moves the store into a folder next to the new one. Then run `yakujo restore`
-    and `yakujo run` of the earlier release: it fetches the ledger from the other members.
+    Stop the node first. The command keeps the data that is not on the ledger: client messages, unpublished
+    submissions and answers. It moves the store into a folder next to the new one. Then run `yakujo restore`
+    and `yakujo run` with the earlier release, which fetches the ledger from the other members.
     """
     aside = downgraded(load_owner_settings(folder).data_folder)
     make_console().print(f"The store of this release is in {aside}.", soft_wrap=True)

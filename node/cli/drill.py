@@ -17,17 +17,15 @@ if TYPE_CHECKING:
 
 Keep = Annotated[
     Path | None,
-    typer.Option(metavar="FOLDER", help="Keep all files of the drill in this folder.", show_default=False),
+    typer.Option(metavar="FOLDER", help="Keep the drill's files in this folder.", show_default=False),
 ]
-Processes = Annotated[
-    int, typer.Option(min=1, max=64, help="How many processes each node has, as in node.toml.")
-]
+Processes = Annotated[int, typer.Option(min=1, max=64, help="Processes per node, as in node.toml.")]
 Program = Annotated[
     Path | None,
     typer.Option(
         "--from",
         metavar="FOLDER",
-        help="For upgrade: the folder of an earlier release, with which the nodes begin.",
+        help="For upgrade: the folder of the earlier release that the nodes start on.",
         show_default=False,
     ),
 ]
@@ -39,24 +37,24 @@ def drill(
     ] = None,
     *,
     listed: Annotated[bool, typer.Option("--list", help="List the drills and run none.")] = False,
-    seed: Annotated[int, typer.Option(help="Another seed gives other trades and hits other parts.")] = 1,
+    seed: Annotated[int, typer.Option(help="The seed for trades and fault targets.")] = 1,
     seconds: Annotated[
         float | None,
         typer.Option(min=1, max=3600, help="How long the fault or the trading lasts.", show_default=False),
     ] = None,
     count: Annotated[
         int | None,
-        typer.Option(min=1, max=10_000_000, help="How many of what --list says.", show_default=False),
+        typer.Option(min=1, max=10_000_000, help="The count described by --list.", show_default=False),
     ] = None,
     processes: Processes = 1,
     keep: Keep = None,
     program: Program = None,
     as_json: AsJson = False,
 ) -> None:
-    """Cause a fault on this machine and check that the promises for it hold.
+    """Inject a fault on this machine and check that the guarantees hold.
 
     Each drill sets up three SPs as the demo does, in a folder of its own, and touches nothing else. Exit code
-    1: a promise did not hold. 2: no drill ran.
+    1: a guarantee was violated. 2: no drill ran.
     """
     from node.trials import drill as stage  # noqa: PLC0415 - what it imports takes a while and serves it alone
 

@@ -37,7 +37,7 @@ Client = Annotated[
 
 fix = typer.Typer(
     name="fix",
-    help="Manage FIX sessions, show their messages, and set up clients that use FIX.",
+    help="Manage FIX sessions, show their messages, and onboard FIX clients.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -52,9 +52,7 @@ def log(
     *,
     since: Annotated[
         datetime | None,
-        typer.Option(
-            metavar="TIME", formats=TIMES, help="Only messages from this time on, by the market's clock."
-        ),
+        typer.Option(metavar="TIME", formats=TIMES, help="Only messages from this time on, in market time."),
     ] = None,
     until: Annotated[
         datetime | None, typer.Option(metavar="TIME", formats=TIMES, help="Only messages up to this time.")
@@ -64,7 +62,7 @@ def log(
         typer.Option(
             "--type",
             metavar="TYPE",
-            help="Only messages of this type: J or AllocationInstruction. Can be given several times.",
+            help="Only messages of this type, such as J or AllocationInstruction. Repeatable.",
         ),
     ] = None,
     reference: Annotated[str, typer.Option(help="Only messages in which some field has this value.")] = "",
@@ -73,11 +71,12 @@ def log(
     ] = None,
     last: Annotated[int, typer.Option(min=1, max=1_000_000, help="How many messages to show.")] = 20,
     raw: Annotated[
-        bool, typer.Option("--raw", help="Print tags and values, one message a line, with | between fields.")
+        bool,
+        typer.Option("--raw", help="Print raw tags and values, one message per line, with | between fields."),
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Show the last messages of a FIX client, with the names of fields and the meaning of codes.
+    """Show a FIX client's latest messages, with field names and the meanings of codes.
 
     Passwords are never shown. Logons and heartbeats are not in the node's store.
     """
@@ -106,14 +105,15 @@ def spec(
         Path | None,
         typer.Option(
             metavar="DIRECTORY",
-            help="Write the page to this folder, with a QuickFIX data dictionary. By default it is printed.",
+            help="Write the document and a QuickFIX data dictionary to this folder. By default it is "
+            "printed.",
         ),
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Write a FIX client's rules of engagement: session, messages, tags, codes, and one whole conversation.
+    """Write a FIX client's rules of engagement: session, messages, tags, codes, and a sample exchange.
 
-    All of it follows from the client's file and mappings. Its figures are made up, and it has no passwords.
+    The document is generated from the client's file and mappings. It has fictitious figures and no passwords.
     """
     settings = load_node_settings(folder)
     speaking = load_fix_client(settings, client)
@@ -142,7 +142,7 @@ def learn(
         Path,
         typer.Argument(
             metavar="LOGFILE",
-            help="A log with FIX messages, in whatever form.",
+            help="A log of FIX messages, in any format.",
             show_default=False,
         ),
     ],
@@ -151,7 +151,7 @@ def learn(
         Path | None,
         typer.Option(
             metavar="FOLDER",
-            help="A node's folder. Its network shows which parties, securities and funds are not known.",
+            help="A node's folder, used to find parties, securities and funds unknown to its network.",
             show_default=False,
         ),
     ] = None,
@@ -163,14 +163,14 @@ def learn(
     ] = "",
     output: Annotated[
         Path | None,
-        typer.Option(metavar="FILE", help="Write the proposed file here. By default it is printed."),
+        typer.Option(metavar="FILE", help="Write the draft to this file. By default it is printed."),
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Propose a FIX client's file from a recorded log, and list what the node would still reject.
+    """Draft a FIX client's file from a recorded log, and list what the node would still reject.
 
-    Each thing that was learned says how sure it is and where the log says it. Exit code 1: the node would
-    reject some of the client's messages.
+    Each finding has a confidence and its place in the log. Exit code 1: the node would reject some of the
+    client's messages.
     """
     found = analyze_log(log, load_node_settings(node) if node is not None else None, sender, institution)
     if output is not None:

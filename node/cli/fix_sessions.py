@@ -33,7 +33,7 @@ def resend(
     *,
     as_json: AsJson = False,
 ) -> None:
-    """Send messages to a client again, from a sequence number on.
+    """Resend messages to a client, starting at a sequence number.
 
     They get new numbers, so that any engine accepts them, and PossResend (97). The node answers resend
     requests (35=2) of a client's engine without this command.
@@ -44,7 +44,7 @@ def resend(
 def log_off(client: Client, folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Log a client out, and reject its logons until `log-on` or a restart of the node.
 
-    Messages to the client wait.
+    Messages to the client are queued.
     """
     run_operator_order(folder, OperatorCommand(word="log-off", client=client), as_json=as_json)
 

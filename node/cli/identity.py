@@ -19,7 +19,7 @@ def identity(
         Path,
         typer.Argument(
             metavar="FOLDER",
-            help="The folder for the identity. It is made if it does not exist.",
+            help="The folder for the identity, created if needed.",
             show_default=False,
         ),
     ],
@@ -27,7 +27,7 @@ def identity(
     institution: Annotated[str, typer.Option(metavar="LEI", help="The institution.", show_default=False)],
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Make an institution's identity: the key with which it says which SPs act for it.
+    """Create an institution's identity: the key with which it authorizes SPs to act for it.
 
     The identity stays with the institution, not with its SPs. It is not needed from day to day: keep it
     offline, and keep a copy. An existing identity is never overwritten.
@@ -52,7 +52,7 @@ def replace_identity(
     passphrase_file: PassphraseFile = None,
     successor_passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write the statement that an institution signs with another identity from then on.
+    """Write the statement that replaces an institution's identity.
 
     The old identity signs it. An institution that has lost the old identity must ask the members to found the
     network again. `yakujo submit` puts the statement on the ledger. Then destroy the old identity.

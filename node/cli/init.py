@@ -15,19 +15,17 @@ from node.consortium.setup.trial import FIRST_PORT, make_trial, write_example_fi
 def init(
     folder: Annotated[
         Path,
-        typer.Argument(metavar="FOLDER", help="The node's folder, made if needed.", show_default=False),
+        typer.Argument(metavar="FOLDER", help="The node's folder, created if needed.", show_default=False),
     ],
     *,
     member: Annotated[
         bool,
-        typer.Option("--member/--trial", help="Make keys and a card for a network, or a trial network."),
+        typer.Option("--member/--trial", help="Create a member's keys and card, or a trial network."),
     ] = False,
     sp: Annotated[str, typer.Option(help="The service provider's name: a-z, 0-9 and -.")] = "sp1",
     institution: Annotated[
         list[str] | None,
-        typer.Option(
-            metavar="LEI", help="With --member: an institution that will use this SP. Repeat it for more."
-        ),
+        typer.Option(metavar="LEI", help="With --member: an institution that will use this SP. Repeatable."),
     ] = None,
     bic: Annotated[str | None, typer.Option(help="With --member: the SP's BIC.", show_default=False)] = None,
     passphrase_file: Annotated[
@@ -39,15 +37,15 @@ def init(
         typer.Option(
             min=1024,
             max=65_533,
-            help="With --trial: the first of three ports on loopback. The page is 1,000 above.",
+            help="With --trial: the first of three loopback ports. The page's port is 1,000 higher.",
         ),
     ] = FIRST_PORT,
 ) -> None:
-    """Make a node's folder: keys, and with --trial a configuration that runs at once.
+    """Create a node's folder with keys and, with --trial, a ready-to-run configuration.
 
     --trial sets up one SP, a broker that sends FIX messages as files, an asset manager that sends CSV files,
-    and a page for browsers. --member makes keys/ and member.toml, the card that institutions sign and that
-    the founders or members of a network need. It also writes plan.toml and node.toml as examples to edit.
+    and a web page. --member creates keys/ and member.toml, the card that institutions sign and that the
+    founders or members of a network need. It also writes plan.toml and node.toml as examples to edit.
     Existing keys and settings are never overwritten.
     """
     if member:

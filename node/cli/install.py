@@ -16,18 +16,19 @@ SYSTEM = Path("/")
 
 def install(
     folder: Annotated[
-        Path, typer.Argument(metavar="FOLDER", help="Where the node's folder is or will be.")
+        Path, typer.Argument(metavar="FOLDER", help="The node's folder, existing or new.")
     ] = Path(FOLDER),
     *,
-    user: Annotated[str, typer.Option(help="The user that the node runs as. It is made if need be.")] = USER,
+    user: Annotated[str, typer.Option(help="The user that the node runs as, created if needed.")] = USER,
     root: Annotated[
-        Path, typer.Option(metavar="DIRECTORY", help="Write the files below this directory, for an image.")
+        Path,
+        typer.Option(metavar="DIRECTORY", help="Write the files under this directory, to build an image."),
     ] = SYSTEM,
 ) -> None:
-    """Make the node a service of systemd: its units, its user and its folder.
+    """Install the node as a systemd service, with its units, user and folder.
 
-    Existing settings in the folder stay as they are. Put changes to a unit into a drop-in, `systemctl edit
-    yakujo`, which later installations keep.
+    Existing settings in the folder are kept. Put changes to a unit into a drop-in, `systemctl edit yakujo`,
+    which later installations keep.
     """
     is_system = root == SYSTEM
     if is_system and os.geteuid() != 0:

@@ -17,18 +17,16 @@ def instructing(
     *,
     begins: Annotated[
         bool,
-        typer.Option(
-            "--begin/--end", help="Whether it instructs again or no longer does.", show_default=False
-        ),
+        typer.Option("--begin/--end", help="Resume or stop instructing.", show_default=False),
     ],
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Say that an institution no longer instructs its custodians through Yakujo, or does so again.
+    """Stop or resume an institution's settlement instructions to its custodians.
 
-    It counts for trades that both sides agree on from then on, at all SPs of the institution. Trades agreed
-    before go on as they began: their changes and cancellations still reach the custodian, so keep its file
-    until they have settled. The first time, it begins by itself once a node has a custodian's file.
+    The change applies to trades agreed from then on, at all SPs of the institution. Earlier trades are
+    unaffected: their changes and cancellations still reach the custodian, so keep its file until they have
+    settled. Instructing first starts automatically once a node has a custodian's file.
     """
     settings = load_node_settings(folder)
     with open_reader(settings) as view:

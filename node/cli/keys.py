@@ -61,7 +61,7 @@ Day = Annotated[
 
 keys = typer.Typer(
     name="keys",
-    help="Manage a node's keys, and who can read which messages.",
+    help="Manage a node's keys and read access to messages.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -96,9 +96,9 @@ def grant(
     """Let an auditor, a trust bank or another SP read an institution's messages.
 
     Everybody sees that access was granted; only the recipient sees to what. A grant to another SP must cover
-    all days: it then takes part at once. --from and --to are for auditors and other readers. The
+    all days, and that SP takes part immediately. --from and --to are for auditors and other readers. The
     grant includes the documents that the institution has agreed on with others, such as rules. A grant cannot
-    be taken back.
+    be revoked.
     """
     settings = load_node_settings(folder)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
@@ -116,7 +116,7 @@ def grant(
         done = user_action_grants(view, institution, *days) if sp is not None else []
         told = instruction_grants(view, institution, later.of_day) if sp is not None else []
     what = f"documents granted: {len(documents)}; secrets granted" if documents else "secrets granted"
-    # What custodians know comes first: with the rest of it the other SP begins to instruct.
+    # Custodian state goes first: the other SP starts instructing once it has the rest.
     every = [*told, *documents, *granted, *following, *done]
     _submit(settings, every, what, 0 if no_wait else wait, count=len(granted))
 
@@ -138,8 +138,8 @@ def announce(
 ) -> None:
     """Publish this SP's public keys for past days, before another SP grants it access to those days.
 
-    Access that is granted to the key of a day ends when that day's key is destroyed. Access that is granted
-    to the long-lived key does not. The node itself publishes the keys of coming days.
+    Access granted to a daily key ends when that day's key is destroyed. Access granted to the long-lived key
+    does not. The node itself publishes the keys for future days.
     """
     settings = load_node_settings(folder)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
@@ -158,7 +158,7 @@ def rotate(
 ) -> None:
     """Encrypt an institution's messages with new keys from now on.
 
-    Use it when somebody may know one of today's keys. Each relationship gets a new key with its next message.
+    Use it if one of today's keys may be compromised. Each relationship gets a new key with its next message.
     """
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
@@ -176,11 +176,10 @@ def shred(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write the statement that makes an institution's nodes destroy the keys to its messages of a day.
+    """Write the statement that makes an institution's nodes destroy its message keys for one day.
 
     `yakujo submit` puts it on the ledger. After that nobody can read that day with what the institution's SPs
-    hold. All proofs stay valid. The other party of a trade keeps its own keys until it makes the same
-    statement.
+    hold. All proofs stay valid. The counterparty keeps its own keys until it makes the same statement.
     """
     own = load_identity(identity, read_secret(passphrase_file))
     save_statement(sign_day_destruction(own, day.date(), load_network(network), number), output)

@@ -13,16 +13,15 @@ def api(
     file: Annotated[
         Path,
         typer.Argument(
-            metavar="FILE", help="Write the token to this file, for the client alone.", show_default=False
+            metavar="FILE", help="Write the token to this file, for the client only.", show_default=False
         ),
     ],
 ) -> None:
-    """Make a token for a client of the API, and print the line that its settings need.
+    """Create a token for an API client, and print the line for its settings.
 
-    The command writes the token to a file. The client sends it as `Authorization: Bearer TOKEN`. Hand it over
-    in a way that nobody else can read, and keep no copy. Put the printed line under [link] in the client's
-    file in clients/: it does not reveal the token. A list there may hold several tokens while one replaces
-    another.
+    The command writes the token to a file. The client sends it as `Authorization: Bearer TOKEN`. Deliver it
+    over a secure channel, and keep no copy. Put the printed line under [link] in the client's file in
+    clients/: it does not reveal the token. A list there may hold several tokens during a rotation.
     """
     token = generate_token()
     write_private(file, token.encode())

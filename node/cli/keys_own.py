@@ -43,7 +43,7 @@ NEXT_CARD_FILE = "member.next.toml"
 
 
 def key_list(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
-    """List a node's keys, and for which days it can read messages.
+    """List a node's keys and the days whose messages it can read.
 
     Keys are shown as fingerprints. Compare them with those that the members and institutions have received.
     """
@@ -65,7 +65,7 @@ def add(
         str, typer.Option(metavar="LEI", help="An institution of the network.", show_default=False)
     ],
 ) -> None:
-    """Make keys for one more institution and put them on the SP's card, so that it can delegate.
+    """Create keys for another institution and add them to the SP's card, so that it can delegate.
 
     Then restart the node so that it has the keys. After that the institution runs `yakujo delegate`, and any
     member runs `yakujo submit`.
@@ -81,7 +81,7 @@ def add(
 
 
 def renew(folder: Folder = HERE) -> None:
-    """Make the SP's next signing key, and the card with which the members vote for it.
+    """Create the SP's next signing key, and the card that the members vote on.
 
     Restart the node before the vote, so that it has both keys. It signs with the old key until more than half
     of the members have run `yakujo replace-key`, and then with the new one. When you run this command again
@@ -104,7 +104,7 @@ def protect(
         Path | None,
         typer.Option(
             metavar="FILE",
-            help="The passphrase that protects the keys now. Leave it out if none does.",
+            help="The keys' current passphrase. Omit it if they have none.",
             show_default=False,
         ),
     ] = None,
@@ -117,10 +117,10 @@ def protect(
         ),
     ] = None,
     make_key: Annotated[
-        bool, typer.Option("--make-token-key", help="First make the key on the token that node.toml names.")
+        bool, typer.Option("--make-token-key", help="First generate the key on the token named in node.toml.")
     ] = False,
 ) -> None:
-    """Protect the node's keys as node.toml says: by a passphrase, a PKCS#11 token, or not at all.
+    """Protect the node's keys as set in node.toml: by a passphrase, a PKCS#11 token, or not at all.
 
     Stop the node and change passphrase_file or [token] in node.toml first. If the command is interrupted, run
     it again. Existing copies of the keys keep their old protection: make new copies and destroy the old ones.
@@ -143,7 +143,7 @@ def protect(
 
 
 def _rewrap(folder: Path, old: Protection, new: Protection) -> None:
-    """Change what protects the keys. Raises WrappingError, which says how to name what protects them now."""
+    """Re-encrypt the keys. Raises WrappingError, which explains how to supply the current protection."""
     try:
         rewrap(folder, old, new)
     except WrappingError as error:
@@ -158,7 +158,7 @@ def reader(
         Path,
         typer.Argument(
             metavar="FOLDER",
-            help="The folder for the key. It is made if it does not exist.",
+            help="The folder for the key, created if needed.",
             show_default=False,
         ),
     ],
@@ -166,7 +166,7 @@ def reader(
     name: Annotated[str, typer.Option(help="The reader's name.", show_default=False)],
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Make a key for an auditor or another later reader, and the card that `yakujo keys grant` needs."""
+    """Create a key for an auditor or other reader, and the card that `yakujo keys grant` needs."""
     made = create_grantee(folder, name, read_secret(passphrase_file))
     make_console().print(
         f"Made the key of {made.name} in {folder}: give {folder / READER_CARD_FILE} to the member"

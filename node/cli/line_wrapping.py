@@ -17,7 +17,7 @@ _TOGETHER = re.compile(
 )
 """An unbreakable unit: a word, reference, figure or Japanese character, with its punctuation."""
 _WORD = re.compile(r"\S+\s*|\s+")
-_CHARACTERS_MAX = 12  # of a word with its blank, on average in English, names and references included
+_CHARACTERS_MAX = 12  # per English word and its space, on average, including names and references
 
 
 @dataclass(frozen=True, slots=True)

@@ -53,7 +53,7 @@ NodeFolder = Annotated[
 
 map = typer.Typer(  # noqa: A001 - the command's name
     name="map",
-    help="Write the mapping for a client's files: a start from a sample, trials, checks, examples.",
+    help="Draft, try, check and test the mapping for a client's files.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -67,26 +67,26 @@ def new(
         Path | None,
         typer.Option(
             metavar="MAPPING",
-            help="Write the mapping to this file, and beside it what it needs. By default it is printed.",
+            help="Write the mapping to this file, and supporting files beside it. By default it is printed.",
         ),
     ] = None,
     fields: Annotated[
         Path | None,
         typer.Option(
             metavar="LIST",
-            help="The client's list of its fields: CSV or .xlsx with their names and bytes, or a copybook.",
+            help="The client's field list: CSV or .xlsx with names and byte lengths, or a copybook.",
         ),
     ] = None,
     role: Annotated[
-        Role | None, typer.Option(help="Who sends such files. By default the fields tell it.")
+        Role | None, typer.Option(help="The sender's role. By default it is inferred from the fields.")
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Start a mapping from a sample: its layout, and what each field probably means.
+    """Draft a mapping from a sample: its layout and each field's likely meaning.
 
-    Each guess has its reason in a remark, and CHECK where it may be wrong. Where the canonical layout needs a
-    field that the sample does not seem to have, the mapping says FILL IN. What the sample states and the
-    mapping may read wrongly is listed under `undecided`; the mapping cannot be used until that is settled.
+    Each guess has a comment with its reason, marked CHECK if uncertain. Required canonical fields that the
+    sample seems to lack are marked FILL IN. Sample values that the mapping may misread are listed under
+    `undecided`; the mapping cannot be used until they are resolved.
     """
     name = message_name(output or sample)
     found = draft_new_mapping(read_client_file(sample), name, role, fields.read_bytes() if fields else None)
@@ -110,9 +110,9 @@ def check(
     *,
     as_json: AsJson = False,
 ) -> None:
-    """List all mistakes of mapping files, each with its line and what to write.
+    """List all errors in mapping files, each with its line and a fix.
 
-    What a draft leaves open is listed too, and is no mistake. Exit code 1: there are mistakes.
+    A draft's open items are listed too, but are not errors. Exit code 1: there are errors.
     """
     found: list[MappingFinding] = [fault for mapping in mappings for fault in check_mapping_file(mapping)]
     if as_json:
@@ -142,7 +142,7 @@ def try_(
     ] = 10,
     as_json: AsJson = False,
 ) -> None:
-    """Show how a mapping reads a file: each field of the client beside its canonical field.
+    """Show how a mapping reads a file: each client field beside its canonical field.
 
     Without --mapping and --client, the shipped mappings that fit the file are used. Parties, securities and
     funds are not looked up. Exit code 1: the node would reject some of the messages.
@@ -185,15 +185,15 @@ def run_examples(
     ] = None,
     accept: Annotated[
         bool,
-        typer.Option("--accept", help="Save the results of this run as the expected ones. Read them first."),
+        typer.Option("--accept", help="Save this run's results as the expected ones. Review them first."),
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Run the examples of a mapping, and show which give another result than expected.
+    """Run a mapping's examples, and show those with unexpected results.
 
-    Each example is a folder: a client's file (message.*) with what it says (said.json), or a canonical
-    message or answer (object.json) with what the client receives (written.*). Exit code 1: there is another
-    result than expected.
+    Each example is a folder: a client's file (message.*) with its canonical form (said.json), or a canonical
+    message or answer (object.json) with what the client receives (written.*). Exit code 1: a result is
+    unexpected.
     """
     found = run_example_cases(
         select_mapping(mapping), *([examples] if examples else find_example_folders(mapping)), accept=accept
@@ -213,14 +213,14 @@ def diff(
         list[Path] | None,
         typer.Argument(
             metavar="[FILE...]",
-            help="Files of the client. By default the examples of the old mapping.",
+            help="The client's files. By default the old mapping's examples.",
             show_default=False,
         ),
     ] = None,
     *,
     as_json: AsJson = False,
 ) -> None:
-    """Show what another mapping changes: in its rules, and in what is read and written with it.
+    """Compare two mappings: their rules, and what they read and write.
 
     Exit code 1: there are differences.
     """

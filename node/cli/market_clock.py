@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from typing import Final
 from zoneinfo import ZoneInfo
 
-USUAL: Final = timedelta(minutes=1)  # within which an answer goes out
+USUAL: Final = timedelta(minutes=1)  # the normal time to deliver an answer
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from node.reporting.inspection.store_reader import open_reader
 
 
 def members(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
-    """List the members, who acts for whom, open votes and all governance acts so far.
+    """List the members, delegations, open votes and all past governance acts.
 
     It shows the ledger as far as this node has applied it. Keys are shown as fingerprints.
     """

@@ -41,23 +41,23 @@ Folder = Annotated[
     typer.Argument(
         metavar="FOLDER",
         callback=_of_node,
-        readable=False,  # the callback says more
+        readable=False,  # the callback gives a better error
         envvar="YAKUJO_FOLDER",
         help="The node's folder, with node.toml. By default the current one.",
         show_default=False,
         show_envvar=True,
     ),
 ]
-AsJson = Annotated[bool, typer.Option("--json", help="Print data instead of tables.")]
+AsJson = Annotated[bool, typer.Option("--json", help="Print JSON instead of tables.")]
 IdentityFolder = Annotated[
     Path,
     typer.Argument(
-        metavar="IDENTITY", help="The institution's folder, made by `yakujo identity`.", show_default=False
+        metavar="IDENTITY", help="The institution's folder, from `yakujo identity`.", show_default=False
     ),
 ]
 PassphraseFile = Annotated[
     Path | None,
-    typer.Option(metavar="FILE", help="The file with the passphrase of the private key.", show_default=False),
+    typer.Option(metavar="FILE", help="The file with the private key's passphrase.", show_default=False),
 ]
 NetworkFile = Annotated[
     Path, typer.Option(metavar="FILE", help="The network file. Any member has it.", show_default=False)
@@ -127,7 +127,7 @@ def print_json(value: BaseModel | Sequence[BaseModel]) -> None:
     text = dumped.decode() + "\n"
     try:
         text.encode(sys.stdout.encoding or "utf-8")
-    except UnicodeEncodeError:  # JSON has its own way to write what a character set lacks
+    except UnicodeEncodeError:  # JSON can escape characters that the encoding lacks
         text = _BEYOND_ASCII.sub(lambda one: json.dumps(one[0])[1:-1], text)
     sys.stdout.write(text)
 

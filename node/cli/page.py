@@ -29,14 +29,12 @@ TRIAL = "trial"
 DAY = ["%Y-%m-%d"]
 Name = Annotated[
     str,
-    typer.Argument(
-        metavar="NAME", help="The name by which the person signs in, such as tanaka.", show_default=False
-    ),
+    typer.Argument(metavar="NAME", help="The user's sign-in name, such as tanaka.", show_default=False),
 ]
 
 page = typer.Typer(
     name="page",
-    help="Let people open the node's page in a browser.",
+    help="Manage the users of the node's web page.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -58,23 +56,26 @@ def trial(
     folder: Folder = HERE,
     *,
     broker: Annotated[
-        bool, typer.Option("--broker", help="As the broker, to answer what you do as the asset manager.")
+        bool,
+        typer.Option(
+            "--broker", help="Sign in as the broker, to respond to your actions as the asset manager."
+        ),
     ] = False,
 ) -> None:
-    """Print an address that signs you in to a trial node's page, once.
+    """Print a one-time sign-in link for a trial node's web page.
 
-    Open it in a browser on this machine within ten minutes. You are then the asset manager's person in
-    people/trial.toml, which `yakujo init` has made. To be both sides at once, open the broker's address in a
-    private window.
+    Open it in a browser on this machine within ten minutes. It signs you in as the asset manager's user in
+    people/trial.toml, created by `yakujo init`. To act as both sides, open the broker's link in a private
+    window.
     """
     _invite(f"{TRIAL}-broker" if broker else TRIAL, folder)
 
 
 @page.command()
 def invite(name: Name, folder: Folder = HERE) -> None:
-    """Print an address that signs a person in, once: for the first time, or if the password is lost.
+    """Print a one-time sign-in link for a new user, or one who has lost the password.
 
-    It counts for ten minutes. Send it to that person alone.
+    The link is valid for ten minutes. Send it only to that user.
     """
     _invite(name, folder)
 
@@ -84,32 +85,35 @@ def add(
     name: Name,
     folder: Folder = HERE,
     *,
-    full_name: Annotated[str, typer.Option(metavar="TEXT", help="As colleagues know the person.")],
+    full_name: Annotated[str, typer.Option(metavar="TEXT", help="The user's name as shown to colleagues.")],
     institution: Annotated[
         str | None,
-        typer.Option(metavar="LEI", help="The employer, whose trades the person sees.", show_default=False),
+        typer.Option(
+            metavar="LEI", help="The user's employer, whose trades the user sees.", show_default=False
+        ),
     ] = None,
     client: Annotated[
         str | None,
         typer.Option(
             metavar="CLIENT",
-            help="Instead of --institution: the client whose copies the person may read, as at a trust bank.",
+            help="Instead of --institution: the client whose drop copies the user may read, as at a trust "
+            "bank.",
             show_default=False,
         ),
     ] = None,
     role: Annotated[
         list[PageRole] | None,
         typer.Option(
-            help="What the person does: look at trades, act on them, approve what colleagues do, or operate "
-            "this node. Repeat it for more.",
+            help="The user's role: view trades, act on them, approve colleagues' actions, or operate this "
+            "node. Repeatable.",
             show_default="look",
         ),
     ] = None,
 ) -> None:
-    """Write the file of a person who may open the page: people/NAME.toml.
+    """Add a user of the web page by writing people/NAME.toml.
 
-    `yakujo reload` lets the person in. To take the right away, delete the file and reload again: that signs
-    the person out.
+    `yakujo reload` activates the user. To revoke access, delete the file and reload again: that signs the
+    user out.
     """
     file = user_file(folder, name)
     if file.exists():
@@ -137,9 +141,9 @@ def _serves_page(folder: Path) -> bool:
 
 @page.command()
 def password(name: Name, folder: Folder = HERE) -> None:
-    """Ask for a new password of a person, twice, and keep its hash in the person's file.
+    """Prompt twice for a user's new password, and store its hash in the user's file.
 
-    It counts after `yakujo reload`, which also signs the person out.
+    The password applies after `yakujo reload`, which also signs the user out.
     """
     file = user_file(folder, name)
     load_settings_file(file, PersonSettings)
@@ -158,7 +162,7 @@ def password(name: Name, folder: Folder = HERE) -> None:
 
 @page.command()
 def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
-    """List the people who may open the page, and what each of them sees."""
+    """List the web page's users and what each can see."""
     settings = load_lenient_settings(folder)
     entries = PageSessions(settings.data_folder).roster.entries
     found = [
@@ -192,7 +196,9 @@ def acts(
     institution: Annotated[
         str | None,
         typer.Option(
-            metavar="LEI", help="Whose people; needed where the node serves several.", show_default=False
+            metavar="LEI",
+            help="The users' institution; required if the node serves several.",
+            show_default=False,
         ),
     ] = None,
     first: Annotated[

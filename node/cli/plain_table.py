@@ -9,7 +9,7 @@ from rich.table import Table
 NOTHING = "nothing"
 """The cell text for a value whose absence matters."""
 _WIDE_SPACE = "\u3000"
-_TEXT_COLUMNS = 24  # a longer text may go on in the next line
+_TEXT_COLUMNS = 24  # longer text may wrap
 _GAP_COLUMNS = 2
 
 

@@ -20,16 +20,16 @@ def practise(
         PracticeOutcome | None,
         typer.Option(
             metavar="ANSWER",
-            help=f"Answer every trade in this way, not in each in turn: {', '.join(PracticeOutcome)}.",
+            help=f"Give every trade this outcome, not each in turn: {', '.join(PracticeOutcome)}.",
             show_default=False,
         ),
     ] = None,
 ) -> None:
     """Act as the counterparty of every trade that a client sends in a trial network, until Ctrl-C.
 
-    It runs beside a trial node made by `yakujo init`, and prints what it receives and does. The first trade
-    matches, the next is one yen off, the next is rejected, and so on, until the client has seen each answer.
-    After a restart it resumes. In any other network it does nothing and says why.
+    It runs beside a trial node created by `yakujo init`, and prints what it receives and does. The first
+    trade matches, the next is one yen off, the next is rejected, and so on, until the client has seen each
+    answer. After a restart it resumes. In any other network it does nothing and says why.
     """
     settings = load_lenient_settings(folder)
     practice = PracticeSession(folder, settings, answer, _say)

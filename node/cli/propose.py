@@ -53,7 +53,7 @@ _FRACTION = re.compile("([0-9]{1,4})/([1-9][0-9]{0,3})")
 
 propose = typer.Typer(
     name="propose",
-    help="Propose what several members or both sides must agree on. The others approve it by its id.",
+    help="Propose a decision that several members or both sides must approve. The others approve it by id.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -77,7 +77,7 @@ def contract(
             "--from",
             metavar="POSITION",
             min=0,
-            help="The number of the first entry that it judges.",
+            help="The number of the first entry that it applies to.",
             show_default=False,
         ),
     ] = None,
@@ -94,10 +94,10 @@ def contract(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Vote for a matching version (contract) to judge entries, by default right after the vote.
+    """Vote to activate a matching version (contract), by default right after the vote.
 
-    As many members must have installed it as must vote for it. If matching is stopped, the version judges all
-    entries since the stop. Exit code 1: the vote does not count, or is not on the ledger yet.
+    As many members must have installed it as must vote for it. If matching is stopped, the version processes
+    all entries since the stop. Exit code 1: the vote does not count, or is not on the ledger yet.
     """
     if since is not None and notice is not None:
         raise SetupError("give either --from or --notice")
@@ -109,16 +109,16 @@ def contract(
 def stop(
     folder: Folder = HERE,
     *,
-    reason: Annotated[str, typer.Option(help="The reason. Everybody can read it.", show_default=False)] = "",
+    reason: Annotated[str, typer.Option(help="The reason, which is public.", show_default=False)] = "",
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
     """Vote to stop all matching: from the next entry on no node decides anything.
 
-    Nodes still take, order and keep messages, and earlier decisions stay as they are. Matching resumes when
-    the members propose and approve a matching version, the same or another. It then judges what arrived in
-    the meantime. A third of the members is enough for a stop, unless they have decided otherwise.
+    Nodes still accept, order and store messages, and earlier decisions stay as they are. Matching resumes
+    when the members propose and approve a matching version, the same or another. That version then processes
+    the backlog. A third of the members is enough for a stop, unless they have decided otherwise.
     """
     act = validate_act(StopContract, {"reason": reason})
     submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
@@ -136,14 +136,16 @@ def quorum(
     *,
     over: Annotated[
         str | None,
-        typer.Option("--over", metavar="1/2", help="More than this part of the members.", show_default=False),
+        typer.Option(
+            "--over", metavar="1/2", help="More than this fraction of the members.", show_default=False
+        ),
     ] = None,
     least: Annotated[
         str | None,
         typer.Option(
             "--least",
             metavar="2/3",
-            help="At least this part of the members, rounded up.",
+            help="At least this fraction of the members, rounded up.",
             show_default=False,
         ),
     ] = None,
@@ -178,7 +180,7 @@ def deadline(
     at_once: Annotated[
         bool,
         typer.Option(
-            "--allege-at-once", help="Also tell the other side at once when its message is missing."
+            "--allege-at-once", help="Also notify the counterparty immediately when its message is missing."
         ),
     ] = False,
     wait: Wait = PATIENCE,
@@ -206,7 +208,7 @@ def rules(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write an institution's statement that a rules document applies between it and the other side.
+    """Write an institution's statement that a rules document applies between it and a counterparty.
 
     The rules apply once both sides have made the same statement, to trades from the document's trade date on.
     That date must then still be in the future. The command writes the statement and, next to it, the document
@@ -224,7 +226,7 @@ def master_data(
         Path,
         typer.Argument(
             metavar="FILE",
-            help="TOML, in the words of a network file; or a list, as CSV or an Excel workbook.",
+            help="TOML in the network file's format, or a list as CSV or an Excel workbook.",
             show_default=False,
         ),
     ],
@@ -236,7 +238,7 @@ def master_data(
             "--from",
             metavar="DAY",
             formats=["%Y-%m-%d"],
-            help="The first trade date that a market is for. By default as its file says, or in a week.",
+            help="A market's first trade date. By default the date in its file, or a week from now.",
             show_default=False,
         ),
     ] = None,
@@ -246,13 +248,13 @@ def master_data(
 ) -> None:
     """Vote on master data that all members share. Each file holds one of four kinds.
 
-    [institution] with its [[relationships]]: a new institution, which then says itself who acts for it.
-    [[securities]]: new securities, or further names of known ones. [calendar]: a market's business days, as
-    `yakujo calendar make` drafts them. [market]: clock, deadlines, settlement days and needed details of what
-    is traded there, as in conf/markets.
+    [institution] with its [[relationships]]: a new institution, which then delegates to its SPs itself.
+    [[securities]]: new securities, or more identifiers for known ones. [calendar]: a market's business days,
+    as `yakujo calendar make` drafts them. [market]: a market's time zone, deadlines, settlement days and
+    required details, as in conf/markets.
 
-    A list of securities has the column isin and, if you like, japan_code and name. Of a long one the
-    members vote on what is new, in parts: the other members propose the same file.
+    A list of securities has the column isin and optionally japan_code and name. For a long list, the members
+    vote on the new entries in batches: the other members propose the same file.
     """
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
@@ -268,7 +270,7 @@ def own_data(
         Path,
         typer.Argument(
             metavar="FILE",
-            help="TOML, in the words of a network file; or a list, as CSV or an Excel workbook.",
+            help="TOML in the network file's format, or a list as CSV or an Excel workbook.",
             show_default=False,
         ),
     ],
@@ -280,12 +282,12 @@ def own_data(
 ) -> None:
     """Write an institution's statement of its own master data, which applies as soon as it is on the ledger.
 
-    name, bic and [[codes]]: how messages name the institution. [[funds]]: accounts that it has. [[closed]]:
-    accounts that it no longer has. `yakujo submit` puts the statement on the ledger.
+    name, bic and [[codes]]: how messages name the institution. [[funds]]: its accounts. [[closed]]: its
+    closed accounts. `yakujo submit` puts the statement on the ledger.
 
-    A list of funds has the column account and, if you like, alias, bic, jasdec, omgeo and dtcc: by which
-    codes brokers know the fund. Several in one cell have ; between them. A long list takes several numbers:
-    the command prints them.
+    A list of funds has the column account and optionally alias, bic, jasdec, omgeo and dtcc: the codes by
+    which brokers know the fund. Separate several codes in one cell with a semicolon. A long list uses several
+    statement numbers, which the command prints.
     """
     who = load_identity(identity, read_secret(passphrase_file))
     save_statements(load_own_changes(file, who, load_network(network), number), output)
@@ -330,7 +332,7 @@ def correction(
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
-    """Write one side's statement that a document replaces what an entry of the ledger says.
+    """Write one side's statement that a document replaces the content of a ledger entry.
 
     The correction applies once the other side has approved it. The entry itself stays. The command writes the
     statement and, next to it, the document with its own key. An SP of the institution submits both. On the
@@ -347,30 +349,30 @@ def details(
     file: Annotated[
         Path,
         typer.Argument(
-            metavar="FILE", help="A CSV file or Excel workbook that names its columns.", show_default=False
+            metavar="FILE", help="A CSV file or Excel workbook with column headers.", show_default=False
         ),
     ],
     folder: Folder = HERE,
     *,
     institution: Annotated[
-        str, typer.Option(metavar="LEI", help="Whose standing details they are.", show_default=False)
+        str, typer.Option(metavar="LEI", help="The institution that the SSIs belong to.", show_default=False)
     ],
     person: Annotated[
         str,
         typer.Option(
             metavar="NAME",
-            help="The full name of who proposes this: that person cannot approve it.",
+            help="The full name of the proposer, who cannot also approve.",
             show_default=False,
         ),
     ],
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
 ) -> None:
-    """Propose where an institution's trades settle. Somebody else of the institution approves it on the page.
+    """Propose an institution's SSIs. Another of its users approves them on the web page.
 
     The columns are account, market, currency, security, since, place, agent, participant and safekeeping, and
-    if you like account_name, cash_agent and cash_account. A row whose first four are empty is for all trades;
-    since is the first settlement date.
+    optionally account_name, cash_agent and cash_account. A row whose first four columns are empty applies to
+    all trades; since is the first settlement date.
     """
     count, landed = propose_details(
         load_node_settings(folder), file, institution, person, 0 if no_wait else wait
@@ -385,7 +387,7 @@ propose.command()(replace_key)
 
 
 def _contract_id(name: str) -> str:
-    """The id of a contract of this release, by its name; an id stays what it is. Raises SetupError."""
+    """Resolve the name of a contract in this release to its id; an id passes through. Raises SetupError."""
     known = {one.name: one.id for one in installed_contracts().values() if one.name not in DRAFTS}
     if (draft := name.partition(":")[0]) in DRAFTS:
         text = f"{draft} is a draft, which may still change: no network can change to it yet"

@@ -68,14 +68,14 @@ def prove(
         bool,
         typer.Option(
             "--disclose",
-            help="Also write the key of each proven message. Whoever has the proof and the key can "
-            "read that message and no other.",
+            help="Also write each proven message's key. With the proof, it decrypts that message and no "
+            "other.",
         ),
     ] = False,
     without_keys: Annotated[
         bool,
         typer.Option(
-            "--without-keys", help="Leave out the attestations, which only the node's keys can find."
+            "--without-keys", help="Omit the attestations, which can be found only with the node's keys."
         ),
     ] = False,
     as_json: AsJson = False,
@@ -85,7 +85,7 @@ def prove(
     For a trade the command exports a proof of every message about it and of the attestations of its last
     result, each in its own file, such as position-34.tlog-proof. A proof shows which member's block holds the
     entry, when it was ordered, and who signed the root. It shows the entry itself only as ciphertext. Exit
-    code 2: nothing is called REF, or too few members have signed yet; they sign within about a second.
+    code 2: REF is unknown, or too few members have signed yet; they sign within about a second.
     """
     settings = load_node_settings(folder)
     if disclose and without_keys:
@@ -105,7 +105,7 @@ def prove(
 
 
 def _disclosure(view: StoreReader, ring: KeyRing, found: VerifiedProof) -> bytes | None:
-    """The key of a sealed entry; None where the entry is public. Raises TraceNotFoundError."""
+    """Return an encrypted entry's key, or None for a public entry. Raises TraceNotFoundError."""
     proof = found.proof
     if found.verdict.kind not in SEALED:
         return None

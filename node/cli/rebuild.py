@@ -53,7 +53,7 @@ ForSizes = Annotated[
         "--for-size",
         min=1,
         metavar="ENTRIES",
-        help="With --propose: make a much shorter archive of this size comparable. Repeat it for more.",
+        help="With --propose: make a much shorter archive of this size comparable. Repeatable.",
         show_default=False,
     ),
 ]
@@ -100,10 +100,10 @@ def rebuild(
     number: Number = None,
     as_json: AsJson = False,
 ) -> None:
-    """Start a new generation of the ledger's stream after most servers have lost their data for good.
+    """Start a new generation of the ledger's stream after most servers have permanently lost their data.
 
     The nodes' archives hold the ledger, and the new stream is filled from them. First stop all nodes. Without
-    options the command says how far this node's archive reaches. The member with the highest sequence runs
+    options the command shows how far this node's archive reaches. The member with the highest sequence runs
     --propose. The others add their signatures to the same file with --sign. Each member then runs --apply and
     starts its node. A server's old data is moved to another folder, never deleted. If most servers still have
     their data, you do not need this command: the others recover from them.

@@ -18,17 +18,17 @@ def refused(
     folder: Folder = HERE,
     *,
     client: Annotated[
-        str | None, typer.Option(help="Only messages of this client, by the name in its file.")
+        str | None, typer.Option(help="Only this client's messages, by the name in its file.")
     ] = None,
     find: Annotated[
-        str | None, typer.Option(help="Only messages with this in their reference or their file's name.")
+        str | None, typer.Option(help="Only messages whose reference or file name contains this text.")
     ] = None,
     limit: Annotated[
-        int, typer.Option(min=1, max=1_000_000, help="The highest number of messages to list.")
+        int, typer.Option(min=1, max=1_000_000, help="The maximum number of messages to list.")
     ] = 50,
     as_json: AsJson = False,
 ) -> None:
-    """List rejected messages, the latest first, with the reasons, and whose sender got no rejection."""
+    """List rejected messages, latest first, with the reasons and any sender that was not notified."""
     settings = load_lenient_settings(folder)
     with open_reader(settings) as view:
         found = list_rejected_messages(view, client, find, limit)

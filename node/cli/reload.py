@@ -19,15 +19,14 @@ NOTHING_NEW = "nothing has changed: the node knows its settings as they are"
 def reload(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Apply changed settings without a restart: clients, mappings, certificates and tokens.
 
-    It takes over all that has changed in clients/, people/ and mappings, and the certificates, passwords,
-    tokens and other files that the settings name. Of node.toml it takes over `provider_bic`, the settings of
-    the page, and `route_tls`, which encrypts connections between members. Other settings there need a
-    restart, and the command names them.
+    The node reloads clients/, people/ and mappings, and the certificates, passwords, tokens and other files
+    that the settings name. From node.toml it reloads `provider_bic`, the settings of the page, and
+    `route_tls`, which encrypts connections between members. Other settings there need a restart, and the
+    command names them.
 
-    The node checks all files first, as `yakujo check` does. If one is wrong, nothing changes, and the command
-    names all mistakes. Clients that stay as they are notice nothing. The node does the same at SIGHUP. Exit
-    code 1: something is wrong, and nothing has changed, except that people whose files are gone are signed
-    out.
+    The node checks all files first, as `yakujo check` does. If one is invalid, nothing changes, and the
+    command lists all errors. Unchanged clients are not affected. SIGHUP also triggers a reload. Exit code 1:
+    there are errors and nothing has changed, except that users whose files were deleted are signed out.
     """
     run_operator_order(
         folder, OperatorCommand(word=READ_AGAIN), as_json=as_json, nothing=NOTHING_NEW, failed=FAILED

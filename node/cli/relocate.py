@@ -15,9 +15,9 @@ def relocate(
     ],
     folder: Folder = HERE,
 ) -> None:
-    """Move the copy of the ledger on a former member's server to another member's server.
+    """Move the ledger replica on a former member's server to another member's server.
 
-    Run it while this node and most of the others run. It waits until the new copy is complete.
+    Run it while this node and most of the others are running. It waits until the new replica is complete.
     """
     copies = relocate_replica(load_node_settings(folder), validate_sp_name(sp))
     make_console().print(f"The ledger is kept by the servers of {', '.join(sorted(copies.servers))}.")

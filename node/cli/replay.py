@@ -34,8 +34,8 @@ def replay(
         Path | None,
         typer.Option(
             metavar="FILE",
-            help="A candidate: a mapping, a folder of mappings, or another file of the client. "
-            "It is compared with what the client has.",
+            help="A candidate to compare with the client's current setup: a mapping, a folder of mappings, "
+            "or another client file.",
             show_default=False,
         ),
     ] = None,
@@ -47,8 +47,8 @@ def replay(
 ) -> None:
     """Read a client's past messages as the node would, and list what it would reject and why.
 
-    Nothing is stored or sent, and no node has to run. With --mapping it also lists what a candidate reads
-    differently. Exit code 1: some messages are rejected; with --mapping, by the candidate.
+    Nothing is stored or sent, and no node has to run. With --mapping it also lists what a candidate mapping
+    reads differently. Exit code 1: some messages are rejected; with --mapping, by the candidate.
     """
     found = replay_messages(messages, load_node_settings(folder), client, mapping, sender)
     if as_json:
@@ -92,7 +92,7 @@ def _place(reference: str, place: str) -> str:
 
 
 def _some(values: tuple[str, ...]) -> str:
-    """The first values of a cause; --json has more."""
+    """Format the first few values of a rejection reason; --json has more."""
     return ", ".join((*values[:_VALUES_SHOWN], *(["…"] if len(values) > _VALUES_SHOWN else [])))
 
 

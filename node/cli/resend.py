@@ -19,23 +19,23 @@ def resend(
     folder: Folder = HERE,
     *,
     reference: Annotated[
-        str, typer.Option(help="Only answers to the message with this reference, of any day.")
+        str, typer.Option(help="Only answers to the message with this reference, from any day.")
     ] = "",
     since: Annotated[
         datetime | None,
         typer.Option(
             metavar="TIME",
             formats=["%Y-%m-%dT%H:%M", "%Y-%m-%d"],
-            help="What went out since then, in the market's time zone. By default since midnight.",
+            help="Only answers sent since this time, in market time. By default since midnight.",
             show_default=False,
         ),
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Deliver answers to a client again, in their order, if it has lost them.
+    """Resend answers that a client has lost, in their original order.
 
-    `yakujo fix resend` does so from a FIX sequence number on. The node must run. Exit code 1: it was not
-    done.
+    `yakujo fix resend` resends from a FIX sequence number. The node must be running. Exit code 1: the resend
+    failed.
     """
     zone = ZoneInfo(load_network(load_node_settings(folder).network_file).time_zone)
     start = since or datetime.combine(datetime.now(zone).date(), time())

@@ -52,17 +52,17 @@ def restore(
         bool,
         typer.Option(
             "--catch-up/--no-catch-up",
-            help="Fetch the ledger from the other members now, or when the node runs again.",
+            help="Fetch the ledger from the other members now, or at the node's next start.",
         ),
     ] = True,
     as_json: AsJson = False,
 ) -> None:
     """Replace a damaged or lost store with a new one.
 
-    The command keeps what it can read of the data that is not on the ledger: clients' messages, submissions
-    that wait to be published, answers. It moves the old files into a folder next to the new store. The rest
-    comes from the other members, of which a majority must run. Stop the node first. Exit code 1: something
-    was lost, and the output says what.
+    The command salvages the readable data that is not on the ledger: client messages, unpublished submissions
+    and answers. It moves the old files into a folder next to the new store. The rest comes from the other
+    members, a majority of which must be running. Stop the node first. Exit code 1: something was lost, and
+    the output says what.
     """
     if catch_up:
         check_can_catch_up(load_node_settings(folder))
@@ -87,7 +87,7 @@ def salvage_store(folder: Path) -> StoreRestoreReport:
 
 def _catch_up(folder: Path) -> None:
     """Fetch the ledger from the other members, showing progress."""
-    configure_logging(level=LogLevel.WARNING)  # the node has logged the rest when it was new
+    configure_logging(level=LogLevel.WARNING)  # the node already logged the rest
     console, began = make_console(), time.monotonic()
     columns = (TextColumn("ledger"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     shown = sys.stderr.isatty()

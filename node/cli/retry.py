@@ -41,15 +41,15 @@ def retry(
     only_list: Annotated[bool, typer.Option("--list", help="List what is set aside; retry nothing.")] = False,
     dismiss: Annotated[
         str,
-        typer.Option(metavar="ID", help="Never retry this item: it has been dealt with in another way."),
+        typer.Option(metavar="ID", help="Never retry this item, because it was resolved another way."),
     ] = "",
     as_json: AsJson = False,
 ) -> None:
     """Retry work that an internal error has set aside: messages, matching, answers and instructions.
 
     Correct the mapping and run `yakujo reload` first, or install a release with the fix: each start of the
-    node retries everything, too. Nothing is sent twice. The command also ends the alarms of internal errors;
-    they return if the error does. The node must run, except for --list. Exit code 1: something is still set
+    node retries everything, too. Nothing is sent twice. The command also clears internal-error alarms; they
+    return if the error does. The node must be running, except for --list. Exit code 1: something is still set
     aside.
     """
     if only_list:

@@ -28,7 +28,7 @@ Document = Annotated[
 
 rules = typer.Typer(
     name="rules",
-    help="Work with what a broker and an asset manager agree on: tolerances, commission, tax, fees, "
+    help="Work with the rules between a broker and an asset manager: tolerances, commission, tax, fees, "
     "deadlines.",
     no_args_is_help=True,
     rich_markup_mode=None,
@@ -37,7 +37,7 @@ rules = typer.Typer(
 
 @rules.command()
 def show(file: Document, *, as_json: AsJson = False) -> None:
-    """Show all rules of a document in words, with the defaults for those that it leaves out."""
+    """Show a document's rules in words, including the defaults for omitted rules."""
     document = load_rules(file)
     found = describe_document(document)
     if as_json:
@@ -51,9 +51,9 @@ def show(file: Document, *, as_json: AsJson = False) -> None:
 
 @rules.command()
 def check(file: Document, *, as_json: AsJson = False) -> None:
-    """Check a rules document before it is signed: every error with its place and remedy, and odd values.
+    """Check a rules document before signing: list errors with location and fix, and unusual values.
 
-    Places in lists count from 1. Exit code 1: there is at least one error.
+    List positions start at 1. Exit code 1: there is at least one error.
     """
     found = _checks_of_document(file)
     if as_json:
@@ -104,7 +104,9 @@ def try_(
     *,
     remainder: Annotated[
         Remainder,
-        typer.Option(help="Which fund gets the remainder of a spread amount if the rules do not say."),
+        typer.Option(
+            help="The fund that gets the remainder of a spread amount, unless the rules specify one."
+        ),
     ] = Remainder.LARGER_FRACTION,
     node: Annotated[
         Path | None,
@@ -116,7 +118,7 @@ def try_(
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Calculate a trade by a rules document, and show each step of the calculation.
+    """Calculate a trade under a rules document, and show each step.
 
     Exit code 1: the trade cannot be calculated, and the output gives all reasons.
     """
@@ -149,7 +151,7 @@ def _checks_of_document(path: Path) -> list[PreflightCheck]:
 
 
 def _master_data(folder: Path | None) -> tuple[tuple[Calendar, ...], tuple[Market, ...]]:
-    """The calendars and markets that a node's network has now; none where no node is named."""
+    """Return the current calendars and markets of a node's network; none if no node is given."""
     if folder is None:
         return (), ()
     with open_reader(load_node_settings(folder)) as view:

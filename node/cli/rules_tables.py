@@ -57,7 +57,7 @@ def build_amounts_table(found: Calculation) -> Table:
 
 
 def _money(figures: FundFigures | Totals, totals: Totals) -> list[str]:
-    """The amounts in the columns' order, with all decimals that the currency has."""
+    """Format the amounts in column order, with all of the currency's decimals."""
     fees = {fee.kind: fee.charge for fee in figures.fees}
     amounts: list[Money | None] = [figures.gross, figures.commission, figures.consumption_tax]
     amounts += [fees.get(fee.kind) for fee in totals.fees]
@@ -86,5 +86,5 @@ def _cells(step: Step) -> list[str]:
 
 
 def _grouped(text: str) -> str:
-    """The figures in a text with separators, their decimals as they are."""
+    """Add thousands separators to the figures in a text, leaving decimals unchanged."""
     return _WHOLE_NUMBER.sub(lambda found: f"{int(found[0]):,}", text)

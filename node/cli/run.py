@@ -15,19 +15,15 @@ def run(
     *,
     log: Annotated[
         LogFormat,
-        typer.Option(
-            help="The form of the log on standard error. auto: readable on a terminal, JSON elsewhere."
-        ),
+        typer.Option(help="The log format on standard error. auto: readable on a terminal, JSON elsewhere."),
     ] = LogFormat.AUTO,
-    log_level: Annotated[
-        LogLevel, typer.Option(help="The lowest log level that is written.")
-    ] = LogLevel.INFO,
+    log_level: Annotated[LogLevel, typer.Option(help="The minimum log level.")] = LogLevel.INFO,
 ) -> None:
     """Run the node until SIGTERM or Ctrl-C.
 
-    Exit code 0: the node was told to stop. 2: it cannot run until a setting or file is corrected. 70: it
-    stopped itself because going on would be wrong; read the log before you restart it. 75: something next to
-    it is missing, such as the ledger's quorum or room on the disk; a restart may help.
+    Exit code 0: the node was stopped on request. 2: it cannot run until a setting or file is corrected. 70:
+    it stopped itself because continuing would be unsafe; read the log before you restart it. 75: a resource
+    is unavailable, such as the ledger's quorum or disk space; a restart may help.
     """
     configure_logging(log, log_level)
     capture_library_errors()

@@ -31,9 +31,9 @@ def scrub(
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Read the whole archive again and check it: digest, signature and order of every block, all tables.
+    """Check the whole archive for corruption: each block's digest, signature and order, and all tables.
 
-    It works with and without a running node, and changes nothing. Exit code 1: something has changed since it
+    The check changes nothing, and the node need not be running. Exit code 1: something has changed since it
     was written. `yakujo restore` repairs a damaged store.
     """
     with _bar(shown=sys.stderr.isatty()) as progress:

@@ -21,22 +21,18 @@ TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M"]
 
 Clients = Annotated[
     list[str] | None,
-    typer.Option(
-        "--client", metavar="NAME", help="Only this client. Repeat it for more.", show_default=False
-    ),
+    typer.Option("--client", metavar="NAME", help="Only this client. Repeatable.", show_default=False),
 ]
 Since = Annotated[
     datetime | None,
-    typer.Option(
-        metavar="TIME", formats=TIMES, help="Only answers from this time on, by the market's clock."
-    ),
+    typer.Option(metavar="TIME", formats=TIMES, help="Only answers from this time on, in market time."),
 ]
 Before = Annotated[
     datetime | None, typer.Option(metavar="TIME", formats=TIMES, help="Only answers before this time.")
 ]
 Without = Annotated[
     list[str] | None,
-    typer.Option(metavar="FIELD", help="Do not compare this field. Repeat it for more.", show_default=False),
+    typer.Option(metavar="FIELD", help="Do not compare this field. Repeatable.", show_default=False),
 ]
 Sheet = Annotated[
     Path | None,
@@ -50,7 +46,7 @@ Sheet = Annotated[
 
 shadow = typer.Typer(
     name="shadow",
-    help="Try a node beside the system that it is to replace: it answers nobody, and compares the answers.",
+    help="Run a silent node beside the system that it will replace, and compare their answers.",
     no_args_is_help=True,
     rich_markup_mode=None,
 )
@@ -60,7 +56,7 @@ shadow = typer.Typer(
 def init(
     folder: Annotated[
         Path,
-        typer.Argument(metavar="SHADOW", help="The shadow's folder, made if needed.", show_default=False),
+        typer.Argument(metavar="SHADOW", help="The shadow's folder, created if needed.", show_default=False),
     ],
     *,
     of: Annotated[
@@ -77,10 +73,10 @@ def init(
         ),
     ] = None,
     port: Annotated[
-        int, typer.Option(min=1024, max=65_533, help="The first of three ports on loopback.")
+        int, typer.Option(min=1024, max=65_533, help="The first of three loopback ports.")
     ] = FIRST_PORT,
 ) -> None:
-    """Make a shadow of a node: a network of its own, with the same clients, securities, funds and rules.
+    """Create a shadow of a node: a separate network with the same clients, securities, funds and rules.
 
     A shadow has no connection to any client and takes no part in the node's network. It reads copies of what
     clients sent, and of what the other system answered, from the folders that this command names.
@@ -106,8 +102,8 @@ def report(
 ) -> None:
     """Compare a shadow's answers with those of the other system: what is equal, what differs, and why.
 
-    Answers and copies are compared by what they mean, not byte by byte. Exit code 1: something differs, or
-    only one of the two systems has answered.
+    Answers and copies are compared by meaning, not byte by byte. Exit code 1: something differs, or only one
+    of the two systems has answered.
     """
     now = datetime.now(UTC)
     rows: list[DifferenceRow] = []

@@ -46,7 +46,7 @@ def _difference(one: DifferenceGroup) -> Sequence[str]:
 
 
 def _unrepeated(row: Sequence[str], before: Sequence[str]) -> Sequence[str]:
-    """A row without the explanation that the row before it has."""
+    """Omit a row's explanation if it repeats the previous row's."""
     return (*row[:-1], "") if before and row[-1] == before[-1] else row
 
 

@@ -43,7 +43,7 @@ def propose_details(
 
 
 def _identify(settings: NodeSettings, institution: str, typed: str) -> tuple[str, str]:
-    """Return the sign-in name and full name of the firm's one person so called; else warn, and keep the name.
+    """Return the sign-in and full name of the firm's one matching user; else warn and keep the name.
 
     An unknown name is no error: the person may sign in at another SP, or nowhere.
     """

@@ -28,7 +28,7 @@ By = Annotated[
     typer.Option(
         metavar="TIME",
         formats=["%H:%M", "%H:%M:%S"],
-        help="A match is on time until this time of the trade date, by the clock of the trade's market.",
+        help="The cut-off on the trade date for an on-time match, in the time zone of the trade's market.",
     ),
 ]
 Institution = Annotated[
@@ -61,13 +61,13 @@ def stats(
     folder: Folder = HERE,
     *,
     institution: Institution = None,
-    by: By = "16:00",  # type: ignore[assignment] # typer reads it as it would what is typed
+    by: By = "16:00",  # type: ignore[assignment] # Typer parses the default like user input
     at: At = None,
     verify: Annotated[
         bool,
         typer.Option(
             "--verify",
-            help="Also repeat the matching from the archive, and say whether the numbers are the same.",
+            help="Also replay the matching from the archive, and report whether the numbers agree.",
         ),
     ] = False,
     sheets: Sheets = None,
@@ -75,10 +75,10 @@ def stats(
 ) -> None:
     """Count how trades were confirmed: on time, late, still open, corrected, by whom and why.
 
-    It counts the trades that this node can read. All numbers come from the ledger alone, and times are ledger
+    It counts the trades that this node can read. All numbers come from the ledger only, and times are ledger
     time. Two nodes that can read the same trades get the same statistics for any point of the ledger.
     docs/operators/statistics.md explains each number. Exit code 0: done. 1: with --verify, the store differs
-    from what the ledger gives. 2: the statistics could not be computed.
+    from the figures recomputed from the ledger. 2: the statistics could not be computed.
     """
     settings = load_lenient_settings(folder)
     asked = StatsQuery(by.time(), at, institution)
@@ -98,7 +98,7 @@ def stats(
 
 def _verified(view: StoreReader, asked: StatsQuery) -> FiguresReport:
     """Compute and verify the statistics at one ledger position, ignoring later entries."""
-    # What a replay logs, the node has logged when it was new.
+    # The node already logged these events when they happened.
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
     keys = load_own_keys(view.settings, is_own=True)
     with progress_bar(shown=sys.stderr.isatty()) as watcher:

@@ -154,7 +154,7 @@ def _print_verification(console: Console, found: FiguresReport) -> None:
 
 
 def _print(console: Console, columns: Sequence[str], rows: Sequence[Row], text: int = 1) -> None:
-    """A table, if there is something in it. text: how many of its columns, the first ones, are words."""
+    """Print a table unless it is empty. text: the number of leading text columns."""
     if not rows:
         return
     shown = [[f"{cell:,}" if isinstance(cell, int) else str(cell) for cell in row] for row in rows]

@@ -19,9 +19,9 @@ from node.reporting.inspection.store_reader import open_reader
 def status(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """Show a node's health: ledger, other members, clients, waiting messages, trades, alarms.
 
-    Lines that begin with ! need your attention. The command works with and without a running node. Exit code
-    0: all is well. 1: something needs your attention. 2: there is no such node, or its node.toml is wrong. 3:
-    the node runs but matches nothing, because it lacks the matching version (contract) that the output names.
+    Lines that begin with ! need your attention. The node need not be running. Exit code 0: healthy. 1:
+    something needs your attention. 2: there is no such node, or its node.toml is invalid. 3: the node runs
+    but matches nothing, because it lacks the matching version (contract) that the output names.
     """
     settings, unreadable = load_valid_settings(folder / NODE_FILE)
     with open_reader(settings) as view:

@@ -29,7 +29,7 @@ def submit(
     no_wait: NoWait = False,
     as_json: AsJson = False,
 ) -> None:
-    """Put an institution's signed statement on the ledger. It may be about any SP.
+    """Put an institution's signed statement on the ledger. It may concern any SP.
 
     Any member can submit it: the institution's signature counts, not the member's. Exit code 1: the statement
     does not count, or is not on the ledger yet.

@@ -21,21 +21,21 @@ from node.reporting.breaks.models import Acts, OpenCause, Today, Words
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.trade_index.index import TradeIndex
 
-FILLING_MAX = 60.0  # seconds, for an index that has to be made first
+FILLING_MAX = 60.0  # seconds, to wait while an index is built
 REFERENCES_MAX = 3
 WIDTH_MAX = 80
 
 Institution = Annotated[
     str | None,
     typer.Option(
-        metavar="NAME", help="Only this institution, by its name or LEI. By default each that the SP serves."
+        metavar="NAME", help="Only this institution, by name or LEI. By default all that the SP serves."
     ),
 ]
 Japanese = Annotated[
     bool | None,
     typer.Option(
         "--japanese/--english",
-        help="Tell it in this language. By default in Japanese where `LANG` asks for it, else in English.",
+        help="The output language. By default Japanese if `LANG` selects it, otherwise English.",
         show_default=False,
     ),
 ]
@@ -59,7 +59,7 @@ def today(
 ) -> None:
     """Show how many trades are open, why, and who must act, from each institution's side.
 
-    Trades with the same cause are grouped together. `yakujo why` explains a single one.
+    Trades with the same break are grouped. `yakujo why` explains a single one.
     """
     settings = load_lenient_settings(folder)
     with TradeIndex(settings.data_folder) as index, open_reader(settings) as view:
@@ -85,7 +85,7 @@ def terminal_language(*, japanese: bool | None) -> str:
     """Return the language that the option asks for, else that of the terminal."""
     if japanese is not None:
         return "ja" if japanese else "en"
-    set_to = (os.environ.get(name) for name in ("LC_ALL", "LC_MESSAGES", "LANG"))  # the first one counts
+    set_to = (os.environ.get(name) for name in ("LC_ALL", "LC_MESSAGES", "LANG"))  # the first one wins
     return "ja" if re.match(r"ja(?![a-z])", next(filter(None, set_to), "")) else "en"
 
 

@@ -29,11 +29,9 @@ def trace(
     ],
     folder: Folder = HERE,
     *,
-    canonical: Annotated[
-        bool, typer.Option("--canonical", help="Show all fields as they were read.")
-    ] = False,
+    canonical: Annotated[bool, typer.Option("--canonical", help="Show all parsed fields.")] = False,
     full: Annotated[
-        bool, typer.Option("--full", help="Show each message and answer in full, and what was passed over.")
+        bool, typer.Option("--full", help="Show each message and answer in full, and what was skipped.")
     ] = False,
     save: Annotated[
         Path | None,
@@ -45,10 +43,10 @@ def trace(
     ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Show the status of a trade, the reasons and its history, or why a message was rejected.
+    """Show a trade's status, reasons and history, or why a message was rejected.
 
-    With --full it shows each message as it arrived and as it was read, its entry number on the ledger, the
-    results, and each answer that a client received. Exit code 2: nothing has this name.
+    With --full it shows each message as received and as parsed, its entry number on the ledger, the results,
+    and each answer that a client received. Exit code 2: the reference is unknown.
     """
     with open_reader(load_lenient_settings(folder)) as view:
         found = traced(view, name)

@@ -172,12 +172,12 @@ def format_message_title(said: TracedMessage) -> str:
 
 
 def _kinds(submission: Submission) -> Iterator[str]:
-    """The kinds of messages, each with its reference or how many there are."""
+    """Format the message kinds, each with its reference or count."""
     counts = Counter(message.kind for message in submission.messages)
     for kind, count in counts.items():
         first = next(message for message in submission.messages if message.kind is kind)
         called = first.reference
-        if called == submission.source:  # it has none, as an acknowledgement in FIX
+        if called == submission.source:  # it has none, like a FIX acknowledgement
             called = f"of {answered}" if (answered := getattr(first, "answers", "")) else ""
         name = f"{kind.value.replace('_', ' ')} {called}".rstrip()
         yield name + (f" and {count - 1} more" if count > 1 else "")

@@ -18,7 +18,7 @@ from node.reporting.inspection.trade_trace import escape_non_utf8
 from node.reporting.inspection.trades import TradeRow, list_trades
 
 SHOWN_MAX = 2
-WIDEST = 10_000  # characters, of a table that nothing narrows
+WIDEST = 10_000  # characters, for a table of unrestricted width
 IN_WORDS = {
     TradeStatus.UNMATCHED: "the other side has sent nothing that fits",
     TradeStatus.PENDING: "something is missing",
@@ -48,23 +48,23 @@ def trades(
         list[TradeStatus] | None,
         typer.Option(
             case_sensitive=False,
-            help="Only trades with this status; give it again for another. NMAT: no counterpart. PEND: "
-            "something is missing. MISM: figures differ. DISQ: funds do not add up to the block. MAGR: match "
-            "agreed. CANC: cancelled. CREQ: change requested. CANA: cancelled by both sides. UNKN: unknown, "
-            "because it rests on a destroyed day.",
+            help="Only trades with this status. Repeatable. NMAT: no counterpart. PEND: something is "
+            "missing. MISM: figures differ. DISQ: funds do not add up to the block. MAGR: match "
+            "agreed. CANC: cancelled. CREQ: change requested. CANA: cancelled by both sides. UNKN: "
+            "unknown, because it depends on a day whose keys were destroyed.",
         ),
     ] = None,
     reference: Annotated[
         str | None, typer.Option(help="Only trades with a message that has this reference.")
     ] = None,
     limit: Annotated[
-        int, typer.Option(min=1, max=1_000_000, help="The highest number of trades to list.")
+        int, typer.Option(min=1, max=1_000_000, help="The maximum number of trades to list.")
     ] = 50,
     as_json: AsJson = False,
 ) -> None:
-    """List the trades that this node can read, the latest first.
+    """List the trades that this node can read, latest first.
 
-    In a narrow window a trade takes up to four lines.
+    In a narrow terminal a trade takes up to four lines.
     """
     with open_reader(load_lenient_settings(folder)) as view:
         rows = list_trades(view, status or (), escape_non_utf8(reference) if reference else reference, limit)
@@ -103,7 +103,7 @@ def print_trades(console: Console, rows: list[TradeRow]) -> None:
 
 
 def _below(row: TradeRow, width: int) -> Iterator[str]:
-    """Both sides with their references, in one line if that fits, and what is open."""
+    """Format both sides with their references, on one line if they fit, and the breaks."""
     broker = f"{row.broker}: {_some(row.broker_references) or 'nothing yet'}"
     investor = f"{row.investor}: {_some(row.investor_references) or 'nothing yet'}"
     both = f"{broker} = {investor}"
@@ -157,6 +157,6 @@ def _cells(row: TradeRow) -> list[str]:
 
 
 def _some(names: tuple[str, ...]) -> str:
-    """The first few; `yakujo trace` and --json show all."""
+    """Format the first few items; `yakujo trace` and --json show all."""
     more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
     return ", ".join(names[:SHOWN_MAX]) + more

@@ -33,8 +33,8 @@ Key = Annotated[
     Path | None,
     typer.Option(
         metavar="FILE",
-        help="The key of the proven message, from `yakujo prove --disclose`, to show what the message"
-        " says. Or the document that a proven act names, from `yakujo document --opening`.",
+        help="The proven message's key, from `yakujo prove --disclose`, to show its content. Or the "
+        "document that a proven act names, from `yakujo document --opening`.",
         show_default=False,
     ),
 ]
@@ -59,8 +59,8 @@ def verify(
         list[str] | None,
         typer.Option(
             metavar="KEY",
-            help="A member's cosignature key as you received it, name+id+key. It replaces the key "
-            "that the network file and the proof give for that member. Repeat it for more.",
+            help="A member's cosignature key as you received it, name+id+key. It overrides that member's "
+            "key in the network file and the proof. Repeatable.",
         ),
     ] = None,
     at_least: Annotated[

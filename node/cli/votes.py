@@ -42,8 +42,8 @@ def remove(
     """Vote to remove a member.
 
     Once more than half of the members have voted for it, the nodes skip its blocks and its delegations end.
-    Before a node votes against its own SP, the command asks whoever sits at a terminal. Exit code 1: the vote
-    does not count, or is not on the ledger yet.
+    Before a node votes against its own SP, the command asks for confirmation if run at a terminal. Exit code
+    1: the vote does not count, or is not on the ledger yet.
     """
     act = RemoveMember(sp=validate_sp_name(sp))
     submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)

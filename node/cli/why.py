@@ -36,8 +36,8 @@ from node.reporting.trade_index.search_query import CHARACTERS_MAX, SearchLimitE
 from node.reporting.trade_index.text_folding import fold_text
 from node.reporting.trade_index.trades import IndexedTrade
 
-MEANT_MAX = 3  # references that are named where another is asked for
-FIGURES_MAX = 3  # lines: with who acts and how, a trade takes about ten
+MEANT_MAX = 3  # references suggested for an unknown one
+FIGURES_MAX = 3  # lines; a trade with its next action takes about ten
 
 
 def why(
@@ -52,14 +52,16 @@ def why(
     rows: Annotated[
         bool,
         typer.Option(
-            "--rows", help="Print only the corrected rows, ready to send, for who sends files of rows."
+            "--rows",
+            help="Print only the corrected rows, ready to send, for clients that send files of rows.",
         ),
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Say why a trade is open, with both figures, who must act, and how.
+    """Explain why a trade is open, with both sides' figures, who must act, and how.
 
-    `yakujo trace` has its whole history. Exit code 2: no institution of this SP has a trade of this name.
+    `yakujo trace` shows its full history. Exit code 2: no institution of this SP has a trade with this
+    reference.
     """
     with open_reader(load_lenient_settings(folder)) as view:
         name, at = escape_non_utf8(reference), datetime.now(UTC)
@@ -137,7 +139,7 @@ def _sides(one: TradeExplanation, language: str) -> str:
 
 
 def _figures(one: TradeExplanation, language: str) -> Table:
-    """Both sides' figures, the reader's first."""
+    """Format both sides' figures, the viewer's first."""
     table, nothing = Table.grid(padding=(0, 3)), render(language, "no_value")
     for place in range(3):
         table.add_column(justify="left" if not place else "right")
