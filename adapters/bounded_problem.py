@@ -1,7 +1,4 @@
-"""Builds a Problem from texts of any length.
-
-A Problem raises where a text is too long or is no Unicode, and a sentence that quotes a file can be either.
-"""
+"""Builds a Problem from any text; Problem itself raises on overlong text or invalid Unicode."""
 
 from typing import Final
 
@@ -33,7 +30,7 @@ def build_problem(
 
 
 def _cut_middle(text: str, length: int) -> str:
-    """Shorten a text in its middle: the cause stands at its start, and the remedy at its end."""
+    """Shorten a text in the middle, keeping the cause at its start and the remedy at its end."""
     text = text.encode("utf-8", "backslashreplace").decode("utf-8")
     half = (length - 1) // 2
     return text if len(text) <= length else f"{text[:half]}…{text[-half:]}"

@@ -10,7 +10,7 @@ from adapters.errors import YakujoError
 from adapters.file_errors import describe_read_error
 
 _DER = b"\x30"
-_PKCS_12 = b"\x02\x01\x03"  # its version, at its beginning
+_PKCS_12 = b"\x02\x01\x03"  # the version field near the start of the file
 _HEAD_BYTES = 8
 
 
@@ -35,7 +35,7 @@ def parse_private_key(path: Path, raw: bytes) -> Any:
     """Parse `raw`, read from `path`, as an unencrypted PEM private key. Raises CertificateError."""
     try:
         return load_pem_private_key(raw, None)
-    except (ValueError, TypeError) as error:  # TypeError: it wants a passphrase
+    except (ValueError, TypeError) as error:  # TypeError: the key needs a passphrase
         text = f"{path} holds no private key in PEM form without a passphrase: {_remedy(path, raw, 'key')}"
         raise CertificateError(text) from error
 

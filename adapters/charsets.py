@@ -15,11 +15,11 @@ INVISIBLE_RANGES = "\xad\u200b-\u200f\u202a-\u202e\u2060-\u206f\ufeff"
 """Invisible characters, such as direction marks, for use in a regular expression's character class."""
 UNSEEN = re.compile(f"[{INVISIBLE_RANGES}]+")
 _APART = re.compile("[^\\W\\d_][\u0300-\u036f\u3099\u309a]+")
-"""A letter whose accent or sound mark is a character of its own, as macOS stores names."""
+"""A letter followed by a combining accent or sound mark, as macOS stores names."""
 
 _DECLARED = re.compile(rb"""\A\s*<\?xml[^>]{0,200}?\bencoding\s*=\s*["']([A-Za-z0-9._:-]{1,40})["']""")
 _WINDOWS_31J = frozenset(("shift_jis", "shift-jis", "sjis", "x-sjis", "ms932", "windows-31j"))
-# What files are written in. Python knows other codecs, which are none or take too long.
+# The accepted codecs. Python's others are not character sets, or are too slow.
 _OF_FILES = re.compile(
     r"ascii|big5.*|cp\d+|euc_.*|gb.*|hp-roman8|iso2022_.*|iso8859-\d+|johab|koi8-.|mac-.*|tis-620|utf-.*"
 )
@@ -30,13 +30,13 @@ _WITHOUT_MARK = {
     b"\1\0\1\0": "utf-16-le",
     b"\0\1\0\1": "utf-16-be",
 }
-"""By which of the first four bytes are zero."""
+"""Codecs of files without a byte order mark, by which of the first four bytes are zero."""
 _NOT_ASCII = re.compile(rb"[\x80-\xff]")
 _PAIR = re.compile(rb"[\x80-\xff]{2}")
-_LAST_COMMON = 0xCF  # the last first byte of kana and common kanji in EUC-JP
+_LAST_COMMON = 0xCF  # the highest lead byte of kana and common kanji in EUC-JP
 _PAIRS_THAT_TELL = 8
 _SAMPLE_BYTES = 1 << 16
-# Where a Japanese character is one of two in Unicode, Windows takes the second.
+# These Japanese characters have two Unicode forms; Windows uses the second.
 _AS_WINDOWS = str.maketrans("〜‖−¢£¬", "～∥－￠￡￢")
 
 
@@ -73,7 +73,7 @@ def decode_text(raw: bytes, expected: str = "utf-8") -> str:
     expected: the set that its sender usually uses. Raises UndecodableError.
     """
     if not (codec := _of_zeros(raw[:4])):
-        raw = raw.rstrip(b"\0")  # the rest of a program's buffer
+        raw = raw.rstrip(b"\0")  # buffer padding
     codec = codec or ("utf-8" if raw.startswith(codecs.BOM_UTF8) or _is_utf_8(raw) else "")
     return _text(raw, codec or _japanese(raw, expected)).removeprefix("\ufeff")
 
@@ -92,10 +92,10 @@ def find_codec(name: str) -> str:
 
 
 def _japanese(raw: bytes, expected: str) -> str:
-    """The character set of Japanese text that is no UTF-8: EUC-JP or CP932.
+    """Detect whether Japanese text that is not UTF-8 is EUC-JP or CP932.
 
-    CP932 with full characters is never EUC-JP. But EUC-JP can be read as katakana of half width in CP932. It
-    is known by its common characters, where there are enough of them; with few of them it may be either.
+    Full-width CP932 is never valid EUC-JP, but EUC-JP can decode as half-width katakana in CP932. EUC-JP is
+    recognised by its common characters; a text with too few of them is ambiguous.
     """
     if not _is_in(raw, "euc_jp"):
         return "cp932"
@@ -122,7 +122,7 @@ def _is_in(raw: bytes, codec: str) -> bool:
 
 
 def _of_zeros(start: bytes) -> str:
-    """The codec of characters of two or four bytes, by the first four bytes; empty for others."""
+    """Detect UTF-16 or UTF-32 from the first four bytes; return "" for other encodings."""
     if start in (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE):
         return "utf-32"
     if start[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
@@ -131,7 +131,7 @@ def _of_zeros(start: bytes) -> str:
 
 
 def _of_name(name: str) -> str:
-    """Python's codec for a declared name, of a file whose declaration can be read as ASCII."""
+    """Return the codec for a character set name that was declared in readable ASCII."""
     try:
         codec = codecs.lookup("cp932" if name in _WINDOWS_31J else name).name
     except LookupError:

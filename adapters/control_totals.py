@@ -3,7 +3,7 @@
 from decimal import Decimal, InvalidOperation
 from typing import Final
 
-_EXPONENT_MAX: Final = 308  # of a number in a spreadsheet
+_EXPONENT_MAX: Final = 308  # the limit of spreadsheet numbers
 
 
 def parse_summand(text: str) -> Decimal | None:

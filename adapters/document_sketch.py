@@ -7,7 +7,7 @@ from adapters.document_layout import ENCLOSING
 from adapters.format import Fields, NativeMessage
 from adapters.layout import LayoutSketch, SampleColumn
 
-_FIELDS_MIN = 4  # of a trade: fewer are what stands around trades, or a part of one
+_FIELDS_MIN = 4  # per trade: an element with fewer is an envelope or a part of a trade
 
 
 def sketch_document(decode: Callable[[str], Sequence[NativeMessage]]) -> LayoutSketch | None:
@@ -37,13 +37,13 @@ def sketch_document(decode: Callable[[str], Sequence[NativeMessage]]) -> LayoutS
 
 
 def _name(group: str, at: str) -> str:
-    """What a person calls a field. The attribute of an entry goes with its name: the code of a Fund."""
+    """Return a field's display name. An attribute is prefixed with its entry's name: "Fund code"."""
     name = at.rpartition("/")[2]
     return f"{group.rpartition('/')[2]} {name[2:]}" if name.startswith(".@") else name
 
 
 def _place_of_messages(fields: Fields) -> str:
-    """The first part or list that has more to say than what stands around it; "" for none."""
+    """Return the path of the first part or list with more fields than its envelope, or ""."""
     parts = {
         name: value for name, value in fields.items() if name != ENCLOSING and value and not _is_text(value)
     }
@@ -63,16 +63,16 @@ def _is_text(value: Any) -> bool:
 
 
 def _size(tree: Any) -> int:
-    """How many texts a part has, those in its own lists left out."""
+    """Count the text values in a part, excluding those in its lists."""
     if not isinstance(tree, dict):
         return isinstance(tree, str)
     return sum(_size(value) for name, value in tree.items() if name != ENCLOSING)
 
 
 def _records(fields: Fields, known: frozenset[str] = frozenset()) -> Iterator[tuple[str, dict[str, str]]]:
-    """The texts of a message by their places, then those of each entry of its lists, with its place.
+    """Yield a message's values by path, then the path and values of each list entry.
 
-    known: where other messages have lists. A part that stands there alone is one entry.
+    known: paths that are lists in other messages. A single part there counts as one entry.
     """
     own: dict[str, str] = {}
     lists: list[tuple[str, dict[str, str]]] = []
@@ -98,5 +98,5 @@ def _gather(
         else:
             for entry in [value] if isinstance(value, dict) else value:
                 inside: dict[str, str] = {}
-                _gather(entry, "", inside, [])  # lists within lists say little of a trade
+                _gather(entry, "", inside, [])  # nested lists are discarded
                 lists.append((holder + name, inside))

@@ -30,7 +30,7 @@ def sync_folder(folder: Path) -> None:
     try:
         _sync(folder, os.O_RDONLY | os.O_DIRECTORY)
     except OSError as error:
-        if error.errno != errno.EINVAL:  # some file systems, as of shares, keep names without being asked
+        if error.errno != errno.EINVAL:  # some file systems, such as network shares, cannot sync a folder
             raise
 
 

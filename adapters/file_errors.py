@@ -32,12 +32,12 @@ def file_owner(path: Path) -> str:
     try:
         return getpwuid(uid).pw_name
     except KeyError:
-        return f"#{uid}"  # as sudo takes it
+        return f"#{uid}"  # sudo's syntax for a numeric user
 
 
 def describe_unwritable(folder: Path) -> str:
     """Return why a folder is not writable (read-only disk or permissions), with a remedy."""
-    if os.statvfs(folder).f_flag & os.ST_RDONLY:  # as Linux leaves it after an error of the disk
+    if os.statvfs(folder).f_flag & os.ST_RDONLY:  # Linux remounts read-only after a disk error
         return "lies on a disk that is mounted for reading alone: check it, and mount it for writing"
     return "cannot be written by this user: change its owner or mode"
 

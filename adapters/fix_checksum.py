@@ -2,7 +2,7 @@
 
 from zlib import adler32
 
-_BYTES = 256  # of so many the sum is in adler32, which is quicker than adding them up one by one
+_BYTES = 256  # adler32 holds the exact sum of this many bytes, and is faster than sum()
 
 
 def checksum(raw: bytes) -> int:

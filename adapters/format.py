@@ -160,5 +160,5 @@ class FormatSettings(BaseModel):
 
     @model_serializer(mode="wrap")
     def _short(self, full: SerializerFunctionWrapHandler) -> Any:
-        """The name alone, where nothing else was set."""
+        """Serialize as just the format's name if nothing else is set."""
         return full(self) if self.model_fields_set - {"kind"} else self.kind

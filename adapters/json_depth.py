@@ -2,7 +2,7 @@
 
 import re
 
-# A bracket with all that stands before it, or the end: to look for one anew at each place would never end.
+# Matches up to the next bracket or the end, so that no search restarts at every position.
 _MARK = re.compile(r'(?:[^"\[\]{}]++|"(?:[^"\\]++|\\.)*+(?:"|\\?\Z))*+([\[\]{}]|\Z)', re.DOTALL)
 
 

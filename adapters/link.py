@@ -305,7 +305,7 @@ class LinkSettings(BaseModel):
         """The folders in which the link reads and writes the client's files."""
         return ()
 
-    def takes(self, name: str) -> bool:  # noqa: ARG002 - most links know no names
+    def takes(self, name: str) -> bool:  # noqa: ARG002 - most links have no file names
         """Return whether the link would pick up a file of this name."""
         return True
 

@@ -37,7 +37,7 @@ def is_orphan_running(pid_file: Path, argument: str) -> bool:
 
 
 async def _gone(pid: int, argument: str, seconds: float) -> bool:
-    """Whether the process ends within `seconds`."""
+    """Return whether the process exits within `seconds`."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + seconds
     while argument in _command_line(pid):
@@ -48,7 +48,7 @@ async def _gone(pid: int, argument: str, seconds: float) -> bool:
 
 
 def _pid_in(pid_file: Path) -> int | None:
-    """The number in a pid file; None where there is none to act on."""
+    """Read a pid file; return None if it holds no usable pid."""
     try:
         pid = int(pid_file.read_text())
     except (OSError, ValueError):
@@ -57,7 +57,7 @@ def _pid_in(pid_file: Path) -> int | None:
 
 
 def _command_line(pid: int) -> str:
-    """The command line of a process; empty if it has ended, also while its parent has not collected it."""
+    """Return a process's command line; empty if it has exited or is a zombie."""
     try:
         return " ".join(psutil.Process(pid).cmdline())
     except psutil.Error:

@@ -17,7 +17,7 @@ class RateLimiter:
         self._burst = burst
         self._seconds = seconds
         self._clock = clock
-        self._buckets = OrderedDict[str, tuple[float, float]]()  # level and its time; the latest caller last
+        self._buckets = OrderedDict[str, tuple[float, float]]()  # (level, time); most recent caller last
 
     def __len__(self) -> int:
         return len(self._buckets)

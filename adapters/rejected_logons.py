@@ -35,7 +35,7 @@ class RejectedLogonLog:
     def __init__(self, event: str, who: str = "client") -> None:
         self._event = event
         self._who = who
-        self._found: dict[tuple[str, str | None, str], RefusedLogon] = {}  # the last one last
+        self._found: dict[tuple[str, str | None, str], RefusedLogon] = {}  # most recent last
         self._forgotten = 0
 
     def record(self, peer: str, refused: LogonRejectedError) -> None:

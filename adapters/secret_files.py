@@ -36,7 +36,7 @@ class SecretExposedError(SecretFileError):
 
 
 def is_credential(source: Path | str) -> bool:
-    """Whether a setting names a systemd credential, and is therefore no path."""
+    """Return whether a setting names a systemd credential rather than a path."""
     return str(source).startswith(CREDENTIAL)
 
 
@@ -112,6 +112,6 @@ def _check_private(path: Path, status: os.stat_result) -> None:
 
 
 def _is_from_systemd(path: Path) -> bool:
-    """Whether systemd keeps others out, by the directory: its files may be root's, with mode 0440."""
+    """Return whether systemd's credentials folder guards the file, which may be root's, mode 0440."""
     folder = os.environ.get(_DIRECTORY_VARIABLE)
     return bool(folder) and path.resolve().is_relative_to(Path(folder or "").resolve())

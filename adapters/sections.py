@@ -25,7 +25,7 @@ ROWS_MAX: Final = 2_000_000
 """The most rows in a file, unless its layout sets its own limit."""
 
 NO_SECTION: Final = Problem(field="file", rule=Rule.STRUCTURE, text="This is no section of a file.")
-"""The rejection of bytes that begin like a stored section, and that no survey can have made."""
+"""The rejection for bytes that start like a stored section but cannot come from a survey."""
 
 _BUCKETS: Final = 64
 _MARK: Final = b"\0yakujo section\n"
@@ -51,7 +51,7 @@ class FileSection(BaseModel):
 
 
 Place: TypeAlias = tuple[int, int]
-"""How many bytes and lines stand before a row."""
+"""A row's byte offset and line offset."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +104,7 @@ def split_into_sections(
     last row. known: see FileSection.
     """
     found: list[FileSection] = []
-    begun: tuple[Place, int, int] | None = None  # where the open section began: its place, message and row
+    begun: tuple[Place, int, int] | None = None  # the open section's start: offsets, message, row
     messages = count = 0
 
     def close(last: int) -> None:

@@ -20,14 +20,14 @@ _REMEDIES = {
     "Expected '='": "write a name, = and a value",
     "Unclosed inline table": "quotation marks, a comma or the closing brace } are missing before this",
 }
-"""By how the parser's word begins."""
+"""Advice for each parser error, by the start of its message."""
 _IN_BRACES = {"Invalid initial character": "all in braces is in one line, without a comma at its end"}
 _QUOTES = dict.fromkeys("“”„‟＂", '"') | dict.fromkeys("‘’‚‛＇", "'")
 
 
 def parse_toml(raw: bytes, parse_float: Callable[[str], Any] = float) -> dict[str, Any]:
     """Parse a TOML file's bytes. Raises ValueError with the position and a suggested correction."""
-    # a fault at the end has a line too
+    # so that an error at the end has a line number
     text = decode_text(raw).replace("\r\n", "\n").removesuffix("\n") + "\n"
     try:
         table = tomllib.loads(text, parse_float=parse_float)
@@ -54,7 +54,7 @@ def _refuse(text: str, error: tomllib.TOMLDecodeError) -> NoReturn:
 
 
 def _remedy(line: str, rest: str, told: str) -> str:
-    """What to write instead, for mistakes that are often made. rest: of the line, from the fault on."""
+    """Suggest a fix for a common syntax error. rest: the line from the error position on."""
     typed = rest[:1]
     plain = _QUOTES.get(typed) or unicodedata.normalize("NFKC", typed)
     if plain != typed:

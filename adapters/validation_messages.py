@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-TEXT_MAX = 480  # of a sentence that has none here
+TEXT_MAX = 480  # characters of an error message that is not reworded here
 
 NO_DATE = "not a date: write it as 2026-11-20"
 _DATES = ("date_type", "date_parsing", "date_from_datetime_parsing", "date_from_datetime_inexact")

@@ -1,7 +1,6 @@
-"""ISO-2022-JP as Windows and Japan's mail programs write it, as a Python codec: "iso2022_jp_ms".
+"""Registers, on import, the codec "iso2022_jp_ms": ISO-2022-JP as Windows and Japanese mailers write it.
 
-Python's own codecs of ISO-2022-JP refuse what vendors have added to JIS X 0208: ㈱, ①, 髙. Importing this
-module makes the codec known.
+Python's own ISO-2022-JP codecs reject the vendor extensions to JIS X 0208: ㈱, ①, 髙.
 """
 
 import codecs
@@ -14,9 +13,9 @@ NAME = "iso2022_jp_ms"
 
 _SWITCH = re.compile(rb"\x1b(\([BJI]|\$[B@])")
 _ASCII, _KATAKANA, _KANJI = b"(B", b"(I", b"$B"
-_KANJI_BEFORE = b"$@"  # the same characters by the standard of 1978
-_FIRST, _LAST, _CELLS = 0x21, 0x7E, 94  # of the codes in a row, and of the rows
-# The bytes of a character in Shift_JIS. IBM's own are beyond the rows of JIS.
+_KANJI_BEFORE = b"$@"  # selects the 1978 edition of the standard
+_FIRST, _LAST, _CELLS = 0x21, 0x7E, 94  # the range and count of both rows and cells
+# Shift_JIS lead and trail bytes. IBM's extensions lie beyond the JIS rows.
 _FIRSTS, _IBM_FIRST = bytes((*range(0x81, 0xA0), *range(0xE0, 0xF0))), 0xFA
 _SECONDS = bytes((*range(0x40, 0x7F), *range(0x80, 0xFD)))
 
@@ -62,7 +61,7 @@ def _code_of(sign: str) -> tuple[bytes, bytes]:
 
 
 def _shifted(row: int, cell: int) -> bytes:
-    """A character of JIS X 0208 in Shift_JIS, which has two rows to a first byte."""
+    """Convert a JIS X 0208 character to Shift_JIS, which has two rows per lead byte."""
     first, second = divmod((row - _FIRST) * _CELLS + cell - _FIRST, len(_SECONDS))
     return bytes((_FIRSTS[first], _SECONDS[second]))
 
@@ -74,7 +73,7 @@ def _unshifted(first: int, second: int) -> bytes:
 
 @cache
 def _of_nec() -> dict[str, bytes]:
-    """IBM's kanji in the places that NEC has given them."""
+    """Map IBM's kanji to their NEC-selected codes."""
     places = (bytes((first, second)) for first in (0xED, 0xEE) for second in _SECONDS)
     read = ((place, place.decode("cp932", "ignore")) for place in places)
     return {sign: place for place, sign in read if len(sign) == 1}

@@ -8,13 +8,13 @@ from adapters.charsets import UndecodableError, xml_to_utf_8
 from canonical.problems import Problem, Rule
 
 BYTES_MAX = 20_000_000
-# About 20 bytes of text per tag is what real files hold; a file of nothing but tags would fill the memory.
+# Real files hold about 20 bytes per tag; a file of nothing but tags would exhaust memory.
 TAGS_MAX = 1_000_000
 NO_DTD = "a DTD (<!DOCTYPE) is not accepted: leave it out"
 
-# Possessive: a prolog of many comments must not be tried in every way.
+# Possessive: a prolog of many comments must not cause backtracking.
 _DOCTYPE = re.compile(rb"\A(?:\xef\xbb\xbf)?(?:\s|<\?.*?\?>|<!--.*?-->)*+<!DOCTYPE", re.DOTALL)
-# What stands between elements of a file without one root. What is never closed goes on to the end.
+# Markup between the elements of a file with several roots. Unclosed markup matches to the end.
 _DECLARATION = re.compile(
     rb"<!--.*?(?:-->|\Z)|<!\[CDATA\[.*?(?:\]\]>|\Z)|(?:\xef\xbb\xbf)?(<\?xml\s[^>]*>)", re.DOTALL
 )
@@ -32,7 +32,7 @@ def parse_xml(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False)
     if not raw or raw.isspace():
         return _refusal(Rule.EMPTY, "the file is empty: send it again")
     try:
-        plain = xml_to_utf_8(raw).rstrip(b"\0\x1a\r\n")  # what old systems fill a file up with
+        plain = xml_to_utf_8(raw).rstrip(b"\0\x1a\r\n")  # padding from old systems
     except UndecodableError as error:
         return _refusal(Rule.UNDECODABLE, str(error), line=error.line)
     if plain.count(b"<") - plain.count(b"</") > TAGS_MAX:
@@ -50,7 +50,7 @@ def parse_xml(raw: bytes, bytes_max: int = BYTES_MAX, *, verbatim: bool = False)
 
 
 def _root(plain: bytes, *, verbatim: bool) -> etree._Element:
-    """The root of a file; where it has several, one around them. Lines stay as they are."""
+    """Parse a file's root element, wrapping several roots in one. Line numbers are preserved."""
     try:
         return etree.fromstring(plain, _parser(verbatim=verbatim))
     except etree.XMLSyntaxError as error:
@@ -66,7 +66,7 @@ def _without_declaration(found: re.Match[bytes]) -> bytes:
 
 def _parser(*, verbatim: bool) -> etree.XMLParser:
     return etree.XMLParser(
-        encoding="utf-8",  # whatever was declared: the bytes have been made so
+        encoding="utf-8",  # overrides the declaration: already converted
         resolve_entities=False,
         no_network=True,
         load_dtd=False,

@@ -21,7 +21,7 @@ from canonical.trade import Allocation, BlockFigures, FundFigures, Side, assert_
 CanonicalViolation = tuple[str, Rule, str]
 """A canonical path, the rule violated there, and the message for the client."""
 
-# Which rule a failed constraint of the layout stands for; what is not here is a malformed value.
+# The rule for each failed model constraint; any other counts as a malformed value.
 _RULES = {
     "missing": Rule.REQUIRED,
     "too_short": Rule.REQUIRED,
@@ -41,7 +41,7 @@ _RULES = {
     "union_tag_invalid": Rule.UNKNOWN_CODE,
 }
 
-# Rules about a part as a whole are told at the one field in it that is most likely wrong.
+# A rule that spans several fields is reported at the one most likely to be wrong.
 _BLAMED = {Rule.DATE_ORDER: "settlement_date", Rule.UNSUPPORTED: "net"}
 
 _NEGATIVE_ACCRUED = (
@@ -55,14 +55,14 @@ def validate_document(kind: Kind, document: Tree) -> Iterator[CanonicalViolation
     try:
         CLASSES[kind].model_validate(document)
     except ValidationError as error:
-        # What concerns the whole message is left to `_between`: the layout stops at the first.
+        # Message-level errors are left to `_between`: the model stops at the first.
         found = [
             convert_pydantic_error(fault)
             for fault in error.errors(include_url=False, include_input=False)
             if fault["loc"]
         ]
         for place, rule, text in found:
-            # A list whose entries are all wrong is called too short as well.
+            # A list whose entries are all wrong is also reported as too short.
             if not any(other.startswith(f"{place}/") for other, _, _ in found):
                 is_mixed = rule is Rule.UNSUPPORTED and text != _NEGATIVE_ACCRUED
                 yield _odd_one(document, place) if is_mixed else place, rule, text
@@ -151,7 +151,7 @@ def _failed(place: str, check: Any, *values: Any) -> Iterator[CanonicalViolation
 
 
 def _twice(name: str, parts: list[Any]) -> Iterator[CanonicalViolation]:
-    """A fault for each part whose account stands before it already."""
+    """Yield a violation for each part that repeats an earlier part's account."""
     seen: dict[str, list[Any]] = {}
     for number, part in enumerate(parts):
         if part is not None:
@@ -203,7 +203,7 @@ def _origin(places: dict[str, ValueOrigin], parts: list[str]) -> ValueOrigin | N
 
 
 def _would_stand(rules: RuleLevel, place: str) -> tuple[str, str]:
-    """The native place of the first rule that would have filled `place`, and its advice; else nothing."""
+    """Return the native path and advice of the first rule that would fill `place`, or empty strings."""
     names = [name for name in place.split("/") if not name.isdecimal()]
     for rule in rules.field:
         if rule.reads and not rule.at[0].startswith("@") and _leads_to(rule, names):
@@ -211,7 +211,7 @@ def _would_stand(rules: RuleLevel, place: str) -> tuple[str, str]:
     for group in rules.group:
         to = [step.name for step in group.to_path]
         if group.reads and names[: len(to)] == to:
-            if len(names) == len(to) and group.at == HERE:  # the message is an entry where it has this
+            if len(names) == len(to) and group.at == HERE:  # this field makes the message an entry
                 return next((place for place, values in group.when.items() if PRESENT in values), ""), ""
             inside = _would_stand(group, "/".join(names[len(to) :])) if len(names) > len(to) else ("", "")
             return "/".join(part for part in (group.at, inside[0]) if part and part != "@"), inside[1]

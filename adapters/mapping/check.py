@@ -19,7 +19,7 @@ from canonical.rules.clause import Clause
 from canonical.settlement.instruction import SettlementInstruction
 
 ECHO = "@echo"
-DIFFERENCES = "@differences"  # beside a confirmation: what is unlike in it, where that is known
+DIFFERENCES = "@differences"  # passed with a confirmation: its known differences
 STATUS, FINALITY = "status", "finality"  # of an answer: its status, and whether that is final
 
 
@@ -101,15 +101,15 @@ def _in_level(
     roots: Sequence[Any],
     entries: Mapping[str, Any] = MappingProxyType({}),
 ) -> Iterator[MappingDiagnostic]:
-    """said: what the rules read into; roots: what they write from.
+    """Check one level of rules. said: the types that they read into; roots: those they write from.
 
-    entries: the messages whose fields stand in lists that are no part of the layout, by these lists.
+    entries: for each list that is not part of the model, the message type of its entries.
     """
     for rule in rules.field:
         yield from _in_rule(rule, said if rule.reads and said else roots)
     for group in rules.group:
         is_each = group.to in entries
-        if group.to == ECHO:  # what the client sent: it has no layout
+        if group.to == ECHO:  # the client's own message has no model
             continue
         inside = (
             [entries[group.to]]
@@ -175,7 +175,7 @@ def _leaves(roots: Sequence[Any], path: Path) -> list[Any]:
 
 
 def _bare(annotation: Any) -> Iterator[Any]:
-    """The types that an annotation names, without Annotated, None, and the tuple around entries."""
+    """Yield the types in an annotation, unwrapping Annotated, unions and tuples, and skipping None."""
     origin, arguments = get_origin(annotation), get_args(annotation)
     if origin is Annotated:
         yield from _bare(arguments[0])

@@ -97,7 +97,7 @@ def _is_unknown_status(problem: Problem) -> bool:
 
 
 def _marked(said: MappedCustodianAnswer, *, takes_back: bool) -> CustodianAnswer:
-    """Convert to the form that the ledger has. A pre-confirmation settles nothing."""
+    """Convert a mapped answer to its ledger form. A pre-confirmation settles nothing."""
     answer = CustodianAnswer(reference=said.reference, about=said.about, statuses=said.statuses)
     if said.preliminary is not None:
         what = "the pre-confirmation is reversed" if takes_back else "pre-confirmed, and not settled yet"

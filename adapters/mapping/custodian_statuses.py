@@ -21,7 +21,7 @@ _OF_INSTRUCTION: Mapping[str, Stage] = {
     "Pdg": Stage.PENDING,
     "Flng": Stage.FAILING,
 }
-"""sese.024, by the names of its elements."""
+"""Stages by sese.024 element name."""
 _OF_CANCELLATION: Mapping[str, Stage] = {
     "AckdAccptd": Stage.CANCEL_PENDING,
     "PdgCxl": Stage.CANCEL_PENDING,
@@ -30,7 +30,7 @@ _OF_CANCELLATION: Mapping[str, Stage] = {
     "Dnd": Stage.CANCEL_REFUSED,
     "Rjctd": Stage.CANCEL_REFUSED,
 }
-"""sese.027."""
+"""Stages by sese.027 element name."""
 _OF_MT548: Mapping[str, Stage] = {
     "IPRC//PACK": Stage.ACCEPTED,
     "IPRC//CGEN": Stage.ACCEPTED,
@@ -54,7 +54,7 @@ _OF_MT548: Mapping[str, Stage] = {
     "SETT//PEND": Stage.PENDING,
     "SETT//PENF": Stage.FAILING,
 }
-"""Field 25D. A code with an issuer between the slashes is the custodian's own."""
+"""Stages by MT548 field 25D. A code with an issuer between the slashes is proprietary."""
 
 
 def read_mt548_statuses(found: Any, _: object) -> list[dict[str, Any]]:
@@ -98,7 +98,6 @@ def read_cancellation_statuses(found: Any, _: object) -> list[dict[str, Any]]:
 
 
 def _statuses(known: Mapping[str, Stage], found: Any) -> list[dict[str, Any]]:
-    """The canonical statuses."""
     choices = (choice for place in found for choice in place if isinstance(choice, dict))
     return [
         {"stage": known[name], "reasons": tuple(_reasons(told))}
@@ -124,7 +123,7 @@ def _reasons(told: Any) -> Iterator[dict[str, str]]:
 
 
 def _code(choice: Any) -> Any:
-    """One of the standard's codes, or one of the custodian's own."""
+    """Return a standard or proprietary reason code."""
     if not isinstance(choice, dict):
         return choice
     own = choice.get("Prtry")

@@ -26,7 +26,7 @@ from adapters.mapping.rules import (
 
 Table = dict[str, Any]
 Location = tuple[int | str, ...]
-"""Where something stands in a table: ("group", 0, "field", 2, "codes")."""
+"""A path into a parsed mapping file: ("group", 0, "field", 2, "codes")."""
 
 MODELS: dict[str, type[MappingModel]] = {
     "field": FieldRule,
@@ -36,14 +36,14 @@ MODELS: dict[str, type[MappingModel]] = {
     "currency": CurrencyRule,
     "parts": PartsRule,
 }
-"""What stands in a mapping file, by the names of its tables."""
+"""The model for each table name in a mapping file."""
 
 OF_FILE = "it belongs to the whole file: write it above the first line in brackets"
 
 _HEADER = re.compile(r"\s*\[\[?\s*([\w.]+)\s*\]\]?")
 _WRONG = "@wrong"  # marks a rule that is left out
 _NO_CONVERTER = "no converter"
-_ROUNDS_MAX = 20  # a repaired file shows what was hidden behind the first mistakes
+_ROUNDS_MAX = 20  # validation passes: removing errors can reveal further ones
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ def _copied(value: Any) -> Any:
 
 
 def _renamed(tree: Table, fault: Any, found: list[MappingDiagnostic]) -> Iterator[Location]:
-    """Take a misspelt setting as the one that it is like. Gives the places about which all is told."""
+    """Report a misspelt setting and use its closest match. Yield the locations fully reported."""
     if fault["type"] != "extra_forbidden":
         return
     *holder, key = fault["loc"]
@@ -132,7 +132,7 @@ def _model(holder: Sequence[int | str]) -> type[BaseModel]:
 
 
 def _leave_out(tree: Table, fault: Any, found: list[MappingDiagnostic], unfilled: set[str]) -> None:
-    """Note a mistake and take out what has it: a setting, or else its rule."""
+    """Record an error and remove the offending setting, or else its whole rule."""
     location = _named(fault)
     numbers = [place for place, part in enumerate(location) if isinstance(part, int)]
     of_rule = next((place for place in reversed(numbers) if place and location[place - 1] in MODELS), None)
@@ -170,7 +170,7 @@ def _other_converter(word: str) -> str:
 
 
 def _without_gaps(value: Any) -> Any:
-    """The tables without the rules that were found wrong."""
+    """Return the tables without the rules marked as invalid."""
     if isinstance(value, dict):
         return {name: _without_gaps(inner) for name, inner in value.items()}
     if isinstance(value, list):
@@ -199,7 +199,7 @@ _SENTENCES = {
 
 
 def _sentence(fault: Any, location: Sequence[int | str]) -> str:
-    """What is wrong and what to do. location: from the rule on."""
+    """Format a validation error with its remedy. location: relative to the rule."""
     text = _SENTENCES.get(fault["type"]) or str(fault["msg"]).removeprefix("Value error, ")
     if fault["type"] == "tuple_type":
         given = fault["input"]
@@ -228,7 +228,7 @@ def add_line_numbers(text: str, mistakes: Iterable[MappingDiagnostic]) -> list[M
 
 
 def _line(mistake: MappingDiagnostic, tables: Sequence[tuple[int, Table, list[str]]]) -> int | None:
-    """The line of the setting; of its rule, where it does not stand there."""
+    """Find the line number of the offending setting, or of its rule if the setting is absent."""
     setting = re.compile(rf'\s*"?{re.escape(mistake.key)}"?\s*=')
     for start, table, lines in tables:
         places = {"", *(str(place) for value in table.values() for place in _several(value))}
@@ -244,7 +244,7 @@ def _several(value: Any) -> Sequence[Any]:
 
 
 def _tables(text: str) -> Iterator[tuple[int, Table, list[str]]]:
-    """Each table as it stands in a file: its first line, what it says, and its lines."""
+    """Yield each TOML table's first line number, parsed content and source lines."""
     lines = text.splitlines()
     starts = [
         0,

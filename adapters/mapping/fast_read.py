@@ -32,7 +32,7 @@ def read_fast(
 
 
 def _plan(mapping: MappingFile, native: Fields, given: Mapping[str, str], fields: Tree) -> ReadPlan:
-    """What the mapping has to do in a message of this shape."""
+    """Return the cached read plan for this message's shape, building it if necessary."""
     plans, choosing = mapping.plans, mapping.filter_names
     shape = native.shape if isinstance(native, ShapedFields) else compute_shape(native, choosing)
     key = shape, compute_shape(given, choosing)
@@ -52,7 +52,7 @@ def _read_level(
     options: RuleOptions,
     wanted: AbstractSet[str] | None = None,
 ) -> None:
-    """Read fields and groups; `plan` says which of them, where the shape is known."""
+    """Read one level's fields and groups; only those in `plan`, if there is one."""
     if plan is not None:
         for step in plan.steps:
             step(native, canonical, options)
@@ -64,7 +64,7 @@ def _read_level(
         if wanted is None or group.to_path[0].name in wanted:
             if of_group is None:
                 _read_group(group, native, canonical, options)
-            elif all([holds(native) for holds in of_group.tests]):  # noqa: C419 - mostly there is none
+            elif all([holds(native) for holds in of_group.tests]):  # noqa: C419 - usually empty
                 read = ensure_list(canonical, group.to_path)
                 for get_entry, of_entry in of_group.entries:
                     value = {**group.preset_values}
@@ -100,7 +100,7 @@ def _entries(group: GroupRule, native: Tree) -> Iterable[Any]:
     for step in holders:
         part = None if step.chooses else part.get(step.name)
         if part.__class__ is not dict:
-            return group.get_entries(native)  # there is a list on the way, or nothing
+            return group.get_entries(native)  # the path crosses a list, or is absent
     return last.entries(part.get(last.name))
 
 

@@ -26,7 +26,7 @@ def _split(value: Any) -> Any:
 
 
 Words = Annotated[tuple[str, ...], BeforeValidator(_split)]
-"""A list written as one text, separated by white space."""
+"""A list written as one whitespace-separated string."""
 
 
 class MaterialFields(MappingModel):

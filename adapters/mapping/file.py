@@ -18,7 +18,7 @@ __all__ = ["MappingError", "MappingFile", "load_mapping"]
 
 EXTENDS = "extends"
 _SHOWN_MAX = 10
-_DEPTH_MAX = 5  # of files that build on one another
+_DEPTH_MAX = 5  # levels of mapping inheritance
 
 
 class MappingError(YakujoError):

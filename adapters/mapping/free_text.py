@@ -9,8 +9,8 @@ from adapters.charsets import UndecodableError, decode_text
 from canonical.identifiers import INVISIBLE, REMARK_CHARACTERS_MAX
 
 _LINE_END = re.compile("\r\n|[\r\x0b\x0c\x85\u2028\u2029]")
-_CONTROL = re.compile("[\x00-\x09\x0e-\x1f\x7f-\x9f]")  # that stands between words, as a tab does
-_NO_TEXT = re.compile("[\ud800-\udfff]")  # bytes that are not in the set that their sender has named
+_CONTROL = re.compile("[\x00-\x09\x0e-\x1f\x7f-\x9f]")  # treated as word separators
+_NO_TEXT = re.compile("[\ud800-\udfff]")  # bytes invalid in the declared character set
 _CUT = "..."
 
 
@@ -26,7 +26,7 @@ def sanitize_remark(remark: str) -> str:
 
 
 def _guessed(remark: str) -> str:
-    """The text in the character set that its bytes look like."""
+    """Decode a remark's bytes in their detected character set."""
     try:
         return decode_text(remark.encode("utf-8", "surrogateescape"))
     except (UndecodableError, UnicodeEncodeError):

@@ -19,7 +19,7 @@ DITTO_MARKS: Final = frozenset(
 
 DateOrder: TypeAlias = Literal["", "day", "month"]
 
-_MINUS: Final = "−‐‑‒–—－▲△-"  # the plain one last, where it is no range of letters
+_MINUS: Final = "−‐‑‒–—－▲△-"  # ASCII hyphen last, or a regex would see a range
 _SIGNED: Final = re.compile(rf"(?P<sign>[+{_MINUS}]?)(?P<digits>[^+{_MINUS}]+)(?P<behind>-?)")
 _IN_BRACKETS: Final = re.compile(r"\((.+)\)")
 _PIECES: Final = ("株", "口", "shares")
@@ -27,7 +27,7 @@ _MARKS: Final = {"JPY": ("¥", "\\", "円", "yen"), "USD": ("$",), "EUR": ("€"
 _GROUPED: Final = re.compile(r"[0-9]{1,3}(?:(?:,[0-9]{3})+|(?:、[0-9]{3})+|(?:['’][0-9]{3})+)(?:\.[0-9]+)?")
 _NO_GROUPS: Final = str.maketrans(dict.fromkeys(",、'’"))
 _NO_DECIMALS: Final = re.compile(rf"(?<=[0-9])\.[{_MINUS}]{{1,2}}")
-"""Behind a whole amount, as on price tags: 300.-"""
+"""The suffix of a whole amount, as on price tags: 300.-"""
 _PARTS_OF_32: Final = re.compile(r"^[^'’]*[0-9]['’][0-9]{2,3}(?![0-9.'’])")
 _NUMBER: Final = re.compile(r"[0-9]+(?:\.[0-9]*)?|\.[0-9]+")
 _ROUNDED: Final = re.compile(r"[+-]?[0-9.]+E[+-]?[0-9]{1,3}", re.IGNORECASE)
@@ -39,12 +39,12 @@ _SHORTENED: Final = re.compile(r"[0-9.,]+(?:[千万億]+|k|m|mn|mio\.?|million)(
 _DASH: Final = re.compile(rf"[{_MINUS[:-1]}ー―─-]{{1,3}}")
 _CODE_AS_NUMBER: Final = re.compile(r"[1-9][0-9]{0,2}(?:,[0-9]{3})+|[1-9][0-9]*")
 
-_ERAS: Final = {"令": 2018, "R": 2018, "平": 1988, "H": 1988}  # the year before the first, by the first sign
+_ERAS: Final = {"令": 2018, "R": 2018, "平": 1988, "H": 1988}  # each era's year 0, by its initial
 _MONTHS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 _MIDNIGHT: Final = re.compile(
     r"[T ]00:00(?::00(?:\.0+)?)?\s?(?:Z|UTC|JST|[+-]\d{2}:?\d{2})$|(?<=\d{4}-\d\d-\d\d)(?:Z|[+-]\d\d:\d\d)$"
 )
-"""What programs write behind a day alone. Behind another time, an offset can make it another day."""
+"""A zoned midnight or bare zone after a date. With any other time, an offset may change the day."""
 _TIME: Final = re.compile(
     r"(?:[T ]|\s?(?:午前|午後)\s?)\d{1,2}:\d{2}(?::\d{2}(?:\.\d+)?)?(?:\s?[AP]\.?M\.?)?(?:\s?JST)?$"
     r"|\s?(?:午前|午後)?\s?\d{1,2}時(?:\d{1,2}分(?:\d{1,2}秒)?)?$",
@@ -73,7 +73,7 @@ _SERIAL: Final = re.compile(r"([3-6]\d{4})(?:\.\d+)?")
 _WITHOUT_YEAR: Final = re.compile(r"\d{1,2}[/.-]\d{1,2}|\d{1,2}月\s?\d{1,2}日|\d{1,2}[ -][A-Za-z]{3,9}")
 _PLAIN_DASH: Final = str.maketrans(dict.fromkeys("−‐‑‒–—ー", "-"))
 _DAY_ZERO: Final = date(1899, 12, 30)
-"""A spreadsheet shows how many days have gone by since then, where a cell is not shown as a date."""
+"""The epoch of spreadsheets' serial dates."""
 
 _DASH_CHARACTERS_MAX: Final = 20
 _MARKET: Final = re.compile(r"[A-Z0-9]{4}")
@@ -170,7 +170,7 @@ def parse_market_code(text: str) -> str | None:
 
 @lru_cache(maxsize=256)
 def _marks(currency: str | None) -> re.Pattern[str]:
-    """What may stand before or behind a number of this kind."""
+    """Compile a pattern for the currency or unit marks allowed before or after a number."""
     marks = _PIECES if currency is None else (currency, *_MARKS.get(currency, ()))
     either = "|".join(re.escape(mark) for mark in marks if mark)
     return re.compile(rf"^(?:{either})|(?:{either})$" if either else r"(?!)", re.IGNORECASE)
@@ -239,7 +239,7 @@ def _meanings(said: str) -> list[date | None]:
         first, second, year = map(int, found.groups())
         return [_day(year, first, second), _day(year, second, first)]
     if found := _DAY_MONTH.fullmatch(said):
-        year = int(found[3])  # of two digits only behind the name of a month, as in English Excel
+        year = int(found[3])  # two digits only after a month name, as in English Excel
         return [_day(year + 2000 if len(found[3]) == len("26") else year, _month(found[2]), int(found[1]))]
     if found := _SERIAL.fullmatch(said):  # its decimals are the time of the day
         return [_DAY_ZERO + timedelta(days=int(found[1]))]

@@ -33,7 +33,7 @@ def merge_mappings(base: Table, own: Table) -> Table:
     joined = _extended(base, own, classes, "")
     named = (base.get(IGNORES, []), own.get(IGNORES, []))
     if not all(isinstance(each, str | list) for each in named):
-        return joined  # validation names the mistake
+        return joined  # validation reports the error
     ignored = [*_several(named[0]), *_several(named[1]), *_left_unread(own, classes, "")]
     return {**joined, IGNORES: ignored} if ignored else joined
 
@@ -54,7 +54,7 @@ def _inside(holder: str, group: Table) -> str:
 
 
 def _extended(base: Table, own: Table, classes: FieldClasses, holder: str) -> Table:
-    """Join two files, or two groups. holder: the native place of the group, "78/"."""
+    """Merge a file or group into its base. holder: the group's native path, such as "78/"."""
     left_out = own.get(LEAVES_OUT, [])
     rules = {kind: _joined(base, own, kind, classes, holder) for kind in _LIKENESS}
     known = {place for kind in _LIKENESS for rule in base.get(kind, ()) for place in _places(rule)}
@@ -91,7 +91,7 @@ def _joined(base: Table, own: Table, kind: str, classes: FieldClasses, holder: s
 
 
 def _places(rule: Table) -> set[str]:
-    """The places that a rule goes by: the first native one and the first canonical one."""
+    """Return the paths that identify a rule: its first native and first canonical path."""
     return {next(_several(rule[name]), "") for name in ("at", "to") if name in rule}
 
 

@@ -17,8 +17,8 @@ from adapters.mapping.write import LOST, native_text
 from canonical.base import Canonical
 
 _SHORT = {"alias": {}, "identifier": {}, "alias_of_own": {"to": ("reference",)}}
-"""Converters of references that may not fit, with what else the rule of a whole one says."""
-_OWN_NAMES = ("id", "@part", "@copy")  # of what is sent, which nobody knows by another name
+"""Converters that shorten references, each with the rule settings for the full reference."""
+_OWN_NAMES = ("id", "@part", "@copy")  # an outgoing message's own ids, which have no other form
 
 
 def find_losses(
@@ -38,7 +38,7 @@ def find_losses(
             short, name = (get_first(fields, rule.at_paths[0]) for fields in (one.fields, other.fields))
             if short and short != name:
                 yield rule.at[0], str(name), f"stands there as {short}"
-        read = codec.decode(codec.encode((one,)))  # several where it is too long for one
+        read = codec.decode(codec.encode((one,)))  # several messages if it had to be split
         said = {_letters(text) for each in read for text in _texts(each.fields)}
         for text in _texts(one.fields):
             if _letters(text) not in said:
@@ -46,7 +46,7 @@ def find_losses(
 
 
 def _left_out(mapping: MappingFile, document: Tree) -> Iterator[tuple[str, str, str]]:
-    """References that stand nowhere, for nobody would know their aliases."""
+    """Yield the references omitted for not fitting, because nobody would recognise an alias."""
     for rule in mapping.field:
         if rule.convert != "fitting" or not all(each.holds(document) for each in rule.write_conditions):
             continue
@@ -60,7 +60,7 @@ def _naming(mapping: MappingFile) -> tuple[FieldRule, ...]:
 
 
 def _with_whole_names(mapping: MappingFile) -> MappingFile:
-    """The same mapping for a format with room for every reference."""
+    """Return a copy of the mapping that never shortens references."""
     rules = [
         rule.model_dump() | {"convert": "text", "characters_max": 0} | _SHORT.get(rule.convert, {})
         if rule in _naming(mapping)
@@ -71,7 +71,7 @@ def _with_whole_names(mapping: MappingFile) -> MappingFile:
 
 
 def _texts(fields: Fields) -> Iterator[str]:
-    """People's texts in a message."""
+    """Yield a message's free-text values."""
     for name, value in fields.items():
         if isinstance(value, str):
             if name in ("text", "name", "description"):
@@ -82,5 +82,5 @@ def _texts(fields: Fields) -> Iterator[str]:
 
 
 def _letters(text: str) -> str:
-    """What a text says, however it is punctuated and broken into lines."""
+    """Reduce a text to its letters and digits, for comparison."""
     return "".join(sign for sign in unicodedata.normalize("NFKC", text) if sign.isalnum())

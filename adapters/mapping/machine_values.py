@@ -6,8 +6,8 @@ from decimal import Decimal
 from canonical.amounts import DIGITS_MAX
 from canonical.currencies import MINOR_UNITS
 
-PRICE_DECIMALS_MAX = 10  # as canonical.amounts.Rate has them
-BINARY_DIGITS = 15  # that a binary fraction of 64 bits holds exactly; what stands behind them is chance
+PRICE_DECIMALS_MAX = 10  # as in canonical.amounts.Rate
+BINARY_DIGITS = 15  # exact decimal digits of a 64-bit float; further ones are noise
 _FIX_TIME = re.compile(r"^([0-9]{4})([0-9]{2})([0-9]{2})-([0-9:.]+)$")
 
 
@@ -20,12 +20,12 @@ def normalize_decimals(kind: str, text: str, value: Decimal, currency: str) -> D
         return value
     if kind != "value":
         return _without_binary_rest(value, currency)
-    # More digits before the point are rejected, and nobody can round them.
+    # Larger values cannot be rounded, and are rejected later.
     return round(value, PRICE_DECIMALS_MAX) if value.adjusted() < DIGITS_MAX else value
 
 
 def _without_binary_rest(amount: Decimal, currency: str) -> Decimal:
-    """500550 yen for 500550.00000000006; an amount whose further decimals may be meant as it is."""
+    """Remove float noise (500550.00000000006 yen), but keep decimals that may be intended."""
     units = MINOR_UNITS.get(currency)
     if units is None or len(amount.as_tuple().digits) <= BINARY_DIGITS:
         return amount

@@ -47,30 +47,30 @@ __all__ = [
     "write_native",
 ]
 
-SENDER = "@sender"  # the LEI of the institution that speaks
-COUNTERPARTY = "@counterparty"  # the LEI of the other one, where the caller had to look it up
-BROKER, INVESTOR = "@broker", "@investor"  # the LEIs of the two by their roles, as far as they are known
-ZONE = "@zone"  # the time zone whose days are the market's, "Asia/Tokyo"
-FUND = "@fund"  # the account of the fund whose own message is named, where the caller had to look it up
-MEANT = "@meant"  # the reference of the message that is meant, where its trade alone is named
+SENDER = "@sender"  # the sending institution's LEI
+COUNTERPARTY = "@counterparty"  # the counterparty's LEI, if the caller looked it up
+BROKER, INVESTOR = "@broker", "@investor"  # the parties' LEIs by role, if known
+ZONE = "@zone"  # the market's time zone, such as "Asia/Tokyo"
+FUND = "@fund"  # the account of the referenced per-fund message, if the caller looked it up
+MEANT = "@meant"  # the target message's reference, if the sender names only the trade
 RAW = "@raw"  # the digest of the raw bytes: a reference for messages that have none of their own
 
-# Fields that messages of one native message have in common.
+# Fields shared by all canonical messages read from one native message.
 _SHARED = frozenset(("block", "broker", "investor", "links", "terms"))
 
 Completer = Callable[[Tree], Sequence[Problem]]
 """A callback that fills in missing canonical values and returns problems at canonical paths."""
 
 
-def LEFT(_: Tree) -> Sequence[Problem]:  # noqa: N802 - it is one value
+def LEFT(_: Tree) -> Sequence[Problem]:  # noqa: N802 - used as a constant
     """Leave a document unchanged: the default callback for completing a mapped document."""
     return ()
 
 
 _NAMES = {kind: frozenset(layout.model_fields) for kind, layout in CLASSES.items()}
 _REMARKS = "remarks"
-_PARTS = ("terms", "block")  # of which each missing field is told
-_REFERENCE_CHARACTERS = 59  # with room for "/1000" behind them
+_PARTS = ("terms", "block")  # their missing fields are reported one by one
+_REFERENCE_CHARACTERS = 59  # leaves room for the suffix "/1000"
 _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 
@@ -145,7 +145,7 @@ def _read(
 
 
 def _complete(mapping: MappingFile, document: Tree, complete: Completer) -> Sequence[Problem]:
-    """Complete a document; what the mapping has noted in it for that alone goes."""
+    """Complete a document, then drop the helper fields that only completion needs."""
     problems = complete(document)
     _drop_notes(mapping, document)
     return problems
@@ -168,7 +168,7 @@ def locate_problems(
     mapping: MappingFile, parts: Sequence[NativeMessage], given: ReadContext, problems: Sequence[Problem]
 ) -> tuple[Problem, ...]:
     """Restate problems found later at canonical paths in terms of the sender's native fields."""
-    if not problems:  # to map a message with its places takes ten times as long as to read it
+    if not problems:  # fast path: tracing field origins takes ten times as long
         return ()
     parts = [clear_null_markers(mapping, part) for part in parts]
     reading = read_parts(mapping, parts, given, _wanted(mapping.says), traced=True)
@@ -179,7 +179,7 @@ def locate_problems(
 
 
 def _wanted(says: Sequence[SaysRule]) -> frozenset[str]:
-    """The canonical fields of what is said."""
+    """Return the canonical field names that these message kinds need."""
     return frozenset(rule.each for rule in says).union(*(_NAMES[rule.kind] for rule in says))
 
 
@@ -191,7 +191,7 @@ def _messages(says: Sequence[SaysRule], document: Tree) -> tuple[Message, ...]:
             kind = rule.kind
             for said in _each(rule, document) if rule.each else (document,):
                 messages.append(cast("Message", CLASSES[kind].model_validate(_about(kind, said))))
-            if rule is not says[-1]:  # what the next one says alike is checked once
+            if rule is not says[-1]:  # validate shared fields only once
                 shared = [name for name in _SHARED if name in document and name in _NAMES[kind]]
                 document = {**document, **{name: getattr(messages[-1], name) for name in shared}}
     except ValidationError:
@@ -200,7 +200,7 @@ def _messages(says: Sequence[SaysRule], document: Tree) -> tuple[Message, ...]:
 
 
 def _each(rule: SaysRule, document: Tree) -> Iterator[Tree]:
-    """The document of each message that a rule says. Entries of which nothing was read say nothing."""
+    """Yield one document per non-empty entry of the rule's `each` list, or one if there is none."""
     entries: Sequence[Tree] = [entry for entry in document.get(rule.each, ()) if entry] or ({},)
     for number, entry in enumerate(entries, start=1):
         if len(entries) == 1:
@@ -211,7 +211,7 @@ def _each(rule: SaysRule, document: Tree) -> Iterator[Tree]:
 
 
 def _about(kind: Kind, document: Tree) -> Tree:
-    """The part of `document` that a message of `kind` holds."""
+    """Return the fields of `document` that belong in a message of `kind`."""
     names = _NAMES[kind]
     found = {name: value for name, value in document.items() if name in names}
     if isinstance(remark := found.pop(_REMARKS, None), str) and (text := sanitize_remark(remark)):
@@ -239,7 +239,7 @@ def _problems(
     found = [problem for problem in reading.problems if is_relevant(problem, reading.wanted)]
     unsaid = () if kinds else tuple(_unsupported_variant(mapping, parts[0]))
     found += unsaid
-    # What it has to say instead needs its fields too, if it is a message at all.
+    # If no kind applies but the message decoded, check the fields of the main kind.
     for kind in kinds or (() if parts[0].problems else [says.kind for says in mapping.says[:1]]):
         lacking = islice(_layout_problems(mapping, kind, reading, found), PROBLEMS_PER_MESSAGE_MAX)
         found += [problem for problem in lacking if all(problem.field != each.field for each in unsaid)]
@@ -298,10 +298,7 @@ def _layout_problems(
 
 
 def _waits(mapping: MappingFile, place: str, known: Sequence[Problem]) -> bool:
-    """Whether a place may be empty because a field is wrong that decides from where it is read.
-
-    Such is the broker, who buys or sells by the code of the side.
-    """
+    """Return whether `place` may be empty only because a field in its rule's condition is invalid."""
     wrong = {problem.field for problem in known}
     return any(
         not wrong.isdisjoint(rule.when)
@@ -311,7 +308,7 @@ def _waits(mapping: MappingFile, place: str, known: Sequence[Problem]) -> bool:
 
 
 def _holders(place: str) -> Iterator[str]:
-    """A place and all that hold it: "funds/1/net", "funds/1", "funds"."""
+    """Yield a path and its ancestors: "funds/1/net", "funds/1", "funds"."""
     while place:
         yield place
         place = place.rpartition("/")[0]
@@ -343,7 +340,7 @@ def _unsupported_variant(mapping: MappingFile, head: NativeMessage) -> Iterator[
 
 
 def _handled(mapping: MappingFile, place: str, head: NativeMessage) -> list[str]:
-    """The codes that may stand at a place: of what is mainly said, and of all else that fits the message."""
+    """List the codes allowed at `place` by the main message kind and any other that fits."""
     main = mapping.says[0]
     fitting = [
         says
@@ -355,5 +352,5 @@ def _handled(mapping: MappingFile, place: str, head: NativeMessage) -> list[str]
 
 
 def _listed(codes: Sequence[str]) -> str:
-    """The codes as a sentence lists them: A, B or C."""
+    """Format codes as "A, B or C"."""
     return " or ".join(filter(None, (", ".join(codes[:-1]), *codes[-1:])))

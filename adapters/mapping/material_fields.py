@@ -104,12 +104,11 @@ def _fund_of(problem: Problem) -> str:
 
 @dataclass(frozen=True, slots=True)
 class _Check:
-    """The check of one material place. order: its position in the file of classes.
+    """The check of one material field. order: its position in the field classes file.
 
-    others: where the same figure may stand. These and the conditions each come with whether they count from
-    the message and not from the holder.
-    readers: the rules that read the place in some messages. read_if: the conditions of those that then read
-    all its occurrences, which saves comparing places.
+    others: fields that may repeat the figure. In these and the conditions, True means that the path starts at
+    the message, not the holder. readers: the rules that read the field in some messages. read_if: the
+    conditions under which one reads every occurrence, which saves comparing paths.
     """
 
     order: int

@@ -16,7 +16,7 @@ from canonical.amounts import total
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Problem, Rule, shortened
 
-_OF_EACH = ("block", "broker", "investor")  # in a message about a fund the first one has the fund's figures
+_OF_EACH = ("block", "broker", "investor")  # in a per-fund message, "block" holds the fund's figures
 _OWN_PRICE = "block/price", compile_getter(parse_path("block/price"))
 _PART = re.compile(r"part (\d+): ")
 
@@ -46,7 +46,7 @@ def read_parts(
     for number, other in enumerate(others, start=2):
         share_common_terms(whole, other)
         _join(rule, whole, other, f"part {number}: ", adds_up=adds_up)
-    if adds_up and rule.head_lacks:  # no message is about the block, so it goes by what all have in common
+    if adds_up and rule.head_lacks:  # no block message: the shared key is the reference
         whole.document["reference"] = get_first(parts[0].fields, parse_path(rule.key))
     return whole
 
@@ -107,10 +107,9 @@ def own_problems(
 def _join(
     rule: PartsRule, whole: MessageReading, other: MessageReading, shown: str, *, adds_up: bool
 ) -> None:
-    """Add a part: its lists to the lists of the whole, its problems and disagreements to the problems.
+    """Merge a part's lists into the whole, and add its problems and its conflicts with the whole.
 
-    shown: what stands before its places, "part 2: ". adds_up: whether the block is the sum of the parts, as
-    none is about the block itself.
+    shown: the prefix of its field names, "part 2: ". adds_up: whether the block is the sum of the parts.
     """
     shifts = {name: len(whole.document.get(name, ())) for name in rule.joined}
     whole.problems += _problems(rule, other, shifts, shown)
@@ -131,7 +130,7 @@ def _join(
 
 
 def _sum(one: object, other: object) -> object:
-    """Two numbers or amounts of money together; None where one is missing, or in another currency."""
+    """Add two numbers or amounts; return None if one is missing or the currencies differ."""
     if isinstance(one, Decimal) and isinstance(other, Decimal):
         return total((one, other))
     if isinstance(one, dict) and isinstance(other, dict) and one.get("currency") == other.get("currency"):
@@ -142,7 +141,7 @@ def _sum(one: object, other: object) -> object:
 def _problems(
     rule: PartsRule, other: MessageReading, shifts: dict[str, int], shown: str
 ) -> Iterator[Problem]:
-    """The problems with a part, but for those with what only the head says."""
+    """Yield a part's problems, except those in fields taken only from the first part."""
     for problem in other.problems:
         head = problem.path.partition(".")[0]
         if head in ("", HERE, *rule.joined, *rule.same):
@@ -152,7 +151,7 @@ def _problems(
 
 
 def _moved(path: str, shifts: dict[str, int]) -> str:
-    """A canonical place of a part as it is in the whole: the first fund of the second part is the second."""
+    """Shift the list index in a part's canonical path to its index in the joined message."""
     head, _, rest = path.partition("/")
     index, _, tail = rest.partition("/")
     return f"{head}/{int(index) + shifts[head]}/{tail}" if head in shifts and index.isdecimal() else path
@@ -167,10 +166,9 @@ def is_relevant(problem: Problem, wanted: AbstractSet[str]) -> bool:
 def _differing(
     whole: MessageReading, other: MessageReading, name: str, shown: str, *, is_refused: bool
 ) -> Iterator[Problem]:
-    """A problem for each value below `name` that the part says otherwise than the head; one if not traced.
+    """Yield a problem for each value under `name` that differs from the first part's; one if untraced.
 
-    is_refused: other problems are told already. What is missing may then follow from them: who buys, from a
-    wrong code for the side.
+    is_refused: skip missing values, which may follow from problems already reported, such as a bad side.
     """
     if whole.places is None or other.places is None:
         yield build_problem(

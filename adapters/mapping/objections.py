@@ -13,12 +13,12 @@ from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFi
 from adapters.mapping.unused_fields import find_unused_fields
 from canonical.problems import Problem, Rule
 
-# Rules about one field alone, which a format can put into better words. Sums and dates concern several.
+# Single-field rules, which a format can word better. Sums and dates involve several fields.
 _OF_ONE_FIELD = frozenset(
     (Rule.REQUIRED, Rule.EMPTY, Rule.MALFORMED, Rule.UNKNOWN_CODE, Rule.UNDECODABLE, Rule.STRUCTURE)
 )
 _ENTRY = re.compile(r"\[[^\]]*\]")
-_LATER = re.compile(r"([^/\[]+)\[(?!1\])\d+\]")  # an entry behind the first
+_LATER = re.compile(r"([^/\[]+)\[(?!1\])\d+\]")  # any entry after the first
 
 
 def find_relevant_doubts(mapping: MappingFile, decoded: NativeMessage) -> list[Problem]:
@@ -73,12 +73,12 @@ def list_ignored_problems(mapping: MappingFile, decoded: NativeMessage) -> Seque
 
 
 def _first(place: str) -> str:
-    """A place as formats and mappings write it alike: the first entry may go without its number."""
+    """Normalize a path by dropping "[1]", which is optional for a first entry."""
     return place.replace("[1]", "")
 
 
 def _bare(place: str) -> str:
-    """A native place without what chooses among entries: "78/80"."""
+    """Strip the entry selectors from a native path: "78/80"."""
     return _ENTRY.sub("", place)
 
 
@@ -113,12 +113,12 @@ def _inside(group: GroupRule, holder: str) -> str:
 
 
 def _looked_at(rule: FieldRule) -> tuple[str, ...]:
-    """The places that say what the field of `rule` means: its conditions and its currency."""
+    """Return the paths that qualify a rule's field: its conditions and its currency."""
     return (*rule.when, *((rule.currency,) if rule.currency else ()))
 
 
 def _holding(at: str) -> Iterator[str]:
-    """A place without its choices, what holds it, and what chooses: "453", "453/452", "453/448"."""
+    """Yield a bare path, its ancestors and its selector fields: "453", "453/452", "453/448"."""
     names: list[str] = []
     for step in parse_path(at) if at else ():
         names.append(step.name)

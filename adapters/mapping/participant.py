@@ -5,7 +5,7 @@ from typing import Any
 
 from canonical.settlement.participants import SCHEMES, Participant, format_participant, parse_participant
 
-_MT_PARTY = re.compile(r"[A-Za-z0-9][A-Za-z0-9 .-]{0,33}")  # what does not fit is left out of a copy
+_MT_PARTY = re.compile(r"[A-Za-z0-9][A-Za-z0-9 .-]{0,33}")  # other numbers are omitted from a copy
 
 
 def read_mt_participant(found: str | list[list[Any]], _: object) -> str:

@@ -19,11 +19,11 @@ from typing import Any
 
 Tree = dict[str, Any]
 Found = tuple[str, Any]
-"""The place of a value, and the value."""
+"""A value's path, and the value."""
 
-_LISTS, _PARTS = (list, tuple), (dict, list)  # made once: this is asked for every field
+_LISTS, _PARTS = (list, tuple), (dict, list)  # built once: checked for every field
 _STEP = re.compile(r"([^/\[\]]+)(?:\[([^\]]*)\])?(?:/|$)")
-_PART = re.compile(r"(?<!^)\.")  # a name may begin with a full stop: an attribute in XML of a client's own
+_PART = re.compile(r"(?<!^)\.")  # a leading dot is part of the name: an attribute in custom XML
 _TEST = re.compile(r"([^!=,]+)(!?=)([^,]*)(?:,|$)")
 _EXCLUDING = re.compile(r"\[[^\]=!]+!=[^\]]*\]")
 
@@ -97,8 +97,8 @@ class PathSegment:
 
 Path = tuple[PathSegment, ...]
 
-ABSENT = ""  # as a value of a condition: nothing stands there
-PRESENT = "*"  # anything stands there
+ABSENT = ""  # condition value: the field is absent
+PRESENT = "*"  # condition value: the field has any value
 
 
 @dataclass(frozen=True, slots=True)
@@ -299,7 +299,7 @@ def _chosen_getter(name: str, tests: list[tuple[str, str]], below: Getter) -> Ge
 
 
 def _first_in(entries: Sequence[Any], below: Getter | None) -> Any:
-    """The first of `entries` in which something is found."""
+    """Return the first value that `below` finds in `entries`; without `below`, the first entry."""
     for entry in entries:
         if below is None:
             return entry
@@ -343,7 +343,7 @@ def compile_setter(path: Path) -> Setter:
 
 
 def _is_in_chosen(path: Path) -> tuple[str, str, str, str] | None:
-    """The names and the value in links[kind=common]/value, where `path` is of this form."""
+    """Split a path of the form links[kind=common]/value into its four parts; else return None."""
     chosen, *names = path
     if len(names) != 1 or names[0].chooses or len(chosen.tests) != 1 or not chosen.tests[0].plain:
         return None
@@ -387,10 +387,10 @@ def _part_setter(part: str, name: str) -> Setter:
 
 
 def put(tree: Tree, path: Path, value: Any) -> str:
-    """Set `value` at `path`; parts and entries on the way are made. Returns where it went: "links/0/value".
+    """Set `value` at `path`, creating parts and entries, and return the actual path: "links/0/value".
 
-    A new entry gets its value first and then what its tests ask for, in their order: FIX wants the first
-    tag of a group in front.
+    A new entry gets its value first and then its selector fields, in order: FIX requires a group's first tag
+    to come first.
     """
     step, rest = path[0], path[1:]
     if not step.chooses:
@@ -409,7 +409,7 @@ def put(tree: Tree, path: Path, value: Any) -> str:
 
 
 def _entry(entries: list[Tree], step: PathSegment) -> int:
-    """The number of the entry that `step` means, made where it is not there."""
+    """Return the index of the entry that `step` selects, creating the entry if necessary."""
     if step.index is not None:
         entries.extend({} for _ in range(step.index + 1 - len(entries)))
         return step.index

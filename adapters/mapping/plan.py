@@ -26,15 +26,14 @@ from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, RuleLevel
 from adapters.mapping.steps import NativePredicate, ReadStep, build_direct_step, compile_steps
 
 Shape: TypeAlias = Any
-"""Of a text: None, or the text itself where it is empty or chooses among entries. Of a part: its names, each
-with the shape of what it holds. Of a list: ENTRIES and the shapes of its entries. ANY: not looked into."""
+"""Text: None, or itself if empty or a selector. Part: (name, shape) pairs. List: ENTRIES, then shapes."""
 
 ENTRIES, ANY = ("entries",), ("any",)
-ENTRIES_MAX = 20  # of a list that is looked into
+ENTRIES_MAX = 20  # longer lists get the shape ANY: not inspected
 SHAPES_KEPT_MAX = 500
 
 Chain: TypeAlias = tuple[str | int, ...]
-"""The names and numbers that lead to one value."""
+"""The keys and indexes that lead to one value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,14 +153,14 @@ def _passes(test: EntryFilter, entry: Shape) -> bool | None:
 
 
 def _at(chain: Chain, shape: Shape) -> Shape:
-    """The shape of what a chain leads to."""
+    """Return the shape at the end of a chain."""
     for key in chain:
         shape = shape[key + 1] if isinstance(key, int) else dict(shape)[key]
     return shape
 
 
 def _holds(condition: FieldCondition, shape: Shape) -> bool | None:
-    """Whether a condition holds by the shape alone; None where the text decides."""
+    """Evaluate a condition from the shape alone; return None if it depends on the value."""
     chains = _chains(parse_path(condition.place), shape)
     if chains is None:
         return None
@@ -180,7 +179,7 @@ def _may_hold(conditions: Sequence[FieldCondition], shape: Shape) -> bool:
 
 
 def _open_tests(conditions: Sequence[FieldCondition], shape: Shape) -> tuple[NativePredicate, ...]:
-    """The tests of those conditions that the shape does not settle."""
+    """Return predicates for the conditions that the shape does not decide."""
     return tuple(_test(each, shape) for each in conditions if _holds(each, shape) is None)
 
 
@@ -217,14 +216,14 @@ def _step(rule: FieldRule, step: ReadStep, shape: Shape) -> ReadStep | None:
 
 
 def _only_compares(rule: FieldRule) -> bool:
-    """Whether a rule minds nothing but a second value."""
+    """Return whether a rule only checks for a conflicting second value."""
     return rule.convert == "same" or (
         rule.single and rule.is_check_only and not rule.codes and rule.convert == "text"
     )
 
 
 def _straight_step(rule: FieldRule, places: Sequence[Sequence[Chain]], shape: Shape) -> ReadStep | None:
-    """The step of a rule whose values are known to be there; None where it has to look for itself."""
+    """Build a direct step for a rule whose values' positions are known; None if it must search."""
     get: Getter
     if rule.converter.takes == "all":
         get = _all_getter(places)

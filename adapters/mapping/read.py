@@ -83,7 +83,7 @@ class PathPrefix:
         """Return the full native path for a rule's relative path, resolving a leading `..`."""
         if native == HERE:
             return self.native.rstrip("/")
-        native = native.removesuffix("/#")  # the text of an element, whose name says enough
+        native = native.removesuffix("/#")  # report an element's text under the element's name
         if not native.startswith(f"{PARENT}/"):
             return self.native + native
         outer = self.native.rstrip("/").rpartition("/")[0]
@@ -118,7 +118,7 @@ def read_one(
 
 
 def _currency(reading: MessageReading, text: Any, at: str, scope: PathPrefix, otherwise: str) -> str:
-    """The currency that the sender gives, if it is one. One that is not is told once, not at each amount."""
+    """Return the sender's currency if valid, else `otherwise`. An invalid one is reported only once."""
     if not text:
         return otherwise
     if not isinstance(text, str):
@@ -192,7 +192,7 @@ def _take(
 
 
 def _place(rule: FieldRule, native: Tree) -> str:
-    """Where the rule's value stands; where it would have to stand if there is none."""
+    """Return the native path of the rule's value, or the expected path if it is missing."""
     for text, path in zip(rule.at, rule.at_paths, strict=True):
         for place, value in find(native, path):
             if value != "" and value not in rule.nothing:
@@ -218,7 +218,7 @@ def _read_group(
 
 
 def _entries(group: GroupRule, native: Tree, *, traced: bool) -> Iterable[Found]:
-    """The native entries with their places; without them, which is faster, where nobody asks."""
+    """Return a group's native entries with their paths, which may be empty unless `traced` (faster)."""
     path = group.at_path
     if group.at == HERE:
         return ((HERE, native),)
@@ -229,7 +229,7 @@ def _entries(group: GroupRule, native: Tree, *, traced: bool) -> Iterable[Found]
 
 
 def _entry(reading: MessageReading, group: GroupRule, entry: Tree, native: Tree, scope: PathPrefix) -> Tree:
-    """One canonical entry, with what chooses it: `fees[kind=levy]` gives entries of that kind."""
+    """Read one canonical entry, presetting its selector: `fees[kind=levy]` sets the kind."""
     value = {**group.preset_values}
     if group.reads_parent:
         entry = {**entry, PARENT: native}
@@ -241,7 +241,7 @@ def _entry(reading: MessageReading, group: GroupRule, entry: Tree, native: Tree,
 
 
 def _inner(group: GroupRule, place: str, entry: Tree, number: int, scope: PathPrefix) -> PathPrefix:
-    """Rows of a file are told by their line, entries of other groups by their place."""
+    """Return an entry's path prefix. File rows are reported by line number, other entries by path."""
     steps = (step.name if step.index is None else f"{step.name}/{step.index}" for step in group.to_path)
     canonical = f"{scope.canonical}{'/'.join(steps)}/{number}/"
     if group.at == HERE:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Any
 
-NARRATIVE = "NARR"  # this code says that the text does
+NARRATIVE = "NARR"  # the reason is given as free text
 
 
 def read_mt509_reasons(found: str | list[list[Any]], _: object) -> str | None:

@@ -19,7 +19,7 @@ from adapters.mapping.write import native_text
 from canonical.identifiers import LinkKind
 from canonical.message import CLASSES, Kind, Message
 
-# What the ledger names in its own way: it does not tell how the client did.
+# Fields that the ledger stores under its own identifiers, losing the client's.
 _RENAMED, _RENAMED_TERM = ("broker", "investor"), "instrument"
 _PARTS = ("allocations", "funds")
 
@@ -33,7 +33,7 @@ def reconstruct_native(
     mapping wins: a new message rather than the first version of a replacement.
     """
     said: dict[Kind, Tree] = {m.kind: m.model_dump(mode="python", exclude_none=True) for m in messages}
-    if len(said) < len(messages):  # no native message says a thing twice
+    if len(said) < len(messages):  # a native message yields each kind only once
         return None
     by_digest = any(rule.at[0] == RAW for rule in mapping.field)
     if by_digest is not all(message.reference == given.get(RAW) for message in messages):
@@ -67,7 +67,7 @@ def _kinds(mapping: MappingFile, native: Tree) -> list[Kind]:
 
 
 def _write(mapping: MappingFile, document: Tree, native: Tree) -> None:
-    """Write what the mapping would read. Rules with conditions come last, and none is made to fail."""
+    """Write the fields that the mapping would read; conditional rules last, breaking no condition."""
     rules = [rule for rule in mapping.field if rule.reads and rule.to[0] != HERE]
     for rule in sorted(rules, key=lambda rule: bool(rule.when)):
         value = get_first(document, rule.to_paths[0])
@@ -82,7 +82,7 @@ def _write(mapping: MappingFile, document: Tree, native: Tree) -> None:
 
 
 def _put(native: Tree, path: Path, value: Any) -> None:
-    """Put a value where some rules name an entry of a list, and others the part that is its only one."""
+    """Set a value, reconciling rules that treat the same element as a list and as a single part."""
     tree, steps = native, list(path)
     for number, step in enumerate(path[:-1]):
         held = tree.get(step.name)
@@ -154,10 +154,10 @@ def _matters(path: str, wanted: frozenset[str]) -> bool:
 
 
 def _comparable(name: str, value: Any) -> Any:
-    """A field as it is compared: of parts their number, of terms what was not renamed, nothing as None."""
+    """Normalize a field for comparison: parts as a count, terms without instrument, empty as None."""
     if name in _PARTS:
         return len(value or ())
-    if name == "links":  # a head has room for the first of several orders
+    if name == "links":  # a head message holds only the first order
         named = [(each["kind"], each["value"]) for each in value or ()]
         orders = [each for each in named if each[0] == LinkKind.CLIENT_ORDER]
         return sorted(set(named) - set(orders[1:]))

@@ -15,9 +15,9 @@ from canonical.identifiers import short_form
 from canonical.message import part_reference, whole_reference
 
 CHARACTERS = 16
-LONG_CHARACTERS = 52  # of a reference where SWIFT MT has room for a whole one
-WHOLE = "@whole"  # beside the reference of a part that is written: the reference of its message
-_BITS = 80  # that 16 characters of 5 bits hold
+LONG_CHARACTERS = 52  # the length of SWIFT MT's long reference fields
+WHOLE = "@whole"  # passed when writing a part: the whole message's reference
+_BITS = 80  # 16 characters of 5 bits
 _PLAIN = re.compile(r"(?!.*//)(?![/ ])[A-Za-z0-9/?:().,'+ -]+(?<![/ ])")
 _ALIAS = re.compile(r"([A-Z2-7]{11,16})(?:/([1-9][0-9]{0,3}))?")
 _LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"

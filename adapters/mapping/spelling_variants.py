@@ -16,7 +16,7 @@ from adapters.mapping.paths import ABSENT, PRESENT, parse_path
 from adapters.mapping.rules import MappingFile, RuleLevel
 
 Words = dict[str, dict[str, str]]
-"""The words that a mapping knows, by the last name of their place and as `_plain` has them."""
+"""A mapping's known codes, by field name and by their `_plain` form."""
 
 _DASH: Final = "-"
 _NO_VALUE: Final = frozenset(
@@ -26,7 +26,7 @@ _NO_VALUE: Final = frozenset(
         *(*"-‐‑‒–—―−－ー", "--", "---", "――", "ーー"),
     )
 )
-"""What databases, programs and people write into a field that has no value."""
+"""Placeholders that databases, programs and people write for "no value"."""
 
 
 def clear_null_markers(mapping: MappingFile, part: NativeMessage) -> NativeMessage:
@@ -50,7 +50,7 @@ def _lacks_value(tree: dict[str, Any]) -> bool:
     """Return whether any text in the tree is a placeholder for no value."""
     try:
         return not _NO_VALUE.isdisjoint(tree.values())
-    except TypeError:  # a part or a list stands among the texts
+    except TypeError:  # a value is a part or a list
         pass
     for value in tree.values():
         if isinstance(value, str):
@@ -77,7 +77,7 @@ def normalize_spelling(mapping: MappingFile, part: NativeMessage) -> NativeMessa
 
 
 def _in_tree(tree: Any, said: Callable[[str, str], str]) -> Any:
-    """The tree with what each of its texts says, by the name that it has there."""
+    """Copy a tree, replacing each text with `said(name, text)`."""
     if isinstance(tree, list):
         return [_in_tree(entry, said) for entry in tree]
     return {
@@ -100,7 +100,7 @@ def _words(mapping: MappingFile) -> Words:
 
 
 def _known(rules: RuleLevel) -> Iterator[tuple[str, str]]:
-    """The native places where words are told apart, each with every word."""
+    """Yield (native path, code) for each code that the rules distinguish."""
     conditions = [rule.when for rule in rules.field if rule.reads]
     conditions += [group.when for group in rules.group if group.reads]
     if isinstance(rules, MappingFile):

@@ -15,9 +15,9 @@ from canonical.currencies import MINOR_UNITS
 from canonical.problems import Rule
 
 ReadStep: TypeAlias = Callable[[Tree, Tree, RuleOptions], None]
-"""Reads one field of a native tree into a canonical one."""
+"""A function that reads one field from a native tree into a canonical one."""
 NativePredicate: TypeAlias = Callable[[Tree], bool]
-"""Whether a condition holds in a native tree."""
+"""A function that tests a condition on a native tree."""
 
 NO_CURRENCY = "not an ISO 4217 currency: send its three letters"
 
@@ -34,7 +34,7 @@ def compile_steps(level: RuleLevel) -> Sequence[tuple[str, ReadStep]]:
 
 
 def _named_step(rule: FieldRule) -> tuple[str, ReadStep]:
-    """The step of one rule, and the native name without which there is nothing to do; empty for none."""
+    """Return the native name whose absence skips a rule ("" if never skipped), and the rule's step."""
     asks_more = rule.when or rule.currency or rule.nothing or rule.single or rule.adds
     names = {path[0].name for path in rule.at_paths}
     is_known = len(names) == 1 and not rule.reads_whole_entry
@@ -96,7 +96,7 @@ def _step(rule: FieldRule) -> ReadStep:
             if default is None and not needed:
                 return
             text = default
-        if not isinstance(text, takes):  # None, where it is needed
+        if not isinstance(text, takes):  # includes a missing required value
             raise FastReadError
         if get_currency is not None:
             options = _with_own(get_currency(native), options)
@@ -142,7 +142,7 @@ def _added(rule: FieldRule) -> Setter:
 
 
 def _with_own(currency: Any, options: RuleOptions) -> RuleOptions:
-    """The options for an amount beside which a currency may stand."""
+    """Return the options for an amount, using its own currency if it has one."""
     if not currency or currency == options.currency:
         return options
     if not isinstance(currency, str):

@@ -8,7 +8,7 @@ from adapters.mapping.paths import Tree, parse_path
 from adapters.mapping.rules import HERE, PARENT, MappingFile, RuleLevel
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 
-_HEADER = "AppHdr"  # says who sent the message and when, nothing of the trade
+_HEADER = "AppHdr"  # holds sender and time, no trade data
 _TEXT = "not used here: it changes nothing about the trade"
 
 
@@ -26,7 +26,7 @@ def find_unused_fields(mapping: MappingFile, decoded: NativeMessage) -> list[Pro
 
 
 def _texts(place: str, bare: str, tree: Tree) -> Iterator[tuple[str, str, str]]:
-    """Every text with its place, and with the same place without the numbers of entries."""
+    """Yield each text's path, its path without entry numbers, and the text."""
     for name, value in tree.items():
         if name == _HEADER:
             continue
@@ -44,14 +44,14 @@ def _texts(place: str, bare: str, tree: Tree) -> Iterator[tuple[str, str, str]]:
 
 
 def _holders(place: str) -> Iterator[str]:
-    """A place and all that hold it: a rule may take a part whole."""
+    """Yield a path and its ancestors, since a rule may read a whole part."""
     while place:
         yield place
         place = place.rpartition("/")[0]
 
 
 def _used(rules: RuleLevel, holder: str = "") -> Iterator[str]:
-    """The places that the rules look at, as far as they name them."""
+    """Yield the paths that the rules name explicitly."""
     if isinstance(rules, MappingFile):
         yield from map(_named, filter(None, _of_file(rules)))
     for rule in rules.field:
@@ -68,7 +68,7 @@ def _used(rules: RuleLevel, holder: str = "") -> Iterator[str]:
 
 
 def _of_file(mapping: MappingFile) -> Iterator[str]:
-    """The places that decide about a whole message: its currency, what it says, whom it is about."""
+    """Yield the paths that decide a whole message's currency, kind, parties and parts."""
     yield from mapping.currency.at
     for says in mapping.says:
         yield from (*says.when, *says.present, *says.unless)
@@ -78,12 +78,12 @@ def _of_file(mapping: MappingFile) -> Iterator[str]:
 
 
 def _named(at: str) -> str:
-    """A place by its names alone."""
+    """Strip the selectors and "#" from a path."""
     return "/".join(step.name for step in parse_path(at) if step.name != "#")
 
 
 def _choosing(at: str) -> Iterator[str]:
-    """The places by which a path chooses among entries."""
+    """Yield the paths of the fields that a path's selectors test."""
     names: list[str] = []
     for step in parse_path(at):
         names.append(step.name)

@@ -1,4 +1,4 @@
-"""The one place that puts a node together: settings in, running tasks out."""
+"""The composition root: builds a node's running tasks from its settings."""
 
 import asyncio
 from collections import deque
@@ -154,7 +154,7 @@ def _keep_page(
 
 async def _probe_store(store: Store) -> None:
     """Return once the store has run a job, which a hung node never does."""
-    with suppress(StoreFullError):  # it waits for room, which no restart brings
+    with suppress(StoreFullError):  # a full disk is not a hang, and a restart would not help
         await store.write(lambda _: None)
 
 
@@ -220,7 +220,7 @@ def _applying(replica: Replica, workers: NodeWorkers) -> Iterator[NamedTask]:
     yield from workers.tasks()
 
 
-def _inbound(  # noqa: PLR0917 - what `serve` has made
+def _inbound(  # noqa: PLR0917 - the parts built by `serve`
     settings: NodeSettings,
     clients: Mapping[str, Client],
     handlers: EntryHandlers,
@@ -260,7 +260,7 @@ def _acts(
         yield "acts", desk.run(inbound.receive, store, queued)
 
 
-def _duties(  # noqa: PLR0917 - what `serve` has made
+def _duties(  # noqa: PLR0917 - the parts built by `serve`
     settings: NodeSettings,
     handlers: EntryHandlers,
     ring: KeyRing,

@@ -16,7 +16,7 @@ TURNS = 30
 SLOW_RATIO = (
     0.85  # 0.6 to 0.75 with Debian's 3.11, 0.95 and more with the same release compiled without optimisation
 )
-_DISTRIBUTIONS = "/usr"  # where they install their own
+_DISTRIBUTIONS = "/usr"  # where Linux distributions install their Python
 _COUNTING = """
 WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < 1500) SELECT sum(x * 7 % 13) FROM n
 """

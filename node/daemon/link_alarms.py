@@ -11,7 +11,7 @@ from node.core.store.store import Store
 
 LOOK_SECONDS = 60.0
 NEWS_SECONDS = 1.0
-SOON_SECONDS = 5.0  # after a start, when links have tried their folders and ports
+SOON_SECONDS = 5.0  # delay before the first check, so that links have tried their folders and ports
 _ABOUT = "link/"
 
 

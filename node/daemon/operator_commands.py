@@ -86,7 +86,7 @@ def build_command_handler(
 
 def request_reload(settings: NodeSettings) -> None:
     """Ask the node to reload its settings without waiting for the result, as on SIGHUP."""
-    with suppress(FileNotFoundError):  # it has not even a data folder yet, and will read them
+    with suppress(FileNotFoundError):  # no data folder yet: the node reads its settings at start
         queue_request(settings.data_folder, OperatorCommand(word=READ_AGAIN).model_dump_json().encode())
 
 

@@ -71,7 +71,7 @@ def _faults(
 
 
 def _lacking_keys(settings: NodeSettings, lei: str) -> CodedText:
-    is_there = (settings.keys_folder / f"{lei}.key").is_file()  # made while the node ran
+    is_there = (settings.keys_folder / f"{lei}.key").is_file()  # created since the node started
     return CodedText(
         "alarm_keys_not_loaded" if is_there else "alarm_keys_missing",
         lei=lei,

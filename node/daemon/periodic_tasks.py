@@ -30,8 +30,8 @@ from node.pipeline.replica.reminders import DeadlineMonitor
 from node.pipeline.settlement.silent_custodians import raise_silence_alarms
 from node.web.uploads.storage import delete_expired_uploads, delete_uploads
 
-AGAIN = 0.1  # share of the usual interval while reminders are being sent
-ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # a node that is away over a long weekend misses none
+AGAIN = 0.1  # fraction of the usual interval while reminders are being sent
+ANNOUNCED_DAYS_MIN, ANNOUNCED_DAYS = 5, 10  # enough for a node that is down over a long weekend
 
 log = structlog.get_logger(__name__)
 
@@ -108,7 +108,7 @@ class PeriodicTasks:
                 group.create_task(self._supervise(name, task), name=name)
 
     async def _expire_uploads(self) -> None:
-        """Delete old uploads, also while the ledger is away."""
+        """Delete expired uploads periodically, even while the ledger is unavailable."""
         while True:
             await asyncio.to_thread(delete_expired_uploads, self._data_folder)
             await asyncio.sleep(self._pace.watch)
@@ -129,7 +129,7 @@ class PeriodicTasks:
             await asyncio.sleep(self._pace.announce)
 
     def _announce(self, connection: sqlite3.Connection, today: datetime.date) -> None:
-        """Queue the keys of the coming days for each institution whose announced ones run out."""
+        """Queue the coming days' public keys for each institution that is running out of them."""
         register = self._handlers.register
         for lei in sorted(register.served_by(self._sp) & set(self._ring.keys.institutions)):
             announced = register.announced_days(lei, self._sp)
@@ -141,7 +141,7 @@ class PeriodicTasks:
                 continue
             tree = self._ring.keys.institutions[lei].days
             keys = tuple(tree.key(day).public_bytes for day in days if day in tree)
-            if len(keys) == len(days):  # what lies ahead is never destroyed; a set of keys may have no tree
+            if len(keys) == len(days):  # future keys are never destroyed, but a key set may have no tree
                 queue_public(connection, DayKeysEntry(called, days[0], keys))
                 self._announced_until[called] = days[-1]
 
@@ -171,7 +171,7 @@ class PeriodicTasks:
         while True:
             for lei, days in tuple(
                 self._handlers.register.shredded.items()
-            ):  # the writer's thread adds to it
+            ):  # copied, because the writer thread adds to it
                 for day in days:
                     if self._ring.has_day(lei, day):
                         await self._destroy(lei, day)
@@ -181,7 +181,7 @@ class PeriodicTasks:
         """Destroy a day's key, once the store's WAL no longer holds the purged data."""
         if (lei, day) in await self._store.write(list_deferred_shreds):  # deferred entries still need the key
             return
-        if await self._store.truncate_wal():  # else at the next turn: somebody reads an older state
+        if await self._store.truncate_wal():  # if a reader blocks this, retry next round
             await asyncio.to_thread(self._forget)
             await asyncio.to_thread(delete_uploads, self._data_folder, lei)
             await asyncio.to_thread(self._ring.destroy_day, lei, day)
@@ -216,9 +216,9 @@ class PeriodicTasks:
         return result
 
     def _release_overdue(self, connection: sqlite3.Connection) -> None:
-        """Release provisionally what has waited as long as its relationship's rules allow.
+        """Provisionally release outcomes that have waited as long as their rules allow.
 
-        The wait counts from when this process first saw it, so that a clock that jumps ends none too early.
+        The wait counts from when this process first saw each, so a clock jump cannot cut it short.
         """
         now = self._pace.clock()
         waiting = awaiting_counterparty(connection, self._sp)
@@ -234,7 +234,7 @@ class PeriodicTasks:
 
 
 def _noticed(connection: sqlite3.Connection, job: Job[Result]) -> tuple[Result, bool]:
-    """What a job returns, and whether it has written anything."""
+    """Run a job; return its result and whether it wrote anything."""
     before = connection.total_changes
     result = job(connection)
     return result, connection.total_changes > before

@@ -49,7 +49,7 @@ def _own_ports() -> Iterator[int]:
     """Yield the ports on which this process and its children listen."""
     own = psutil.Process()
     for process in (own, *own.children(recursive=True)):
-        with suppress(psutil.Error):  # it ends at this moment
+        with suppress(psutil.Error):  # the process may have just exited
             for one in process.net_connections("tcp"):
                 if one.status == psutil.CONN_LISTEN:
                     yield one.laddr.port

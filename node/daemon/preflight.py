@@ -99,7 +99,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
         register = _register(settings, network)
     except StoreDowngradedError as error:
         return [*checks, _error("data", error)]
-    except StoreOutdatedError as error:  # who is in the network stands in the store
+    except StoreOutdatedError as error:  # the network's membership is in the store
         rest = [*await _ledger(settings, network), *_ports(settings), *_disk(settings)]
         return [*checks, _warning("data", f"{error}; keys and clients can be checked then"), *rest]
     except (StoreError, NetworkError) as error:
@@ -199,7 +199,7 @@ def _network(network: Network) -> Iterator[PreflightCheck]:
 
 
 def _register(settings: NodeSettings, network: Network) -> NetworkState:
-    """The network as the node's store knows it, or as it was founded where there is no store yet."""
+    """Load the network state from the store, or return the founding state if there is no store."""
     path = settings.data_folder / STORE_FILE
     if not path.exists():
         return NetworkState(network)
@@ -365,7 +365,7 @@ def _unusable(folder: Path, needed: str) -> str:
 
 
 def _ports(settings: NodeSettings) -> Iterator[PreflightCheck]:
-    """Whether each port is free; those of a running node are its own."""
+    """Check that each port is free, except those that this node already holds."""
     uses: dict[tuple[str, int], dict[str, ListeningPort]] = {}
     for port in list_ports(settings):
         uses.setdefault((port.host, port.port), {})[port.setting] = port
@@ -404,7 +404,7 @@ def _certificates(settings: NodeSettings) -> Iterator[PreflightCheck]:
 
 
 def _times(settings: NodeSettings) -> Iterator[PreflightCheck]:
-    """Times of day that were written as a number, such as 2.30: they lie some seconds after midnight."""
+    """Warn of times written as a number, such as 2.30, which means seconds after midnight."""
     times = {"scrub_at": settings.scrub_at}
     if settings.old_days is not None:
         times["old_days.at"] = settings.old_days.at

@@ -37,7 +37,7 @@ def serve(settings: NodeSettings) -> int:
         return ENDED
     except BaseExceptionGroup as group:
         return _log_errors(list(_leaves(group)))
-    except Exception as error:  # noqa: BLE001 - whatever it is, the log says so and the exit code too
+    except Exception as error:  # noqa: BLE001 - logged, and reflected in the exit code
         return _log_errors([error])
     return ENDED
 
@@ -53,7 +53,7 @@ async def _until_told(settings: NodeSettings) -> None:
     loop = asyncio.get_running_loop()
 
     def end() -> None:
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # once is enough: children are ending
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):  # ignore repeats while children stop
             loop.remove_signal_handler(number)
             signal.signal(number, signal.SIG_IGN)
         log.info("node is asked to stop")
@@ -67,7 +67,7 @@ async def _until_told(settings: NodeSettings) -> None:
 
     def hung_up() -> None:
         if ends_with_terminal and not _has_terminal():
-            for stream in shown:  # nobody reads the rest of the log, and each line would fail
+            for stream in shown:  # the terminal is gone, so every log write would fail
                 os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
             end()
         else:
@@ -78,7 +78,7 @@ async def _until_told(settings: NodeSettings) -> None:
 
 
 def _has_terminal() -> bool:
-    """Whether a terminal is there. SIGHUP also says that it has been closed, which ends the node."""
+    """Return whether the terminal is still open. A SIGHUP from closing it stops the node."""
     try:
         os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
     except OSError:
@@ -95,7 +95,7 @@ def _leaves(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]
 
 
 def _log_errors(errors: list[BaseException]) -> int:
-    """Log each error with the part of the node it came from; the gravest exit code."""
+    """Log each error with the task it came from; return the most severe exit code."""
     codes = {_log_error(error) for error in errors}
     return next(code for code in (STOPPED, NOT_DONE, TRY_AGAIN) if code in codes)
 
@@ -112,7 +112,7 @@ def _log_error(error: BaseException) -> int:
 
 
 def _part(error: BaseException) -> str:
-    """Which task of the node failed: the first frame that the error went through, "replica.run"."""
+    """Name the failed task by its outermost frame in the traceback, such as "replica.run"."""
     frames = traceback.extract_tb(error.__traceback__)
     ours = [frame for frame in frames if any(folder in Path(frame.filename).parents for folder in _OURS)]
     first = next((frame for frame in ours if frame.name not in {"serve", "_until_told", "run_node"}), None)

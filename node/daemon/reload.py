@@ -104,7 +104,7 @@ class SettingsReloader:
         is_known = False
         with suppress(SettingsError):
             is_known = load_settings(settings.file) == settings
-        if not is_known:  # somebody has changed them since the node has read them
+        if not is_known:  # the files have changed since the node read them
             own = set(map(str, (settings.file, *settings.client_files, *settings.user_files)))
             files = {file: digest for file, digest in files.items() if file not in own}
         if settings.page is not None:
@@ -144,7 +144,7 @@ class SettingsReloader:
             return outcome
 
     async def _remove_people(self, removed: set[str]) -> None:
-        """Remove people, also from the settings with which the page's process would be restarted."""
+        """Remove users, also from the settings used to restart the page's process."""
         if removed:
             files = {
                 file: text for file, text in self._settings.user_files.items() if file.stem not in removed
@@ -154,7 +154,7 @@ class SettingsReloader:
             await asyncio.to_thread(self._sign_ins.remove_except, {file.stem for file in files})
 
     def _removed_people(self) -> list[SettingsChange]:
-        """List the people whose files are gone; nobody where the folder cannot be read."""
+        """List the users whose files are gone; none if the folder is unreadable."""
         assert self._settings.file is not None
         if self._settings.page is None or find_listing_error(self._settings.file.parent / FOLDER):
             return []
@@ -203,7 +203,7 @@ class SettingsReloader:
             try:
                 clients[one.name] = client = build_client(one, self._register.now, provider_bic)
                 mistakes += self._surroundings(client)
-            except (YakujoError, OSError) as error:  # OSError: a folder that this user may not look into
+            except (YakujoError, OSError) as error:  # OSError: an unreadable folder
                 mistakes += str(error).splitlines()
         people, faults = self._people(settings)
         return _LoadedFiles(settings, clients, files, people, list(dict.fromkeys([*mistakes, *faults])))

@@ -46,16 +46,16 @@ class FailedWorkRetrier:
         self._turn = asyncio.Lock()
 
     async def run_once(self) -> None:
-        """Retry what was set aside before this start, once the node knows how the trades stand now."""
+        """Retry the work set aside before this start, once the node has caught up with the ledger."""
         started = time.time_ns() // 1000
         await self._caught_up.wait()
         failed = await self._store.write(list_failed)
-        # The matching has been tried already, before the ledger was read.
+        # Matching was already retried, before the ledger was read.
         earlier = (one.item for one in failed if one.noted < started)
         await self._retry([item for item in earlier if item.kind is not WorkKind.MATCHING])
 
     async def retry_all(self) -> OperatorResult:
-        """Retry all that is set aside, and end the alarms of internal errors that do not recur."""
+        """Retry all set-aside work, and clear the alarms of internal errors that do not recur."""
         await self._store.write(clear_other_alarms)
         items = [one.item for one in await self._store.write(list_failed)]
         await self._retry(items)
@@ -116,7 +116,7 @@ class FailedWorkRetrier:
                 self._handlers.results.retry(connection, item)
 
     def _resume_matching(self, connection: sqlite3.Connection) -> int:
-        """Decide some of the submissions that have waited, and attest them; return how many."""
+        """Match and attest a batch of deferred submissions; return how many."""
         self._handlers.results.invalidate_workers()
         done = self._application.apply_deferred(connection, TAKEN_UP_MAX)
         self._application.finish(connection)

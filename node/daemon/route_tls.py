@@ -108,7 +108,7 @@ class RouteTlsManager:
         return found
 
     async def _troubles(self) -> dict[str, CodedText]:
-        """Why this server cannot connect to others, by their addresses."""
+        """Return an alarm text for each failing route, by address."""
         found = await asyncio.to_thread(find_route_errors, self._server.settings)
         return {
             address: CodedText("alarm_route_down", address=address, reason=why)
@@ -134,7 +134,7 @@ class RouteTlsManager:
             elif not self._is_read:
                 self._is_read = self._server.reload()
         except OSError as error:
-            self._is_joining = True  # so that it is tried again
+            self._is_joining = True  # forces a retry
             return {_ABOUT: CodedText("alarm_route_renewal", reason=error.strerror)}
         found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
         if clear := await self._in_clear():
@@ -153,7 +153,7 @@ class RouteTlsManager:
             self._files.remove()
 
     async def _in_clear(self) -> list[str]:
-        """The members with whom a connection is open that was made before the switch."""
+        """List the members still connected by a route opened before the switch to TLS."""
         if self._switched is None:
             return []
         try:

@@ -34,7 +34,7 @@ class IntakeGate:
     def __init__(self) -> None:
         self.is_open = True
 
-    def set(self, is_open: bool) -> None:  # noqa: FBT001 - the form of the guard's callback
+    def set(self, is_open: bool) -> None:  # noqa: FBT001 - the watchdog's callback signature
         """Open or close the intake of clients' messages."""
         self.is_open = is_open
 
@@ -99,7 +99,7 @@ async def attach_ledger(
 
 @dataclass(frozen=True, slots=True)
 class _Access:
-    """How the server is reached."""
+    """The addresses and credentials of the NATS server."""
 
     servers: tuple[str, ...]
     user: str

@@ -11,7 +11,7 @@ from node.core.keys.node_keys import NodeKeys
 from node.pipeline.inbound import parse_worker
 from node.pipeline.match_workers import match_worker
 
-READS_BESIDE: Final = 3  # processes beside the writer, one of which reads
+READS_BESIDE: Final = 3  # with at least this many worker processes, one is dedicated to parsing
 
 
 class NodeWorkers(NamedTuple):

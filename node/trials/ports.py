@@ -17,14 +17,14 @@ from node.consortium.setup.trial import page_port
 PORTS: Final = range(16_000, 32_000)
 """The ports for trials: below the system's ephemeral ports, and above those of `yakujo init`."""
 
-_given: Final[set[int]] = set()  # the locks of a process do not keep out the process itself
+_given: Final[set[int]] = set()  # a process's file locks do not exclude the process itself
 _one_at_a_time: Final = threading.Lock()
 
 
 def claim_ports(count: int, among: range = PORTS) -> range:
     """Claim `count` consecutive free ports. No other trial gets them until this process ends."""
     firsts = range(among.start, among.stop - count + 1)
-    begin = randbelow(len(firsts))  # so that trials of different users seldom meet, too
+    begin = randbelow(len(firsts))  # so that different users' trials rarely collide
     with _one_at_a_time:
         for step in range(len(firsts)):
             first = firsts[(begin + step) % len(firsts)]
@@ -42,7 +42,7 @@ def claim_node_ports(count: int = 3) -> int:
         first = claim_ports(count).start
         page = page_port(first)
         if page in PORTS:
-            with suppress(OSError):  # it is taken
+            with suppress(OSError):  # already in use
                 claim_ports(1, range(page, page + 1))
                 return first
 
@@ -71,7 +71,7 @@ def _claims() -> int:
     path = Path(tempfile.gettempdir(), f"yakujo-trial-ports-{os.getuid()}")
     try:
         return os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
-    except OSError:  # somebody else has taken the name: the trial runs, and its claims bind nobody
+    except OSError:  # someone else owns the name: run without shared claims
         descriptor, own = tempfile.mkstemp()
         Path(own).unlink()
         return descriptor

@@ -24,12 +24,12 @@ from canonical.message import NODE_KINDS, Kind, Message
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 from canonical.submission import MESSAGES_MAX
 
-CANONICAL = "canonical"  # the format, and what stands for a mapping where none is needed
+CANONICAL = "canonical"  # the format's name; also used as the mapping's name, as it needs none
 SUBMISSION = "submission"
 TEXT = "json"
 DEPTH_MAX = 16
 DIGITS_MAX = 20
-BYTES_MAX = 2 * 1024 * 1024  # 1,000 funds with all that is usual are a third of it
+BYTES_MAX = 2 * 1024 * 1024  # a typical block with 1,000 allocations takes a third of this
 
 _DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _MESSAGES = Annotated[tuple[Message, ...], Field(min_length=1, max_length=MESSAGES_MAX)]
@@ -47,7 +47,7 @@ class CanonicalJson:
     def decode(self, raw: bytes) -> tuple[NativeMessage, ...]:
         """Check that `raw` is JSON within the limits, and return its text as one message."""
         try:
-            text = raw.decode("utf-8-sig")  # RFC 8259 lets a reader pass over a byte order mark
+            text = raw.decode("utf-8-sig")  # RFC 8259 lets a reader skip a byte order mark
         except UnicodeDecodeError as error:
             return (_undecodable(Rule.UNDECODABLE, f"not UTF-8 at byte {error.start}: correct it"),)
         if not text.strip():
@@ -141,7 +141,7 @@ def _problems(error: ValidationError, document: Any) -> Iterator[Problem]:
     above = {fault["loc"][:length] for fault in faults for length in range(len(fault["loc"]))}
     for fault in faults:
         if fault["loc"] in above:
-            continue  # a list whose entries are all wrong is called too short as well
+            continue  # a list whose entries are all wrong is also reported as too short
         steps = [str(step) for step in fault["loc"]]
         steps = [*steps[:2], *steps[3:]] if steps[:1] == ["messages"] else steps
         if fault["type"] in ("union_tag_not_found", "union_tag_invalid"):

@@ -18,7 +18,7 @@ from canonical.problems import Problem, Rule, shortened
 
 _AROUND: Final = r"(?:[^\w.,]{0,3}|[A-Za-z]{3} ?| ?[A-Za-z]{3}|[円株口])"  # a sign, a currency, a unit
 _NO_GROUP: Final = re.compile(r",(?![0-9]{3}(?![0-9]))")
-"""A comma behind which stand other than three digits: it is found quickly, and may be in a text."""
+"""A comma not followed by exactly three digits. A fast pre-check that also matches in free text."""
 _DECIMAL_COMMA: Final = re.compile(rf"{_AROUND}[0-9.]*[0-9],(?:[0-9]{{1,2}}|[0-9]{{4,}}){_AROUND}")
 _NO_DECIMAL_COMMA: Final = re.compile(  # a decimal point, or several commas
     rf"{_AROUND}(?:[0-9,]*\.(?:[0-9]{{1,2}}|[0-9]{{4,}})|[0-9]{{4,}}\.[0-9]+|[0-9]{{1,3}}(?:,[0-9]{{3}}){{2,}}"

@@ -13,13 +13,13 @@ from typing import Final
 
 from adapters.charsets import INVISIBLE_RANGES, UNSEEN, compose_accents
 
-_FORMULA_CHARACTERS_MAX: Final = 255  # of a text within a formula
+_FORMULA_CHARACTERS_MAX: Final = 255  # for a string literal in a formula
 _OUTER: Final = re.compile(rf"^[\s{INVISIBLE_RANGES}]+|[\s{INVISIBLE_RANGES}]+$")
-_PLAIN: Final = frozenset(string.ascii_letters + string.digits) - {"m"}  # which ends a colour
+_PLAIN: Final = frozenset(string.ascii_letters + string.digits) - {"m"}  # "m" ends an ANSI colour
 _DRESSED: Final = frozenset("\x1b<>;*`m")
-"""One of these stands first or last in a cell with markup."""
+"""A cell with markup starts or ends with one of these characters."""
 _COLOUR: Final = re.compile(r"\x1b\[[0-9;]*m")
-_TAGS: Final = "b|i|u|em|strong|font|span|p|div|big|small|code|a|td"  # not those that strike a text out
+_TAGS: Final = "b|i|u|em|strong|font|span|p|div|big|small|code|a|td"  # no strikethrough tags
 _WRAPPED: Final = (
     re.compile(rf"<({_TAGS})(?:\s[^<>]*)?>(?P<text>(?:(?!</\1>).)*)</\1>", re.DOTALL | re.IGNORECASE),
     re.compile(r"(?P<mark>\*{1,3}|`)(?P<text>[^*`]+)(?P=mark)"),
@@ -47,14 +47,14 @@ _CHANGED: Final = re.compile(
 
 def normalize_cell(cell: str) -> str:
     """Return a cell's text in half width, without markup, quotes, outer spaces or invisible marks."""
-    if cell.isascii():  # as most are
+    if cell.isascii():  # fast path
         if cell.isalnum() or (cell and cell[0] in _PLAIN and cell[-1] in _PLAIN):
             return cell
         return _bare(cell.strip())
     return _normalize_non_ascii(cell)
 
 
-@lru_cache(maxsize=1024)  # the codes of a file are few
+@lru_cache(maxsize=1024)  # a file has few distinct codes
 def _normalize_non_ascii(cell: str) -> str:
     cell = _OUTER.sub("", cell)
     return _bare(cell if cell.startswith('="') else compose_accents(cell))
@@ -79,7 +79,7 @@ def _bare(cell: str) -> str:
 
 def _strip_markup(cell: str) -> str:
     """Strip bold, colour and spacing markup that encloses the whole text."""
-    if len(cell) > _FORMULA_CHARACTERS_MAX:  # such a text goes out as it is, and is read back so
+    if len(cell) > _FORMULA_CHARACTERS_MAX:  # longer text is written and read back unchanged
         return cell
     text = _ENDS.sub("", _COLOUR.sub("", cell))
     for markup in _WRAPPED:

@@ -73,9 +73,9 @@ def may_have_moved(row: DelimitedRow, header: FileHeader) -> bool:
     """Return whether an unquoted number such as 1,000 may have shifted a row's later cells right."""
     filled = max((place for place, cell in enumerate(row.cells) if cell.strip()), default=0)
     if header.needed and filled == max(header.needed):
-        return False  # else the last cell that each row fills would be missing
+        return False  # after a shift, the last required cell would be missing
     if "," in "".join(row.cells):
-        return False  # whoever has quoted one comma quotes others
+        return False  # a writer that quotes one comma quotes them all
     return any(_HEAD.fullmatch(one) and _TAIL.fullmatch(other) for one, other in pairwise(row.cells))
 
 

@@ -30,14 +30,14 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
 _OTHERS: Final = ("utf-8", "cp932", "euc_jp")
-_FOREIGN: Final = "gb18030"  # of Windows in China: nearly all bytes have a meaning in it
+_FOREIGN: Final = "gb18030"  # Chinese Windows encoding; it decodes nearly any bytes
 _WIDE: Final = ("utf-16-le", "utf-16-be")
 _ESCAPE: Final = b"\x1b"
 _BEYOND_ASCII: Final = re.compile(r"[^\0-\x7f]+")
 _DAMAGED: Final = re.compile("[\udc80-\udcff]+")
 DELIMITERS: Final = (",", "\t", ";", "|")
 _OTHER_DELIMITERS_MAX: Final = 4
-_COLUMNS_MIN: Final = 3  # by whose number alone a delimiter is known
+_COLUMNS_MIN: Final = 3  # to detect a delimiter by column count alone
 _MARK: Final = re.compile(r"[^\w\s'\"]|\x1f")
 _GROUPED: Final = re.compile(r"[0-9]{1,3}(?:,[0-9]{3})+(?:\.[0-9]+)?")
 _IN_UTF_32: Final = ("utf-32-le", "utf-32-be")
@@ -163,7 +163,7 @@ def compile_quoted_cell(delimiter: str, marks: str) -> re.Pattern[str]:
 
 
 def _marks(text: str, delimiter: str, layout: DelimitedLayout) -> str:
-    """The marks that stand around a column's name or a number with commas; empty where quotes do."""
+    """Detect non-standard quote marks around column names or grouped numbers; "" if there are none."""
     known = index_columns(layout.columns)
     for marks in QUOTES if layout.quote == '"' else ():
         if any(mark in text for mark in marks):
@@ -215,7 +215,7 @@ def _tries(sample: bytes, own: str, marked: str) -> Iterator[tuple[str, str]]:
     if marked:
         yield from ((marked, errors) for errors in ("strict", "replace"))
         return
-    if _is_nearly(sample, "utf-8", 4):  # hardly anything else looks like it
+    if _is_nearly(sample, "utf-8", 4):  # other encodings rarely pass for UTF-8
         yield "utf-8", "surrogateescape"
     yield from ((encoding, "strict") for encoding in _encodings(sample, own))
     yield from ((encoding, "surrogateescape") for encoding in _OTHERS[1:] if _is_nearly(sample, encoding, 20))
@@ -227,7 +227,7 @@ def _is_nearly(sample: bytes, encoding: str, often: int) -> bool:
         sample.decode(encoding)
     except UnicodeDecodeError as error:
         if sample[: error.start].isascii():
-            return False  # the first character beyond ASCII is none of this set, and the others will not be
+            return False  # the first non-ASCII character is invalid, so skip the rest
     else:
         return False
     beyond = "".join(_BEYOND_ASCII.findall(sample.decode(encoding, "surrogateescape")))
@@ -251,7 +251,7 @@ def _decoded(sample: bytes, encoding: str, errors: str) -> str | None:
 
 
 def _found(text: str, encoding: str, layout: DelimitedLayout) -> DelimitedDialect:
-    """The delimiter by which some row names the most columns, the layout's own before others."""
+    """Pick the delimiter that yields the most known column names, preferring the layout's."""
     best = DelimitedDialect(encoding, layout.delimiter)
     quotes = layout.quote + "".join(QUOTES) if layout.quote else ""
     lines = [line for line in text[:SAMPLE_BYTES].splitlines() if line.strip()][:HEADER_ROWS_MAX]
@@ -274,7 +274,7 @@ def _other_marks(lines: list[str], known: set[str]) -> Iterator[str]:
 
 
 def _without_names(text: str, layout: DelimitedLayout) -> str:
-    """The delimiter of a file without a header: the layout's own, unless another alone gives all columns."""
+    """Pick a headerless file's delimiter: the layout's, unless only another yields all columns."""
     lines = list(islice(filter(str.strip, io.StringIO(text[:SAMPLE_BYTES], newline="")), HEADER_ROWS_MAX))
     usual = dict.fromkeys((layout.delimiter, *DELIMITERS))
     for delimiter in chain(usual, _other_marks(lines, {*usual, layout.quote})):

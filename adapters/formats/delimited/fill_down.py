@@ -45,20 +45,20 @@ class RowFiller:
             self._above = cells
         elif self._own >= 0 and self._above and self._has_a_fund(row):
             if self._is_named and self._is_of_another(cells):
-                self._above = cells  # the rows below may go on with it
+                self._above = cells  # the rows below may continue it
             if (
                 len(cells) < len(self._above)
                 and self._is_fund(cells)
                 and not may_have_moved(row, self._header)
             ):
-                cells.extend([""] * (len(self._above) - len(cells)))  # the last, empty ones were left out
+                cells.extend([""] * (len(self._above) - len(cells)))  # restore trailing empty cells
             for at in self._common:
                 if at < min(len(cells), len(self._above)):
                     cells[at] = cells[at] if cells[at].strip() else self._above[at]
         return row
 
     def _has_a_fund(self, row: DelimitedRow) -> bool:
-        """Whether a row without a key is about a fund, and no note or total."""
+        """Return whether a row without a key is an allocation rather than a note or total."""
         cells, own = row.cells, self._own
         fund = cells[own].strip() if own < len(cells) else ""
         if not fund or is_total(fund):
@@ -70,7 +70,7 @@ class RowFiller:
         return self._is_fund(cells) or not is_note(row, self._header)
 
     def _is_fund(self, cells: Sequence[str]) -> bool:
-        """Whether a row has all that each fund has."""
+        """Return whether a row fills every required allocation column."""
         needed = [at for at in self._header.needed if at in self._header.own]
         return len(needed) > 1 and all(at < len(cells) and cells[at].strip() for at in needed)
 

@@ -56,15 +56,15 @@ _NUL: Final = "\0"
 _HIDING: Final = (Rule.UNDECODABLE, Rule.MALFORMED)
 """The rules broken by a cell whose value cannot be known."""
 
-_NEEDED_MIN: Final = 4  # columns of a list in which a line with a note is told from a trade
+_NEEDED_MIN: Final = 4  # fewest columns needed to distinguish a note line from a trade
 
 GETA: Final = "〓"
 """The Japanese printer's substitute for a missing character, which cp932 can encode."""
 
 _BYTE_ORDER_MARK: Final = "\ufeff"
 
-# JIS characters for which Unicode has two code points: cp932 knows the right one of each pair and others
-# use the left one. To exchange them loses nothing, as both are the same character of JIS X 0208.
+# JIS characters for which Unicode has two code points: cp932 knows the right one of each pair and others use
+# the left one. Swapping them is lossless, as both are the same character of JIS X 0208.
 _JIS_TWINS: Final = str.maketrans(
     "\u301c\u2212\u2016\u2014\u00a2\u00a3\u00ac\u00a5", "\uff5e\uff0d\u2225\u2015\uffe0\uffe1\uffe2\uffe5"
 )
@@ -207,7 +207,7 @@ def _doubts(row: SheetRow, header: FileHeader, layout: DelimitedLayout) -> Itera
 
 
 def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
-    if isinstance(row, SheetRow) or header.width < len(row.cells) <= header.cells:  # one is beside the list
+    if isinstance(row, SheetRow) or header.width < len(row.cells) <= header.cells:  # a stray cell
         beside = next(filter(str.strip, row.cells[header.width :]), "")
         text = "This cell stands right of the list, below no name: delete it, or name its column."
         value = shortened(beside.strip())
@@ -222,7 +222,7 @@ def _wrong_width(row: DelimitedRow, header: FileHeader) -> Problem:
 
 
 def _make_legible(reading: _ParsedRow) -> None:
-    """Put a replacement for each character that cannot be read, with a problem for each such cell."""
+    """Replace undecodable characters and record a problem for each affected cell."""
     for column in reading.fields:
         cell = _text(reading.fields, column)
         if not ILLEGIBLE.search(cell):
@@ -245,7 +245,7 @@ def _grouped(
 ) -> Iterable[list[_ParsedRow]]:
     """Group rows by key, in order of appearance. Raises FileRejectedError if a row fits no group."""
     sound_keys = {_key(reading, layout) for reading in readings if reading.sound}
-    # With the key in front of all else, no cell lost or added behind it can have moved it.
+    # A key in the leading columns cannot be shifted by a missing or extra cell.
     key_leads = {header.places[column] for column in layout.group_by} == set(range(len(layout.group_by)))
     groups: dict[tuple[str, ...], list[_ParsedRow]] = {}
     is_any_lost = False
@@ -303,7 +303,7 @@ def _stray(group: list[_ParsedRow], layout: DelimitedLayout) -> NativeMessage | 
         return None
     fields = group[0].fields
     filled = [column for column in fields if column != LINE and _text(fields, column)]
-    if len(filled) > 1:  # with another cell it may take a trade back
+    if len(filled) > 1:  # a row with a second cell may be a cancellation
         return None
     text = "The line has nothing else of a trade: delete it if it is a note, or fill in its other cells."
     column = next(iter(filled), WHOLE_ROW)
@@ -373,7 +373,7 @@ def encode_rows(messages: Sequence[NativeMessage], layout: DelimitedLayout) -> b
     rows += [[_escape(cell, layout) for cell in cells] for _, cells in _rows(messages, layout)]
     text = "".join(_line([_make_encodable(cell, layout) for cell in cells], layout) for cells in rows)
     if layout.encoding == "utf-8" and text.startswith(_BYTE_ORDER_MARK):
-        text = _BYTE_ORDER_MARK + text  # a reader drops the first one, and the text is to keep its own
+        text = _BYTE_ORDER_MARK + text  # readers drop the first BOM; the text must keep its own
     return text.encode(layout.encoding)
 
 
@@ -426,7 +426,7 @@ def _not_held(cells: list[str], line: int, layout: DelimitedLayout) -> Iterator[
 
 
 def _line_count(cells: list[str]) -> int:
-    """The physical lines that a row takes: line breaks in its cells add to them."""
+    """Count the physical lines of a row, including line breaks inside cells."""
     return 1 + sum(cell.count("\n") + cell.count("\r") - cell.count("\r\n") for cell in cells)
 
 

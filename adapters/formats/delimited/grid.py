@@ -39,7 +39,7 @@ from canonical.problems import Rule
 
 __all__ = ["Grid", "GridCell", "GridRow", "read_grid", "read_sheet"]
 
-_RAW_COLUMNS_MAX: Final = 1_000  # with empty ones
+_RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
 """A row that stands in one cell is taken apart if it has as many parts."""
 _TRADE_NAMES: Final = tuple(
@@ -52,9 +52,9 @@ _TRADE_NAMES: Final = tuple(
         "単価|price|px$|kurs|preis|prix|cours",
     )
 )
-_NAMES_MIN: Final = 4  # of these five in the header of a trade list: a list of positions or prices has three
+_NAMES_MIN: Final = 4  # of the five above; a position or price list has only three
 _SIDE: Final = re.compile(r"[買売](?:付け?|い|り)?|b|s|buy|sell|bought|sold|(?:ver)?kauf|achat|vente")
-_FIGURES_MIN: Final = 2  # of a trade
+_FIGURES_MIN: Final = 2  # numeric cells in a trade row
 _UNDECODED: Final = re.compile("[\0\ufffd\ud800-\udfff]")
 _WESTERN: Final = re.compile(rb"(?<=[A-Za-z])[\xc0-\xff]{1,2}|[\xc0-\xff](?=[a-z]{2})|[\x80\xa0\xa3\xb0]")
 """Accented letters within words, and the signs for euro, pound and number, in Windows-1252."""

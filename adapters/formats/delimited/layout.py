@@ -6,11 +6,11 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 ROWS: Final = "rows"
-"""The name under which a group carries its rows; no column may have it."""
+"""The key that holds a group's rows. No column may have this name."""
 LINE: Final = "@line"
-"""The name under which a row carries the physical line where it starts, from 1; no column starts with "@"."""
+"""The key that holds a row's first physical line number, from 1. No column name starts with "@"."""
 
-# The csv reader refuses longer fields by itself, by a setting of the whole process that is left alone.
+# The csv reader rejects longer fields. Its limit is process-wide, so we do not change it.
 FIELD_CHARACTERS_CEILING: Final = 131_072
 
 ColumnName = Annotated[str, StringConstraints(min_length=1, max_length=128)]

@@ -27,7 +27,7 @@ _TOTALS: Final = frozenset(
         *("平均", "平均値", "総平均", "加重平均", "average", "grandaverage", "avg", "avg."),
     )
 )
-_ABOUT_COLUMNS: Final = frozenset(  # what stands below a name to say what the column holds, or below all rows
+_ABOUT_COLUMNS: Final = frozenset(  # column descriptions found below the header or the last row
     (
         *("円", "株", "口", "%", "jpy", "usd", "eur", "yen", "shares", "units"),
         *("必須", "任意", "文字", "文字列", "数値", "数字", "日付", "年月日", "半角", "全角", "単位"),
@@ -46,21 +46,21 @@ _COUNT: Final = re.compile(
 )
 _COUNTED: Final = re.compile(r"(?:全|計|合計)?([0-9,]+) ?(?:件|行|rows?|records?)")
 _TRAILER: Final = re.compile(r"(?:trailer|trlr?|tlr|tr|t|footer|ftr) ([0-9,]+)(?: [0-9.,-]+)*")
-_LINES_AROUND: Final = 2  # which hosts' trailers often count as well: the header and their own
-_TICKERS: Final = frozenset(("t", "tr"))  # which are securities, too
+_LINES_AROUND: Final = 2  # mainframe trailers often count the header and themselves
+_TICKERS: Final = frozenset(("t", "tr"))  # these are also ticker symbols
 _CODE: Final = re.compile(r"[!-~]+")
-_FOR_PEOPLE: Final = re.compile(  # the number of a page, and whom to ask
+_FOR_PEOPLE: Final = re.compile(  # page numbers and contact details
     r"(?:p\.|page)? ?[0-9]{1,4} ?(?:/|of) ?[0-9]{1,4}|(?:p\.|page) ?[0-9]{1,4}|- ?[0-9]{1,4} ?-"
     r"|[^@\s]+@[^@\s]+\.[a-z]+",
     re.IGNORECASE,
 )
 _LABEL: Final = re.compile(r"(?:注記?|備考|※|\*|note) ?[0-9]{0,2}[.)]?|.+:", re.IGNORECASE)
-"""What stands before a note in a cell of its own."""
-_LABELLED_MAX: Final = 2  # cells of a note: what it is about, and a number or day
-_SUMS_MORE_MAX: Final = 1_000  # than there are rows
-_ALIKE_MIN, _LOOKED_AT = 2, 3  # columns of two rows, and rows below the header
-_MOST: Final = 0.75  # of the columns that each trade fills
-_COLUMNS_MIN: Final = 4  # of a list in which a row with a note alone is told from others
+"""A label in its own cell before a note."""
+_LABELLED_MAX: Final = 2  # cells in a note: a label, and a number or date
+_SUMS_MORE_MAX: Final = 1_000  # total lines allowed beyond the row count
+_ALIKE_MIN, _LOOKED_AT = 2, 3  # equal columns needed; rows compared below the header
+_MOST: Final = 0.75  # share of the columns that a trade fills
+_COLUMNS_MIN: Final = 4  # fewest columns needed to recognize a note row
 
 
 def is_non_trade_row(row: DelimitedRow, header: FileHeader) -> bool:
@@ -78,7 +78,7 @@ def is_non_trade_row(row: DelimitedRow, header: FileHeader) -> bool:
         if place >= len(cells) or not cells[place] or cells[place].isspace():
             return _is_around(row, header)
     if len(needed) >= _COLUMNS_MIN and not cells[needed[-1]][-1].isdecimal() and not _has_digits(row):
-        return row.problem is None  # the names of the columns in another language
+        return row.problem is None  # a second header in another language
     if any(cells[lead + _LABELLED_MAX :]):
         return False
     return _is_trailer(row, header) if needed else is_note(row, header)
@@ -139,7 +139,7 @@ def check_title_rows(rows: Iterable[DelimitedRow], header: FileHeader, below: Se
 
 
 def _alike(row: DelimitedRow, other: DelimitedRow, header: FileHeader) -> int:
-    """In how many columns two rows say the same."""
+    """Count the columns in which two rows have the same non-empty value."""
     pairs = zip(row.cells, other.cells, strict=False)
     named = header.places.values()
     return sum(bool(one.strip()) and one == same and at in named for at, (one, same) in enumerate(pairs))
@@ -216,7 +216,7 @@ class _Sums:
                 once[place] += number * is_first
 
     def are(self, numbers: Mapping[int, Decimal]) -> bool:
-        """Whether numbers are the sums of their columns."""
+        """Return whether the numbers equal their columns' totals or subtotals."""
         return any(
             all(number in (each_row[at], once[at]) for at, number in numbers.items())
             for each_row, once in (self._whole, self._since)
@@ -228,7 +228,7 @@ class _Sums:
 
 
 def _is_header(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether the header comes again, as in files that were put together."""
+    """Return whether the row repeats the header, as in concatenated files."""
     columns = tuple(header.places)
     known = index_columns(columns)
     found = {match_column(cell, columns, known): place for place, cell in enumerate(row.cells)}
@@ -254,7 +254,7 @@ def _is_around(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def _is_about_columns(row: DelimitedRow) -> bool:
-    """Whether each filled cell is a unit, the like, or marks alone."""
+    """Return whether every filled cell is a unit, a similar column note or punctuation."""
     for cell in row.cells:
         name = plain_name(cell)
         if _SCALED.fullmatch(name):
@@ -282,7 +282,7 @@ def is_note(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def _counted(row: DelimitedRow) -> int | None:
-    """How many rows a line says there are: "件数,2"."""
+    """Parse the row count from a trailer line such as "件数,2"."""
     text = _plain_text(row)
     label, _, number = text.rpartition(" ")
     if _COUNT.fullmatch(label) and number.replace(",", "").isdecimal():
@@ -301,7 +301,7 @@ def _is_trailer(row: DelimitedRow, header: FileHeader) -> bool:
 
 
 def _closes(row: DelimitedRow, header: FileHeader) -> bool:
-    """Whether a row of a file without a header counts the others. It leaves most of the columns empty."""
+    """Return whether a row of a headerless file is a trailer: mostly empty, with a row count."""
     filled = sum(bool(cell and not cell.isspace()) for cell in row.cells)
     return 2 * filled <= header.width and _counted(row) is not None
 

@@ -29,20 +29,19 @@ RARE_LINE_ENDS: Final[dict[int, str]] = dict.fromkeys((0x85, 0x2028, 0x2029), "\
 DOS_END_OF_FILE: Final = b"\x1a"
 
 ILLEGIBLE: Final = re.compile("[\0\ud800-\udfff]")
-"""NUL, and lone surrogates, which stand for bytes that the character set does not know."""
+"""Matches NUL and lone surrogates, which represent undecodable bytes."""
 
 SPLIT: Final = "split it into smaller files and send these"
-_CELLS_MIN: Final = 3  # of a row in one cell: a name or a note may have a comma too
+_CELLS_MIN: Final = 3  # to treat one cell as a whole row; names and notes may contain a comma
 _FEWER_CELLS: Final = "send the agreed columns alone, and end each row with a line break"
 
 
-@dataclass(slots=True)  # not frozen: a large file has very many, and each would take longer to make
+@dataclass(slots=True)  # not frozen: frozen instances are slower to create, and there are many
 class DelimitedRow:
-    """One row that holds some text.
+    """One non-empty row.
 
-    line: the physical line where it starts, from 1.
-    cells: its text; undecodable bytes stand in it as lone surrogates, U+DC80 to U+DCFF.
-    problem: set where the quotes make no sense; the cells are then a guess from the first line alone.
+    line: its first physical line, from 1. cells: undecodable bytes appear as lone surrogates, U+DC80 to
+    U+DCFF. problem: set if the quoting is invalid; the cells are then guessed from the first line alone.
     """
 
     line: int
@@ -116,7 +115,7 @@ def standardize_quotes(
 
 
 def _quoted(lines: Iterator[str], layout: DelimitedLayout, marks: str) -> Iterator[str]:
-    """Lines with quotes for the marks around their cells."""
+    """Replace the given marks around cells with standard quotes."""
     quote = layout.quote
 
     def cell(found: re.Match[str]) -> str:
@@ -128,7 +127,7 @@ def _quoted(lines: Iterator[str], layout: DelimitedLayout, marks: str) -> Iterat
 
 
 def _unspaced(lines: Iterator[str], layout: DelimitedLayout) -> Iterator[str]:
-    """Lines without the spaces between delimiters and quotes, which make a quote a part of its cell."""
+    """Remove spaces between delimiters and quotes; csv would read such a quote as cell text."""
     delimiter, quote = re.escape(layout.delimiter), re.escape(layout.quote)
     spaces = re.compile(rf"(?:^|(?<={delimiter})) +(?={quote})|(?<={quote}) +(?={delimiter}|[\r\n]|$)")
     return (spaces.sub("", line) for line in lines)
@@ -136,7 +135,7 @@ def _unspaced(lines: Iterator[str], layout: DelimitedLayout) -> Iterator[str]:
 
 def row_characters_max(layout: DelimitedLayout) -> int:
     """Return the maximum length of a row, in characters, that the layout's limits allow."""
-    # Every character of a cell may be a doubled quote; beyond that some limit is broken for certain.
+    # Every character of a cell may be a doubled quote; a longer row must break some limit.
     return layout.limits.columns_max * (2 * layout.limits.characters_max + 3) + 2
 
 
@@ -188,7 +187,7 @@ def split_joined_row(cell: str, layout: DelimitedLayout, delimiters: str) -> lis
 
 
 def _cells_in(lines: Iterable[str], layout: DelimitedLayout, delimiter: str) -> Iterator[list[str]]:
-    """The cells of each row. Raises csv.Error."""
+    """Parse lines into rows of cells. Raises csv.Error."""
     return csv.reader(
         lines,
         delimiter=delimiter,
@@ -199,7 +198,7 @@ def _cells_in(lines: Iterable[str], layout: DelimitedLayout, delimiter: str) -> 
 
 
 class _Source:
-    """The physical lines for the csv reader, which knows neither where a row began nor its limits."""
+    """Line iterator for the csv reader that tracks where each row starts and limits its size."""
 
     def __init__(self, lines: Iterator[str], layout: DelimitedLayout, before: int) -> None:
         self._characters_max = row_characters_max(layout)

@@ -10,10 +10,10 @@ from adapters.formats.delimited.non_trade_rows import has_only_numbers, parse_ro
 
 Row = Sequence[GridCell]
 
-ROWS_MAX: Final = 1_000  # more of them teach little
+ROWS_MAX: Final = 1_000  # more rows add little information
 _TOTALS: Final = frozenset(("合計", "総計", "小計", "total", "grandtotal", "subtotal"))
-_NAMED_MIN: Final = 0.6  # of the columns: a title has fewer names
-_NOTE_WIDTH_MIN: Final = 4  # of a table in which a row with one cell is a note
+_NAMED_MIN: Final = 0.6  # share of columns that a header fills; a title fills fewer
+_NOTE_WIDTH_MIN: Final = 4  # from this table width on, a one-cell row is a note
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +64,7 @@ def _texts(row: Row) -> list[str]:
 
 
 def _header_at(rows: Sequence[Sequence[str]], width: int) -> int | None:
-    """The first row that names the columns; None where the first rows are trades already."""
+    """Return the index of the header row, or None if the table starts with data."""
     for at, row in enumerate(rows[:HEADER_ROWS_MAX]):
         named = [cell for cell in row if cell.strip()]
         if len(named) >= _NAMED_MIN * width:
@@ -78,7 +78,7 @@ def _begins_with_digit(cell: str) -> bool:
 
 
 def _names_figures(row: Sequence[str], below: Sequence[Sequence[str]]) -> bool:
-    """Whether a row has words above figures, so that its own digits are names, such as a fund's code."""
+    """Return whether a row has words above numbers, so is a header despite digits such as fund codes."""
     pairs = zip(row, below[0] if below else (), strict=False)
     return sum(_begins_with_digit(figure) and not _begins_with_digit(name) for name, figure in pairs) > 1
 

@@ -62,7 +62,7 @@ from adapters.sections import (
 from canonical.problems import Problem, Rule
 
 _READ_BYTES: Final = 1 << 18
-_POWER: Final = re.compile(r"[0-9][Ee]\+[0-9]")  # of a code that a spreadsheet has rounded
+_POWER: Final = re.compile(r"[0-9][Ee]\+[0-9]")  # a code that a spreadsheet has rounded
 _MARKS: Final = {
     "utf-8-sig": (codecs.BOM_UTF8, "utf-8"),
     "utf-16-le": (codecs.BOM_UTF16_LE, "utf-16-le"),
@@ -74,9 +74,9 @@ _Placed: TypeAlias = tuple[DelimitedRow, Place]
 
 
 class _Lines:
-    """The physical lines of a file as text. offset, count: the bytes and lines that were taken so far.
+    """Iterator over a file's decoded physical lines.
 
-    has_commas: whether a cell so far can have one.
+    offset, count: bytes and lines read so far. has_commas: whether any cell so far may contain a comma.
     """
 
     def __init__(
@@ -100,10 +100,10 @@ class _Lines:
         return piece
 
     def _plain(self) -> Iterator[tuple[str, int]]:
-        """In these characters no byte of a line's end is part of another character."""
+        """Yield lines and their sizes, for encodings in which CR and LF are never part of a character."""
         rest = b""
         while piece := self._read():
-            lines = (rest + piece).splitlines(keepends=True)  # bytes know no other line ends than \r and \n
+            lines = (rest + piece).splitlines(keepends=True)  # bytes split only at \r and \n
             rest = lines.pop() if len(lines[-1]) <= self._bytes_max else b""
             yield from ((line.decode(self._encoding, "surrogateescape"), len(line)) for line in lines)
         for line in rest.removesuffix(DOS_END_OF_FILE).splitlines(keepends=True):
@@ -180,7 +180,7 @@ def read_section_rows(
     """Return the file's header and the trade rows of one section. Raises FileRejectedError."""
     try:
         known = _FileFacts.model_validate(section.known)
-    except ValidationError as error:  # somebody else made it
+    except ValidationError as error:  # not a section that we wrote
         raise FileRejectedError(NO_SECTION) from error
     if not known.fits(layout):
         raise FileRejectedError(NO_SECTION)
@@ -201,7 +201,7 @@ def read_section_rows(
 
 
 def _characters(encoding: str, head: bytes) -> tuple[bytes, str]:
-    """The mark that a file may begin with, and the character set of what is behind it."""
+    """Return the byte order mark that a file may start with, and the encoding of the rest."""
     if encoding == "utf-16":
         encoding = "utf-16-be" if head.startswith(codecs.BOM_UTF16_BE) else "utf-16-le"
     if head.startswith(codecs.BOM_UTF8):
@@ -264,7 +264,7 @@ class _FileSurvey:
             self._claims.check(completed, header, self._layout)
 
     def _placed(self) -> Iterator[_Placed]:
-        """The rows, each with how many bytes and lines stand before it."""
+        """Yield each row with the number of bytes and lines before it."""
         lines = self._lines
         before = lines.offset, 0
         reading = self._reading
@@ -319,14 +319,14 @@ class _FileSurvey:
             if key_leads or (row.problem is None and len(row.cells) == header.width):
                 doubtful = None
             elif begins:
-                doubtful = row  # unless another row of the same message says that its cells stand right
+                doubtful = row  # unless another row of the same message confirms its alignment
             yield begins, before
             last = key
         if doubtful is not None:
             raise FileRejectedError(_unclear(doubtful))
 
     def _body(self, placed: Iterator[_Placed], header: FileHeader, strange: set[int]) -> Iterator[_Placed]:
-        """The rows that belong to messages. It notes in which unknown columns anything stands."""
+        """Yield the rows that belong to messages, recording which unknown columns hold data."""
         above = RowFiller(header, self._layout)
         for whole, before in placed:
             above.complete(normalize_decimals(whole, header, self._layout))

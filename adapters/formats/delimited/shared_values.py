@@ -32,7 +32,7 @@ def find_shared_value(cells: Cells) -> str | None:
     said = Counter(text for _, text in cells if _plain(text) not in _AS_OTHERS)
     if len({_meaning(text) for text in said}) > 1:
         return None
-    # The spelling of most rows; else the shortest, and codes are written in capitals.
+    # Prefer the most common spelling, then the shortest, then upper case.
     return min(said, key=lambda text: (-said[text], len(text), text), default="")
 
 

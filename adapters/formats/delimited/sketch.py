@@ -21,7 +21,7 @@ from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, Samp
 from canonical.problems import shortened
 
 _WIDE: Final = str.maketrans("/[]@", "／［］＠")
-_USUAL: Final = (  # columns by which a workbook's sheet is known: those of trades, and of lists of fields
+_USUAL: Final = (  # column names that identify a sheet of trades or a field specification
     *("約定日", "受渡日", "銘柄コード", "売買区分", "数量", "ファンドコード", "項目名", "バイト数", "桁数"),
     *(
         "Trade Date",
@@ -38,7 +38,7 @@ _USUAL: Final = (  # columns by which a workbook's sheet is known: those of trad
 )
 _WIDTH_MAX: Final = 16_384  # columns, as in Excel
 _COUNTED_BESIDES_MAX: Final = 2  # the header and the line itself
-_WIDTH_MIN: Final = 2  # of a table
+_WIDTH_MIN: Final = 2  # columns
 
 
 def sketch(raw: bytes, _: FieldSpecification) -> LayoutSketch | None:
@@ -171,16 +171,16 @@ def _of_workbook(raw: bytes) -> tuple[list[str], list[Row]]:
 
 
 def _names(header: Sequence[str], width: int, encoding: str) -> list[str]:
-    """Each column's name in one line, with wide marks for those that mean something in a mapping's places.
+    """Return single-line column names, with a mapping path's special characters made full-width.
 
-    The header is found with either.
+    Header matching accepts both forms.
     """
     names = [" ".join(cell.split()).translate(_WIDE) for cell in [*header, *[""] * (width - len(header))]]
     return [name.upper() if name == ROWS else name if _is_legible(name, encoding) else "" for name in names]
 
 
 def _is_legible(name: str, encoding: str) -> bool:
-    """Whether a name can go out again; a damaged one cannot."""
+    """Return whether a name is undamaged and can be written in this encoding."""
     try:
         name.encode(encoding)
     except UnicodeEncodeError:

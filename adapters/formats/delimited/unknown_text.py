@@ -24,10 +24,10 @@ DECLARED_DELIMITER: Final = re.compile(r'"?sep=([,;\t|~^:])"?[,; \t]*(?=[\r\n])'
 
 _ENCODINGS: Final = ("utf-8-sig", "cp932", "euc_jp")
 _OTHER_DELIMITERS: Final = "~^:，、：；｜～"
-_OTHER_WIDTH_MIN: Final = 5  # of a table with one of these in each line: times have colons, too
-_DAMAGED_MAX: Final = 5  # times as many characters beyond ASCII are sound, where a text is in UTF-8
-_ROWS_MAX: Final = 1_000  # more of them teach little
-_ROWS_MIN: Final = 2  # names and a trade
+_OTHER_WIDTH_MIN: Final = 5  # columns needed to trust these delimiters: times contain colons too
+_DAMAGED_MAX: Final = 5  # text is UTF-8 if fewer than 1 in this many non-ASCII characters are invalid
+_ROWS_MAX: Final = 1_000  # more rows add little information
+_ROWS_MIN: Final = 2  # a header and a trade
 _WIDTH_MIN: Final = 2  # of a table
 
 
@@ -60,7 +60,7 @@ def _is_one_line(text: str) -> bool:
 
 
 def _rare(text: str) -> int:
-    """How many half-width kana and private characters: another character set read wrongly has many."""
+    """Count half-width kana and private-use characters; many suggest the wrong encoding."""
     return sum("\uff61" <= letter <= "\uff9f" or unicodedata.category(letter) == "Co" for letter in text)
 
 
@@ -76,7 +76,7 @@ def find_delimiter(text: str) -> str:
     for delimiter in (*DELIMITERS, *_OTHER_DELIMITERS):
         try:
             widths = Counter(len(row) for row in csv.reader(lines, delimiter=delimiter))
-        except csv.Error:  # a field is longer than the csv module takes
+        except csv.Error:  # a field is longer than the csv module allows
             widths = Counter[int]()
         width, often = max(widths.items(), key=lambda one: one[0] * one[1] * (one[0] > 1), default=(0, 0))
         is_other = delimiter in _OTHER_DELIMITERS

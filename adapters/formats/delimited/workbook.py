@@ -38,7 +38,7 @@ UNPACKED_BYTES_MAX: Final = 200_000_000
 
 _PACKED: Final = b"PK\x03\x04"
 _OLD: Final = b"\xd0\xcf\x11\xe0"
-_NAMED_MAX: Final = 5  # sheets in one sentence
+_NAMED_MAX: Final = 5  # sheets named in one error message
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +103,7 @@ def open_workbook(raw: bytes, bytes_max: int) -> Iterator[WorkbookFile]:
 
 
 def _rows(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> list[SheetRow]:
-    """All rows of a sheet; the first ones where it has no known column, and is something else."""
+    """Read a sheet's rows, stopping early if its first rows name no known column."""
     from adapters.formats.delimited.workbook_sheet import SheetReader  # noqa: PLC0415 - slow, and rarely needed
 
     reader, is_list = SheetReader(book, sheet, layout, CELLS_MAX), False
@@ -120,12 +120,12 @@ def _rows(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> list
 
 
 def _cells_in(piece: bytes) -> int:
-    """How many cells with something in them end in a piece of a sheet: to count them takes no time."""
+    """Count the non-empty cells in a chunk of sheet XML without parsing it."""
     return piece.count(b"</v>") - piece.count(b"<v></v>") + piece.count(b"</is>")
 
 
 def _names(rows: Sequence[SheetRow], layout: DelimitedLayout) -> int:
-    """How many columns a row names; how many a row fills, where the layout alone names them."""
+    """Return the most known column names in any top row; for a headerless layout, the most cells."""
     top = rows[:HEADER_ROWS_MAX]
     if not layout.header:
         return max((min(len(row.cells), len(layout.columns)) for row in top), default=0)
@@ -133,7 +133,7 @@ def _names(rows: Sequence[SheetRow], layout: DelimitedLayout) -> int:
 
 
 def _even(rows: list[SheetRow]) -> list[SheetRow]:
-    """The rows, each with as many cells as the longest."""
+    """Pad all rows to the width of the longest."""
     width = max((len(row.cells) for row in rows), default=0)
     for row in rows:
         row.cells.extend([""] * (width - len(row.cells)))

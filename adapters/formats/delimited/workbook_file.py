@@ -46,7 +46,7 @@ _ZIP_ERRORS: Final = (  # zipfile has no single error for damaged data
     RuntimeError,  # a password, or an unknown compression
     ValueError,  # an offset below zero, or an undecodable name
 )
-_OTHERS: Final = {  # what else is a zip file, by a part that it has
+_OTHERS: Final = {  # other zip-based formats, keyed by an identifying part
     "xl/workbook.bin": "is a binary one (.xlsb)",
     "content.xml": "is of another program (.ods)",
     "index/document.iwa": "is of another program (.numbers)",
@@ -132,7 +132,7 @@ class WorkbookFile:
             raise WorkbookUnreadableError(DAMAGED) from error
 
     def _root(self, part: str) -> Any:
-        """A small part as a tree."""
+        """Parse a small part into an XML tree."""
         root = parse_xml(b"".join(self.pieces(part)))
         if isinstance(root, Problem):
             raise WorkbookUnreadableError(DAMAGED)
@@ -141,7 +141,7 @@ class WorkbookFile:
         return root
 
     def _related(self, part: str) -> list[tuple[str, str, str]]:
-        """The parts that a part names: the number, kind and name of each."""
+        """List a part's internal relationships as (id, type, target part)."""
         folder, _, name = part.rpartition("/")
         at = join(folder, "_rels", f"{name}.rels")
         if at.lower() not in self._names:
@@ -204,7 +204,7 @@ class WorkbookPartReader:
 
     def finish(self) -> None:
         """Finish parsing. Raises ExpatError if the XML part is truncated."""
-        self._parser.Parse(b"", True)  # noqa: FBT003 - expat has no names for it
+        self._parser.Parse(b"", True)  # noqa: FBT003 - expat takes no keyword arguments
 
     def begin(self, name: str, attributes: dict[str, str]) -> None:
         """Handle the start of an XML element. Phonetic guides are left out of the cell's text."""
@@ -231,7 +231,7 @@ class WorkbookPartReader:
 
 
 class _Texts(WorkbookPartReader):
-    """Reads the texts that cells share. found: each with whether some of it is struck through."""
+    """Shared strings reader. found: each string, and whether any of it is struck through."""
 
     def __init__(self) -> None:
         super().__init__()

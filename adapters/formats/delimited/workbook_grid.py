@@ -39,7 +39,7 @@ class GridSheetReader(SheetReader):
     @override
     def _end_row(self) -> None:
         if self._cells and self.rows and self._line <= self.rows[-1].line:
-            raise WorkbookUnreadableError(DAMAGED)  # one row would take the place of another
+            raise WorkbookUnreadableError(DAMAGED)  # one row would overwrite another
         super()._end_row()
 
     @override
@@ -90,7 +90,7 @@ class GridSheetReader(SheetReader):
             left, above = replace(origin, merged_from="left"), replace(origin, merged_from="above")
             for line in lines[bisect_left(lines, int(top)) : bisect_right(lines, int(bottom))]:
                 covered += max(end - start, 1)
-                if covered > self._cells_max:  # merged ranges overlap in no workbook
+                if covered > self._cells_max:  # merged ranges never overlap in a valid workbook
                     raise WorkbookUnreadableError(DAMAGED)
                 cells, copy = rows[line], left if line == int(top) else above
                 cells.extend([EMPTY] * (end - len(cells)))

@@ -16,10 +16,10 @@ DIGITS_MAX: Final = 15
 """The number of significant digits that Excel stores."""
 
 _JAPANESE_DATES: Final = frozenset((*range(27, 32), 36, *range(50, 59)))
-"""Formats that Excel in Japan knows by their number alone, such as 令和8年11月20日."""
+"""IDs of Japanese Excel's built-in date formats, such as 令和8年11月20日."""
 _CODE: Final = re.compile(r'(?=.*0.*0)(?:0|"[^"]*"|\\.|[-/ ()])+')
 _NAMED: Final = re.compile(r'((?:"[A-Za-z0-9_-]*"|\\[A-Za-z0-9_-]|-)+)(?:#*0|#+|General)')
-"""Letters right before a whole number make a code of it: F1. A currency does not: JPY100."""
+"""A number format whose letter prefix turns an integer into a code (F1), unlike a currency (JPY100)."""
 _PIECE: Final = re.compile(r'"([^"]*)"|\\(.)|(.)')
 
 
@@ -53,7 +53,7 @@ def format_plain_number(number: str) -> str:
 def _day(number: str, epoch: datetime, *, is_duration: bool) -> str:
     try:
         value = from_excel(float(number), epoch, timedelta=is_duration)
-    except (OverflowError, ValueError):  # no day has this number
+    except (OverflowError, ValueError):  # outside the range of dates
         return format_plain_number(number)
     return _show_datetime(value) if isinstance(value, datetime) else str(value)
 
@@ -78,13 +78,13 @@ def _letters(literal: str) -> str:
 
 
 def _as_code(digits: str, code: str) -> str:
-    """A whole number as a format of zeros shows it: 7 as 0007 or A-007."""
+    """Apply a zero-padding number format to an integer: 7 becomes 0007 or A-007."""
     if not digits.isdecimal():
         return digits
     pieces = _PIECE.findall(code)
     zeros = sum(plain_one == "0" for _, _, plain_one in pieces)
     digits = digits.zfill(zeros)
-    taken = len(digits) - zeros  # by the first zero, beside its own digit
+    taken = len(digits) - zeros  # surplus digits go to the first zero placeholder
     shown = ""
     for quoted, escaped, plain_one in pieces:
         if plain_one == "0":

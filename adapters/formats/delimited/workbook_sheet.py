@@ -205,7 +205,7 @@ class SheetReader(WorkbookPartReader):
         return looks[number] if number < len(looks) else CellStyle()
 
     def _is_worked_out(self, place: int, name: str, text: str, kind: str) -> bool:
-        """Whether a formula has its value. Programs that do not calculate leave it out, or write 0."""
+        """Return whether a formula has a cached value. Writers that do not calculate omit it or write 0."""
         assert self._formula is not None
         if not text and not (kind == "str" and self._has_value):
             if not _CONSTANT.fullmatch(self._formula):
@@ -219,7 +219,7 @@ class SheetReader(WorkbookPartReader):
 
     def _number(self, number: str, show: Callable[[str], str], place: int, name: str) -> str:
         if not number.isdecimal() and not _NUMBER.fullmatch(number):
-            return unescape_text(number)  # a text whose writer left out the type: the mapping judges it
+            return unescape_text(number)  # text without a cell type; the mapping validates it
         text = show(number)
         if len(text) > DIGITS_MAX and abs(float(number)) >= 10**DIGITS_MAX:
             said = (
@@ -256,7 +256,7 @@ class SheetReader(WorkbookPartReader):
             place = column_index(first)
             below = lines[bisect_right(lines, int(top)) : bisect_right(lines, int(bottom))]
             covered += 1 + len(below)
-            if covered > self._cells_max:  # merged cells cover one another in no workbook
+            if covered > self._cells_max:  # merged cells never overlap in a valid workbook
                 raise WorkbookUnreadableError(DAMAGED)
             row = rows.get(int(top))
             text = row.cells[place] if row is not None and place < len(row.cells) else ""

@@ -20,8 +20,8 @@ _UNPRINTABLE = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
 _PLACE_CHARACTERS_MAX = 256
 _TEXT_CHARACTERS_MAX = 512
 
-USER_DEFINED_FIRST = 5_000  # tags from here on belong to whoever agrees on them (FIX 4.4 vol. 1)
-USER_DEFINED_TYPES = "U"  # and message types that start so
+USER_DEFINED_FIRST = 5_000  # tags from here on are agreed bilaterally (FIX 4.4 vol. 1)
+USER_DEFINED_TYPES = "U"  # prefix of user-defined message types
 _CODES_SHOWN_MAX = 12
 _NOT_IN_NAMED_SET = "the data is not text in the character set that MessageEncoding (347) names: correct it"
 _NOT_IN_SESSION_SET = (
@@ -91,7 +91,7 @@ def validate(
 
 
 class _Checker:
-    """Walks a tree of fields beside the dictionary's levels and the rules of these levels."""
+    """Validates a field tree against the dictionary and the conditional rules, level by level."""
 
     def __init__(self, dictionary: FixDictionary, top: DictionaryLevel, findings: CappedProblems) -> None:
         self._dictionary = dictionary
@@ -149,7 +149,7 @@ class _Checker:
             self._findings.add(field, value, Rule.MALFORMED, f"{label} must be {describe_type(member.type)}")
 
     def _stranger(self, tag: str, content: Value, place: str) -> None:
-        """A tag that this level does not know: the client's own, one of another level, or of no level."""
+        """Report a tag that is not valid at this level: user-defined, misplaced or unknown."""
         value = content if isinstance(content, str) else ""
         if int(tag) >= USER_DEFINED_FIRST and tag not in self._dictionary.names:
             text = f"{tag} is a user-defined tag, which nothing reads here: leave it out, or agree on its use"
@@ -169,7 +169,7 @@ class _Checker:
 
     @cached_property
     def _inside_groups(self) -> frozenset[str]:
-        """Every tag that some group of the message knows."""
+        """The tags of all the message's repeating groups."""
         groups = [member.group for member in self._top.members.values() if member.group]
         tags: set[str] = set()
         while groups:

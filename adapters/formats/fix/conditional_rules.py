@@ -102,7 +102,7 @@ _BLOCK = (
 
 
 def _settlement(group: str) -> tuple[RequiredTagsRule, ...]:
-    """Settlement instructions (component SettlInstructionsData) of the level `group`."""
+    """Build the rules for the SettlInstructionsData component at the level `group`."""
     inside = f"{group}/" if group else ""
     return (
         RequiredTagsRule(
@@ -123,7 +123,7 @@ def _settlement(group: str) -> tuple[RequiredTagsRule, ...]:
 
 
 def _acknowledged(kind: str, to_intermediary: str) -> tuple[RequiredTagsRule, ...]:
-    """Rules of P and AT, which name the kind of the message that they answer in the tag `kind`."""
+    """Build the rules for P and AT. kind: the tag that holds the acknowledged message's type."""
     return (
         RequiredTagsRule("", {"87": _codes("1")}, ("88",), "where the block is rejected (87=1)"),
         RequiredTagsRule("", {"87": _codes("2")}, ("88|78",), "where accounts are rejected (87=2)"),

@@ -1,9 +1,9 @@
-"""Entries of a group that begin with a user-defined tag of their sender's, as some systems write them.
+"""Reorder repeating group entries that start with a user-defined tag, as some systems send them.
 
     78=2  9001=a  79=F1  80=600  9001=b  79=F2  80=400
     78=2  79=F1  9001=a  80=600  79=F2  9001=b  80=400     as it is read
 
-The dictionary knows where an entry starts only by the group's own tags.
+The dictionary recognizes the start of an entry only by the group's own tags.
 """
 
 from collections.abc import Iterator, Mapping
@@ -54,7 +54,7 @@ def _is_own(tag: str) -> bool:
 
 
 def _groups(level: DictionaryLevel) -> Iterator[tuple[str, DictionaryLevel]]:
-    """All groups by their counts, also those within others."""
+    """Yield every group with its count tag, including nested groups."""
     for tag, member in level.members.items():
         if member.group is not None:
             yield tag, member.group

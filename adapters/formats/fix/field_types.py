@@ -57,7 +57,7 @@ def _matches(pattern: str) -> Check:
 
 
 _COUNT = _matches(r"[0-9]{1,18}")
-_DECIMAL = _matches(r"-?[0-9]{1,28}(?:\.[0-9]{0,28})?|-?\.[0-9]{1,28}")  # digits: as a Decimal holds them
+_DECIMAL = _matches(r"-?[0-9]{1,28}(?:\.[0-9]{0,28})?|-?\.[0-9]{1,28}")  # Decimal's precision
 _SEVERAL_CODES = frozenset({"MULTIPLEVALUESTRING", "MULTIPLESTRINGVALUE", "MULTIPLECHARVALUE"})
 
 _CHECKS: dict[str, Check] = {

@@ -25,9 +25,9 @@ from canonical.problems import Rule
 MESSAGE_BYTES_MAX = 1 << 20
 FIELDS_MAX = 50_000  # a thousand allocations with fees, parties and settlement parties
 GROUP_ENTRIES_MAX = 1_000
-ANSWERABLE_BYTES = 1 << 14  # of a message over the limits as much is read: it holds header and references
+ANSWERABLE_BYTES = 1 << 14  # read this much of an oversized message, to get its header and references
 SOH = b"\x01"
-_ESCAPE = b"\x1b"  # starts ISO-2022-JP, which is ASCII to the eye
+_ESCAPE = b"\x1b"  # starts ISO-2022-JP, which looks like ASCII
 _LINE_ENDS = b"\r\n"
 
 _HEAD = {"8": "BeginString", "9": "BodyLength", "35": "MsgType"}
@@ -56,13 +56,13 @@ def split_pairs(
 
 
 class _Cutter:
-    """Cuts field by field, data fields by their length."""
+    """Splits a message into fields, reading data fields by their declared length."""
 
     def __init__(self, raw: bytes, dictionary: FixDictionary, charset: str, notes: FixFindings) -> None:
         self._raw = raw
         self._dictionary = dictionary
-        self._charset = charset  # of text, where it is not UTF-8
-        self._encoded = ""  # of Encoded* fields, where tag 347 names it
+        self._charset = charset  # for text that is not UTF-8
+        self._encoded = ""  # charset of Encoded* fields, from tag 347
         self._notes = notes
 
     def cut(self) -> list[Pair]:
@@ -91,7 +91,7 @@ class _Cutter:
             self._notes.objections.add(tag, value, Rule.STRUCTURE, text)
 
     def _data(self, pairs: list[Pair], tag: str, at: int) -> int:
-        """Cut the data field `tag` at `at`; the place after it, or `at` where it is not there."""
+        """Read the data field `tag` at `at`. Return the offset after it, or `at` if it cannot be read."""
         said, start = pairs[-1][2], at + len(tag) + 1
         if not self._raw.startswith(f"{tag}=".encode(), at):
             text = f"{tag} must follow directly after its length: put it there, or leave the length out"
@@ -134,7 +134,7 @@ def scan(
     charset: str = DEFAULT_CHARSET,
 ) -> ScannedMessage:
     """Parse `raw` as one FIX message, adding problems in its bytes, framing and groups to `notes`."""
-    raw = raw.strip(_LINE_ENDS)  # of a file; none belongs to a message
+    raw = raw.strip(_LINE_ENDS)  # a file's line ends are not part of the message
     if not raw:
         notes.problems.add("8", "", Rule.EMPTY, "nothing was sent: send one FIX message")
         return ScannedMessage("", {}, plain=True, whole=False)
@@ -145,7 +145,7 @@ def scan(
     _cut_after_trailer(pairs, tags, notes.problems)
     _check_framing(raw, pairs, begin_string, notes.problems)
     message = pairs[tags.index("35")][2] if "35" in tags else ""
-    known = message in dictionary.messages()  # of an unknown one the groups are unknown too
+    known = message in dictionary.messages()  # an unknown type has no known groups
     level = dictionary.message(message)
     notes_of_groups = notes if known else FixFindings()
     pairs = _behind_counts(fix_entry_starts(pairs, level), level, notes_of_groups.doubts)
@@ -154,10 +154,10 @@ def scan(
 
 
 def _behind_counts(pairs: list[Pair], level: DictionaryLevel, doubts: CappedProblems) -> list[Pair]:
-    """`pairs`, with entries of the message's own groups behind their counts.
+    """Move group entries that precede their count tag to just after it.
 
-    Engines write fields by number where a program has set them without a group: 447, 448, 452, then 453=1.
-    With 453=2 they write 447 twice, 448 twice, 452 twice, each in the order of the parties.
+    Engines sort fields by tag if an application sets them without a group: 447, 448, 452, then 453=1. With
+    453=2 they write 447 twice, 448 twice and 452 twice, each in party order.
     """
     for count in dict.fromkeys([tag for tag, _, said in pairs if tag not in level.checks and said != "0"]):
         member = level.members.get(count) or level.inner.get(count)
@@ -179,7 +179,7 @@ def _behind_counts(pairs: list[Pair], level: DictionaryLevel, doubts: CappedProb
 
 
 def _tags_within(group: DictionaryLevel) -> set[str]:
-    """The tags of a group and of the groups in it."""
+    """Return the tags of a group and its nested groups."""
     inner = (member.group for member in group.members.values() if member.group is not None)
     return set(group.members).union(*map(_tags_within, inner))
 
@@ -207,7 +207,7 @@ def _cut_after_trailer(pairs: list[Pair], tags: list[str], findings: CappedProbl
 
 
 def _check_framing(raw: bytes, pairs: list[Pair], begin_string: str, findings: CappedProblems) -> None:
-    """BeginString, BodyLength and MsgType first, CheckSum last, and both counts true (FIX 4.4 vol. 2)."""
+    """Check the position of tags 8, 9, 35 and 10, the body length and the checksum (FIX 4.4 vol. 2)."""
     head = [pair[0] for pair in pairs[: len(_HEAD)]]
     if head != list(_HEAD):
         for at, (tag, name) in enumerate(_HEAD.items()):
@@ -238,7 +238,7 @@ def _check_counts(raw: bytes, trailer: int, pairs: list[Pair], findings: CappedP
 
 
 def _number(said: str) -> int:
-    """The number `said`, -1 where it is none. Leading zeros are allowed: some engines pad."""
+    """Parse a non-negative integer, or return -1. Leading zeros are allowed: some engines pad."""
     return int(said) if said.isascii() and said.isdigit() and len(said) <= _NUMBER_DIGITS_MAX else -1
 
 
@@ -249,7 +249,7 @@ class _Tree:
         self._pairs = pairs
         self._notes = notes
         self._framing: set[str] = set()
-        self._starts: list[str] = []  # the tag that starts each entry, of every group that is being read
+        self._starts: list[str] = []  # the delimiter tag of each open group
 
     def read(self, level: DictionaryLevel) -> Fields:
         """Read the whole message. Unknown tags are kept for the validator to report."""
@@ -277,20 +277,20 @@ class _Tree:
     def _group(
         self, at: int, place: str, said: str, group: DictionaryLevel, outside: tuple[DictionaryLevel, ...]
     ) -> tuple[list[Fields], int]:
-        """The entries from `at` on, and where they end. A tag that no level knows stays in its entry.
+        """Read a group's entries from `at`; return them and the index after them.
 
-        said: the count. outside: the levels that hold this group.
+        Unknown tags stay in their entry. said: the declared count. outside: the enclosing levels.
         """
         members, fields_of, pairs, end = group.members, group.checks, self._pairs, len(self._pairs)
         if at >= end or pairs[at][0] not in members:
             self._check_entries(place, said, 0, "", group)
             return [], at
-        start = pairs[at][0]  # starts each entry here: the dictionary's first tag, or the sender's own
+        start = pairs[at][0]  # the delimiter tag: the dictionary's, or the sender's choice
         self._starts.append(start)
         entry: Fields = {}
         entries = [entry]
         count = _number(said)
-        strays: set[str] = set()  # tags of outer levels that stand among the entries
+        strays: set[str] = set()  # tags of outer levels found among the entries
         while at < end:
             tag, _, value = pairs[at]
             if tag in fields_of and tag not in entry:
@@ -317,24 +317,24 @@ class _Tree:
         self._starts.pop()
         if (len(entries), start) != (count, group.first) or count > GROUP_ENTRIES_MAX:
             self._check_entries(place, said, len(entries), start, group)
-            del entries[GROUP_ENTRIES_MAX:]  # the message is refused: what follows costs nobody time
+            del entries[GROUP_ENTRIES_MAX:]  # the message is rejected anyway; save further work
         return entries, at
 
     def _starts_anew(self, at: int, entries: list[Fields], count: int) -> bool:
-        """Whether a field that its entry has already starts the next, which has no proper start."""
+        """Return whether a repeated tag starts a new entry that lacks the delimiter tag."""
         return len(entries) < count and not self._goes_on(at)
 
     def _starts_later(self, at: int, entries: list[Fields], count: int) -> bool:
-        """Whether the next entry follows behind a field that belongs further out."""
+        """Return whether the group continues after a field of an outer level."""
         return len(entries) < count and self._goes_on(at)
 
     def _goes_on(self, at: int) -> bool:
-        """Whether another entry of the innermost group follows before one of a group around it."""
+        """Return whether the innermost group's next entry comes before any outer group's."""
         *outer, start = (self._next(tag, at) for tag in self._starts)
         return start < min(outer, default=len(self._pairs))
 
     def _next(self, tag: str, at: int) -> int:
-        """Where `tag` stands next behind `at`; the end where it does not."""
+        """Return the index of the next `tag` after `at`, or the number of pairs if there is none."""
         places = self._places.get(tag, ())
         number = bisect_right(places, at)
         return places[number] if number < len(places) else len(self._pairs)
@@ -347,7 +347,7 @@ class _Tree:
         return places
 
     def _keep(self, pair: Pair, entry: Fields, place: str) -> None:
-        """Put a field that the group does not know into the entry, unless it stands there already."""
+        """Add a field that the group does not define to the entry, or report it as a duplicate."""
         tag, sign, value = pair
         if tag in entry:
             self._twice(place, value, entry[tag])
@@ -355,7 +355,7 @@ class _Tree:
             entry[tag] = value
 
     def _is_content(self, tag: str, sign: str, value: str) -> bool:
-        """Whether a pair that no level knows belongs into the tree: a field, but not of the framing."""
+        """Return whether an unknown pair is a well-formed field other than a framing field."""
         if tag in FRAMING:
             if tag in self._framing:
                 self._notes.problems.add(tag, value, Rule.STRUCTURE, _TWICE)
@@ -399,7 +399,7 @@ def _start_text(group: DictionaryLevel) -> str:
 
 
 def _ends(tag: str, entry: Fields, group: DictionaryLevel, outside: tuple[DictionaryLevel, ...]) -> bool:
-    """Whether a tag that has no place in `entry` ends the group, since it belongs further out."""
+    """Return whether a tag that does not fit `entry` belongs to an outer level and ends the group."""
     return tag in FRAMING or (tag in entry and tag not in group.members) or _belongs(tag, outside)
 
 

@@ -55,7 +55,7 @@ class FixSettings(FormatSettings):
         is_standard = self.data_dictionary is None and not message.startswith("U")
         if is_standard and message not in dictionary.messages():
             raise ValueError(f"{version} has no such message: use mappings for that version")
-        encodes = DEFAULT_CHARSET if self.in_session else self.charset  # the session writes it anew
+        encodes = DEFAULT_CHARSET if self.in_session else self.charset  # the session re-encodes it
         if number and not self.in_session:
             return ApplVerIdFormat(number, dictionary, self.begin_string, self.charset)
         return FixFormat(dictionary, self.begin_string, expects=self.charset, encodes=encodes, in_order=True)

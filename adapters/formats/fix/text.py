@@ -10,7 +10,7 @@ from functools import lru_cache
 from adapters import windows_jis
 from adapters.charsets import find_codec
 
-CHARSETS: dict[str, tuple[str, ...]] = {  # tag 347 -> codecs, the plainest that can say the text is used
+CHARSETS: dict[str, tuple[str, ...]] = {  # tag 347 -> codecs; the simplest that fits the text is used
     "UTF-8": ("utf-8",),
     "Shift_JIS": ("cp932",),  # what Windows and the exchanges' vendors call Shift_JIS
     "EUC-JP": ("euc_jp", "euc_jis_2004"),
@@ -25,7 +25,7 @@ _BY_CODEC = {
     "euc_jp": "EUC-JP",
     "iso2022_jp": "ISO-2022-JP",
 }
-_ALIASES = {  # of which Python does not know, in small letters without signs
+_ALIASES = {  # names unknown to Python, in lower case without punctuation
     "shiftjis": "Shift_JIS",
     "csshiftjis": "Shift_JIS",
     "windows31j": "Shift_JIS",
@@ -43,7 +43,7 @@ _ALIASES = {  # of which Python does not know, in small letters without signs
 }
 
 _NAME_CHARACTERS_MAX = 40
-_ESCAPE = "\x1b"  # where it is left over, ISO-2022-JP was broken off
+_ESCAPE = "\x1b"  # a leftover escape means truncated ISO-2022-JP
 _NO_TEXT = re.compile(f"[\ud800-\udfff{_ESCAPE}]")
 
 
@@ -89,13 +89,13 @@ def from_bytes(data: bytes, charset: str) -> str:
 def to_bytes(text: str, charset: str) -> bytes:
     """Encode a text in `charset`. Asserts that this is possible: see `can_encode`."""
     if _ESCAPE in text:
-        return text.encode("utf-8", "surrogateescape")  # no text: bytes that were kept
+        return text.encode("utf-8", "surrogateescape")  # restore the undecodable bytes
     for codec in _codecs(charset):
         try:
             return text.encode(codec, "surrogateescape")
         except UnicodeEncodeError:
             continue
-    if not is_text(text):  # data without a sound length is read as plain text, and so was this
+    if not is_text(text):  # data with an invalid length was read as plain text
         return text.encode("utf-8", "surrogateescape")
     raise AssertionError(f"{charset} cannot say a text that was given to the FIX encoder")
 

@@ -1,7 +1,7 @@
-"""EBCDIC of Japanese mainframes: code page 930 with katakana first, and 939 with Latin letters first.
+"""Japanese mainframe EBCDIC: code pages 930 (katakana) and 939 (Latin).
 
-Characters of two bytes stand between the bytes 0E and 0F, which count in the field. Other code pages are
-Python's. The tables are made by scripts/ebcdic_tables.py.
+Double-byte characters are enclosed by the bytes 0E and 0F, which count towards the field length. Other code
+pages use Python's codecs. scripts/ebcdic_tables.py generates the tables.
 """
 
 import re
@@ -17,18 +17,18 @@ OUT, IN = b"\x0e", b"\x0f"
 """Between them two bytes are one character."""
 
 _DOUBLE = re.compile(rb"\x0e([^\x0e\x0f]*+)\x0f?")
-_FIRST, _PRIVATE, _LAST = 0x41, 0x69, 0x7F  # first bytes; from the second on each firm has its own characters
+_FIRST, _PRIVATE, _LAST = 0x41, 0x69, 0x7F  # lead bytes; user-defined characters start at _PRIVATE
 _PER_ROW, _PRIVATE_FROM = 190, 0xE000
 _SPACE = b"\x40\x40"
 _NONE = "\ufffd"
-# Where a character is one of two in Unicode, a CP932 file has the second.
+# Where Unicode has two code points for a character, use the one that CP932 uses.
 _AS_WINDOWS = str.maketrans("〜‖−—¦", "～∥－―￤")
 _CONTROLS = bytes(range(0x40)).decode("cp037")
 
 
 @dataclass(frozen=True, slots=True)
 class _Page:
-    """One code page. single: the characters of single bytes. of_single, of_double: the reverse."""
+    """One code page: decoding tables (single, double) and encoding tables (of_single, of_double)."""
 
     single: str
     double: Mapping[bytes, str]
@@ -92,7 +92,7 @@ def _page(name: str) -> _Page:
 
 
 def _double(rows: Mapping[str, str]) -> Iterator[tuple[bytes, str]]:
-    """The characters of two bytes."""
+    """Yield each double-byte code with its character."""
     yield _SPACE, "\u3000"
     for first in range(_FIRST, _PRIVATE):
         for number, character in enumerate(rows[f"{first:02X}"].translate(_AS_WINDOWS)):

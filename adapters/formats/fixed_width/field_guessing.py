@@ -21,7 +21,7 @@ def guess_records(lines: Sequence[bytes], encoding: str) -> Records:
     """Guess a sample's record types and their fields, detecting any header and trailer."""
     first, *others = (line[:1] for line in lines)
     has_header = len(lines) > 1 and first not in others
-    has_trailer = len(lines) > 2 and others[-1] not in (first, *others[:-1])  # noqa: PLR2004 - with a detail
+    has_trailer = len(lines) > 2 and others[-1] not in (first, *others[:-1])  # noqa: PLR2004 - at least one detail
     details = lines[has_header : len(lines) - has_trailer]
     found: Records = {"header": _fields(lines[:1], encoding)} if has_header else {}
     found["detail"] = _fields(details, encoding)
@@ -29,9 +29,9 @@ def guess_records(lines: Sequence[bytes], encoding: str) -> Records:
 
 
 def _fields(lines: Sequence[bytes], encoding: str) -> list[dict[str, Any]]:
-    """Fields that begin behind spaces, and at dates, ISINs and long numbers. The first byte is the kind."""
+    """Guess field boundaries from spaces, dates, ISINs and long numbers. Byte 1 is the record type."""
     size = max(map(len, lines))
-    # One letter for each byte, so that places in the text are places in the record.
+    # One character per byte, so that text offsets equal record offsets.
     texts = [_by_bytes(line.ljust(size), encoding) for line in lines[:_LINES_MAX]]
     starts = {0, 1, *_known_starts(texts, size)}
     for at in range(1, size):
@@ -50,7 +50,7 @@ def _by_bytes(line: bytes, encoding: str) -> str:
 
 
 def _known_starts(texts: Sequence[str], size: int) -> set[int]:
-    """Where an ISIN, a date or a long number begins in every record, and where it ends."""
+    """Find the start and end offsets of ISINs, dates and long numbers common to all records."""
     found: set[int] = set()
     for pattern in _KNOWN:
         at = 0
@@ -67,6 +67,6 @@ def _known_starts(texts: Sequence[str], size: int) -> set[int]:
 
 
 def _end(pattern: re.Pattern[str], text: str, at: int) -> int:
-    """Where a pattern that begins at a place ends; 0 for none. Only its check digit makes an ISIN."""
+    """Return the end of the match at `at`, or 0. An ISIN must have a valid check digit."""
     match = pattern.match(text, at)
     return match.end() if match and (pattern is not _ISIN or isin.is_valid(match[0])) else 0

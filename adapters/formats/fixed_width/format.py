@@ -76,7 +76,7 @@ class FixedWidthFormat:
         self._places: dict[Role, list[tuple[FieldOfRecord, int]]] = {
             record.role: record.places() for record in layout.records
         }
-        # Their bytes may look like line ends.
+        # Packed and binary fields may contain line-end bytes.
         kinds = {each.kind for record in layout.records for each in record.fields}
         self._is_binary = bool(kinds & {"packed", "binary"})
         self._line_ends = (*_LINE_ENDS, *(_LINE_ENDS_OF_MAINFRAMES if layout.is_ebcdic else ()))
@@ -144,7 +144,7 @@ class FixedWidthFormat:
         return has_lines and ("trailer" in self._starts or self._line_end.search(raw[-2:]) is not None)
 
     def _lines(self, raw: bytes) -> list[bytes]:
-        """The records of a file in which an editor has cut or added spaces, or empty lines at the end."""
+        """Split a file into records, undoing an editor's changes to trailing spaces and blank lines."""
         size, space = self._layout.record_bytes, encode_field(" ", self._layout.encoding)
         lines = [line for line in self._line_end.split(raw) if line]
         while lines and not lines[-1].strip(space):
@@ -164,7 +164,7 @@ class FixedWidthFormat:
         return None
 
     def _read_all(self, records: Sequence[bytes], first: int) -> list[ParsedRecord]:
-        """Records that follow one another. first: the number of the first."""
+        """Parse consecutive records, numbered from `first`, and flag shifted numeric fields."""
         reads = [self._read(record, number) for number, record in enumerate(records, start=first)]
         for role, places in self._places.items():
             alike = [at for at, read in enumerate(reads) if read.role == role]
@@ -303,7 +303,6 @@ class FixedWidthFormat:
         return groups.values()
 
     def _list_outgoing(self, messages: Sequence[NativeMessage]) -> Iterator[tuple[RecordLayout, Fields]]:
-        """Every record with its fields, in order."""
         around = [record for record in self._layout.records if record.role not in _BODY]
         below: list[tuple[Role, Fields]] = [(record.role, {}) for record in around]
         for record in around:
@@ -318,7 +317,7 @@ class FixedWidthFormat:
                 yield record, {**_part(messages, "trailer"), **self._sums(record, below)}
 
     def _records_of(self, fields: Fields) -> Iterator[tuple[Role, Fields]]:
-        """The details of a message, behind their parent if they have one."""
+        """Yield a message's parent record, if any, then its detail records."""
         common = {name: value for name, value in fields.items() if isinstance(value, str)}
         rows = fields.get(ROWS, [] if self._layout.has_parents else [{}])
         assert isinstance(rows, list), f"{ROWS!r} is a list of records"
@@ -372,7 +371,7 @@ def _shown(raw: bytes, kind: FieldOfRecord, encoding: str) -> str:
 
 
 def _families(body: list[ParsedRecord]) -> list[list[ParsedRecord]]:
-    """Each parent with the details behind it."""
+    """Group each parent record with the detail records that follow it."""
     found: list[list[ParsedRecord]] = []
     for read in body:
         if read.role == "parent":
@@ -385,7 +384,7 @@ def _families(body: list[ParsedRecord]) -> list[list[ParsedRecord]]:
 
 
 def _part(messages: Sequence[NativeMessage], role: str) -> Fields:
-    """The header or trailer, which all messages of a file share."""
+    """Return the header or trailer fields, which all messages of a file share."""
     found = messages[0].fields.get(role, {}) if messages else {}
     assert isinstance(found, dict), f"{role!r} is one record"
     return found

@@ -7,9 +7,9 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 from adapters.formats.fixed_width.ebcdic import PAGES
 
 ROWS: Final = "rows"
-"""The name under which a message has its detail records."""
+"""The key that holds a message's detail records."""
 LINE: Final = "@line"
-"""The name under which a record has its number in the file, from 1."""
+"""The key that holds a record's number in the file, from 1."""
 
 Name = Annotated[str, Field(min_length=1, max_length=128, pattern=r"^[^@/\[\]]")]
 Role = Literal["header", "parent", "detail", "trailer"]

@@ -110,9 +110,9 @@ class SectionedFixedWidth(FixedWidthFormat):
     def _body(
         self, file: BinaryIO, size: int, end: bytes, look: "_RecordSurvey", around: dict[Role, ParsedRecord]
     ) -> Iterator[tuple[bool, Place]]:
-        """For each parent and detail whether a message begins with it, and its place.
+        """Yield (starts a message, position) for each parent and detail record.
 
-        It fills `look` and `around`.
+        Fills `look` and `around` as it goes.
         """
         stride = self._layout.record_bytes + len(end)
         last = -(-size // stride)
@@ -122,7 +122,7 @@ class SectionedFixedWidth(FixedWidthFormat):
                 begins = look.begins(role, self._needed(role, record, number), number)
                 yield begins, ((number - 1) * stride, number - 1)
                 continue
-            read = self._read(record, number)  # raises where it is of no kind
+            read = self._read(record, number)  # raises for an unknown record type
             if number != (1 if read.role == "header" else last):
                 raise build_misplaced_error(read.role)
             if read.problems:
@@ -152,7 +152,7 @@ class SectionedFixedWidth(FixedWidthFormat):
             raise RecordsRejectedError(Rule.STRUCTURE, text)
 
     def _size_and_line_end(self, file: BinaryIO, size: int) -> tuple[int, bytes]:
-        """How many bytes the records take, and what stands behind each."""
+        """Return the total size of the records in bytes, and the line end that follows each."""
         record = self._layout.record_bytes
         file.seek(max(0, size - _END_BYTES))
         last = file.read(_END_BYTES)
@@ -171,7 +171,7 @@ class SectionedFixedWidth(FixedWidthFormat):
         )
 
     def _records(self, file: BinaryIO, size: int, end: bytes) -> Iterator[bytes]:
-        """The records without their line ends."""
+        """Yield the records without their line ends."""
         record, stride = self._layout.record_bytes, self._layout.record_bytes + len(end)
         file.seek(0)
         for start in range(0, size, stride * _READ_RECORDS):
@@ -186,7 +186,7 @@ class SectionedFixedWidth(FixedWidthFormat):
                 yield found
 
     def _needed(self, role: Role, record: bytes, number: int) -> Fields:
-        """The fields of a record that say to which message it belongs, and what the trailer adds up."""
+        """Parse only a record's grouping fields and the fields that the trailer totals."""
         found: Fields = {}
         try:
             for kind, start in self._summed_or_grouped[role]:
@@ -225,7 +225,7 @@ class _RecordSurvey:
             raise RecordsRejectedError(Rule.TOO_LARGE, text)
         for name, summed in self._summed_in.items():
             if role == summed:
-                self.totals[name] += parse_summand(str(fields[name])) or 0  # read as a problem later
+                self.totals[name] += parse_summand(str(fields[name])) or 0  # reported later if invalid
         if self._has_parents:
             if not self.counts["parent"]:
                 raise build_orphan_error(number)
@@ -241,7 +241,7 @@ class _RecordSurvey:
 
 
 def _summed(layout: FixedWidthLayout) -> set[str]:
-    """The fields that the trailer adds up."""
+    """Return the names of the fields that the trailer totals."""
     return {of for record in layout.records if record.role == "trailer" for of in record.totals.values()}
 
 

@@ -22,9 +22,9 @@ from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, Samp
 
 _ENCODINGS: Final = ("cp932", "utf-8", "euc_jp")
 _EBCDIC: Final = "cp930"
-_BYTES_MIN: Final = 20  # of a record that says anything of a trade
+_BYTES_MIN: Final = 20  # the shortest record that could hold a trade
 _ROLES: Final[tuple[Role, ...]] = ("header", "parent", "detail", "trailer")
-_ASKED: Final = {  # what a list of fields says, by the names that its columns have
+_ASKED: Final = {  # the columns of a field specification, and their usual names
     "name": ("name", "field", "item", "項目名", "項目", "名称", "フィールド", "内容"),
     "at": (
         "at",
@@ -88,7 +88,7 @@ _WITH_UNIT: Final = re.compile(
     r"^(\d+) ?(?:bytes?|characters?|chars?|digits?|バイト|桁|文字|B)$", re.IGNORECASE
 )
 _NUMBER: Final = re.compile(r"num(?:ber|eric)?|9|数字|数値|n|int(?:eger)?|dec(?:imal)?")
-_NO_QUANTITY: Final = re.compile(  # digits that are a name or a date: their zeros say something
+_NO_QUANTITY: Final = re.compile(  # identifiers and dates, whose leading zeros matter
     r"code|date|day|ref|\bno\b|number(?! of)|\bid\b|type|flag|class|time|account"
     r"|コード|番号|日|区分|種別|時刻|口座|通番|連番"
 )
@@ -165,7 +165,7 @@ def places(layout: FixedWidthLayout) -> LayoutFields:
 
 
 def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
-    """The records of a sample, and whether line ends part them. Packed numbers may look like line ends."""
+    """Split a sample into records; also return whether it uses line ends. Packed numbers can mimic those."""
     end = next((each for each in (b"\r\n", b"\n", b"\r") if raw.startswith(each, size)), b"") if size else b""
     if size and not end and len(raw) % size == 0:
         return [raw[start : start + size] for start in range(0, len(raw), size)], False
@@ -174,7 +174,7 @@ def _cut(raw: bytes, size: int) -> tuple[list[bytes], bool]:
 
 
 def _alike(lines: Sequence[bytes]) -> bool:
-    """Whether lines look like records: of one length, though editors cut spaces at their ends."""
+    """Return whether lines look like fixed-width records, allowing for trimmed trailing spaces."""
     lengths = [len(line) for line in lines]
     is_text = any(_fits(b"\n".join(lines), encoding) for encoding in _ENCODINGS)
     is_other = lines[0].lstrip()[:1] in (b"<", b"{", b"[") or max(lengths) < _BYTES_MIN
@@ -182,7 +182,7 @@ def _alike(lines: Sequence[bytes]) -> bool:
 
 
 def _encoding(raw: bytes) -> str:
-    """The first character set that fits. Spaces of EBCDIC are @ in the others."""
+    """Guess the encoding. An EBCDIC space reads as "@" in the other encodings."""
     if raw.count(b"@") > raw.count(b" "):
         return _EBCDIC
     return next((each for each in _ENCODINGS if _fits(raw, each)), _ENCODINGS[0])
@@ -197,10 +197,10 @@ def _fits(raw: bytes, encoding: str) -> bool:
 
 
 def _described(rows: FieldSpecification) -> list[_Record]:
-    """The records of the client's list, each with its fields in the form of a layout."""
+    """Convert the client's field specification to records with layout fields."""
     records: dict[Role, _Record] = {}
     role: Role = "detail"
-    has_lengths = any(_cell(row, _ASKED["bytes"]) for row in rows)  # then X is no picture of one byte
+    has_lengths = any(_cell(row, _ASKED["bytes"]) for row in rows)  # then X is a type, not PIC X(1)
     for row in rows:
         said = _placed({asked: _cell(row, names) for asked, names in _ASKED.items()})
         role = _ROLE_WORDS.get(said["record"].casefold(), role)
@@ -218,12 +218,12 @@ def _described(rows: FieldSpecification) -> list[_Record]:
 
 
 def _named(records: Sequence[_Record]) -> set[str]:
-    """The names in a client's list of the fields that were understood."""
+    """Return the names of the specification's fields that were understood."""
     return {"", *(re.sub(r" \d+$", "", each["name"]) for record in records for each in record.fields)}
 
 
 def _in_places(name: str) -> str:
-    """A name without the characters that mean something in a mapping's places."""
+    """Replace the characters that are special in a mapping path."""
     return re.sub(r"[/\[\]@]", "-", name)
 
 
@@ -247,7 +247,7 @@ def _placed(said: dict[str, str]) -> dict[str, str]:
 
 
 def _field(said: Mapping[str, str]) -> dict[str, Any]:
-    """One field of a layout; empty where the row has no name or no length."""
+    """Convert a specification row to a layout field; empty if it has no name or length."""
     at, end, length = (int(said[name]) if said[name].isdecimal() else 0 for name in ("at", "end", "bytes"))
     kind, decimals, needed = _written(said["kind"], said["name"])
     size = length or (end - at + 1 if at and end else 0) or needed
@@ -301,7 +301,7 @@ def _end(fields: Sequence[Mapping[str, Any]]) -> int:
 
 def _name_starts(records: Sequence[_Record], lines: Sequence[bytes], encoding: str) -> None:
     """Infer each record type's prefix from typical records of the sample."""
-    if len(records) < 2:  # noqa: PLR2004 - one kind needs no telling apart
+    if len(records) < 2:  # noqa: PLR2004 - a single record type needs no marker
         return
     typical = {"header": lines[0], "detail": lines[len(lines) // 2], "trailer": lines[-1]}
     if any(record.role == "parent" for record in records):
@@ -322,7 +322,7 @@ def _codes(described: FieldSpecification) -> dict[str, dict[str, str]]:
 def _columns(
     raw: bytes, layout: Mapping[str, Any], codes: Mapping[str, Mapping[str, str]]
 ) -> tuple[SampleColumn, ...]:
-    """The fields with their texts, as the layout reads them."""
+    """Decode the sample with the layout and return each field with its values."""
     messages = FixedWidthFormat(FixedWidthLayout.model_validate({"name": "sample", **layout})).decode(raw)
     found = _each_column(layout, [message.fields for message in messages])
     return tuple(replace(column, codes=codes.get(column.name, {})) for column in found)

@@ -20,7 +20,7 @@ _SIGNED: Final = re.compile(r"(?P<sign>[+-]?)(?P<digits>[0-9]+)(?P<behind>[+-]?)
 _TORN: Final = re.compile(r"[0-9] +[0-9]")
 _PLUS: Final = "{ABCDEFGHI"
 _MINUS: Final = "}JKLMNOPQR"
-_MINUS_OF_COPIES: Final = "pqrstuvwxy"  # of COBOL on other machines than mainframes
+_MINUS_OF_COPIES: Final = "pqrstuvwxy"  # negative overpunch in non-mainframe COBOL
 _PACKED_PLUS: Final = "cfae"
 _PACKED_MINUS: Final = "db"
 
@@ -57,13 +57,13 @@ def format_field(text: str, kind: FieldOfRecord, encoding: str) -> tuple[bytes, 
             return raw + space * (kind.bytes - len(raw)), decode_field(raw, encoding) == text
         return full, False
     digits = _number(text, kind, encoding)
-    if digits is None:  # in binary asterisks would be a number: the least one stands for them
+    if digits is None:  # asterisks would be valid binary, so use the lowest number instead
         return (b"\x80".ljust(kind.bytes, b"\0") if kind.kind == "binary" else full), False
     return digits, True
 
 
 def _number(text: str, kind: FieldOfRecord, encoding: str) -> bytes | None:
-    """The digits of a number without its point; None where the field cannot hold them."""
+    """Encode a number with an implied decimal point; None if it does not fit the field."""
     minus, (whole, _, fraction) = text.startswith("-"), text.lstrip("+-").partition(".")
     fraction = fraction.rstrip("0")
     digits = (whole + fraction.ljust(kind.decimals, "0")).lstrip("0") or "0"
@@ -85,7 +85,7 @@ def _number(text: str, kind: FieldOfRecord, encoding: str) -> bytes | None:
 
 
 def _signed(text: str) -> tuple[str, bool]:
-    """Digits, and whether they are below zero."""
+    """Parse signed text into its digits and whether it is negative."""
     found = _SIGNED.fullmatch(text.replace(" ", ""))
     if found is None or (found["sign"] and found["behind"]):
         raise ValueError("not a number: write digits alone, with a sign before or behind them")
@@ -108,7 +108,7 @@ def _unpacked(raw: bytes) -> tuple[str, bool]:
     return digits, sign in _PACKED_MINUS
 
 
-def _pointed(digits: str, minus: bool, decimals: int) -> str:  # noqa: FBT001 - as the readers above give it
+def _pointed(digits: str, minus: bool, decimals: int) -> str:  # noqa: FBT001 - takes the parsers' tuples
     digits = digits.rjust(decimals + 1, "0")
     whole, fraction = (digits[:-decimals], digits[-decimals:].rstrip("0")) if decimals else (digits, "")
     text = (whole.lstrip("0") or "0") + (f".{fraction}" if fraction else "")

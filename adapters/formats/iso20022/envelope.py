@@ -55,14 +55,14 @@ def extract_embedded_xml(root: etree._Element) -> bytes:
 
 
 def _are_alone(document: etree._Element | None, header: etree._Element) -> bool:
-    """Whether these two are all that stands in one element."""
+    """Return whether the Document and the header after it are their parent's only children."""
     if header.getnext() is not None or header.getprevious() is not document:
         return False
     return document is not None and document.getprevious() is None
 
 
 def _messages(root: etree._Element) -> list[etree._Element]:
-    """Headers and documents in the order of the file, up to too many; none is looked for within another."""
+    """Find the outermost headers and Documents in file order, stopping just past the limit."""
     found: list[etree._Element] = []
     waiting = [root]
     while waiting and len(found) <= 2 * MESSAGES_MAX + 1:
@@ -91,7 +91,7 @@ def get_message_type(element: etree._Element) -> str:
 
 @lru_cache(maxsize=256)
 def _named(tag: str) -> tuple[str, str]:
-    """The message that a tag's namespace names, and the tag's own name."""
+    """Split a tag into the message type from its namespace, and its local name."""
     name = etree.QName(tag)
     namespace = name.namespace or ""
     return namespace.removeprefix(NAMESPACE) if namespace.startswith(NAMESPACE) else "", name.localname

@@ -28,7 +28,7 @@ from adapters.formats.iso20022.tree import (
 CACHED_SHAPES_MAX = 500
 
 Make: TypeAlias = Callable[[Sequence[str]], Value]
-"""Makes the fields of an element from all texts of its message."""
+"""A function that builds an element's fields from all the text values of its message."""
 
 
 class FastPathError(Exception):
@@ -51,7 +51,7 @@ class MessageShape:
         """Check a message's texts and return its fields. Raises FastPathError."""
         texts: list[Any] = [element.text for element in elements]
         if len([text for text in texts if text]) != len(self.texts) - len(self.attributes):
-            raise FastPathError  # one is empty, or stands between elements
+            raise FastPathError  # an empty value, or text between elements
         texts += self._attributes(elements)
         for number, node in self.texts:
             text = texts[number]
@@ -78,13 +78,13 @@ class MessageShape:
 
 
 _forms: dict[tuple[object, ...], MessageShape | None] = {}
-"""By the tags of all elements, and how many elements stand in each. None: what is not sound, or rare."""
+"""Cache of shapes, keyed by all tags and child counts. None marks an invalid or rare shape."""
 
 
 def read_fields_fast(top: etree._Element, message: str) -> Fields | None:
     """Read the fields of a Document or AppHdr by the fast path; None if the full reader is needed."""
     elements = list(top.iter())
-    if len(elements) > ELEMENTS_MAX or any([element.tail for element in elements[1:]]):  # noqa: C419 - it is quicker
+    if len(elements) > ELEMENTS_MAX or any([element.tail for element in elements[1:]]):  # noqa: C419 - faster
         return None
     key = (*[str(element.tag) for element in elements], *map(len, elements))
     form = _forms.get(key, _UNKNOWN)

@@ -51,7 +51,7 @@ if TYPE_CHECKING:
 HEADER = "head.001.001.02"
 WRAPPER = "Messages"
 FAULTS_MAX = 20_000
-OBJECTIONS_MAX = 50_000  # that are kept of one file
+OBJECTIONS_MAX = 50_000  # recorded per file
 MESSAGES = tuple(name for name in TREES if name.startswith(("setr.", "sese.")))
 HEADERS = tuple(name for name in TREES if name.startswith("head.001."))
 _IDENTIFIER = re.compile(r"[a-z]{4}\.\d{3}\.\d{3}\.\d{2}").fullmatch
@@ -128,7 +128,7 @@ class Iso20022Format:
     def _each(
         self, raw: bytes, pairs: Sequence[BusinessMessage], of_file: IsoFindings
     ) -> Iterator[NativeMessage]:
-        """The messages of a file; those behind too many faults are refused unread."""
+        """Yield a file's messages. After too many faults, the rest are rejected unread."""
         whole = parse_xml(raw, self._bytes_max, verbatim=True) if self._signers is not None else None
         assert not isinstance(whole, Problem), "it has been parsed before"
         sent = find_messages(whole) if whole is not None else pairs
@@ -185,7 +185,7 @@ class Iso20022Format:
         )
 
     def _read_header(self, header: etree._Element, faults: IsoFindings) -> Fields:
-        """The header's fields; one that is no version of ours has what has the same names."""
+        """Read the header's fields. An unknown version is read as the newest known one."""
         version = get_message_type(header)
         if resolve_version(version) not in HEADERS:
             said = f"not a header known here, read as {HEADERS[-1]}: send that"
@@ -196,7 +196,7 @@ class Iso20022Format:
         return self._read(header, version, faults)
 
     def _read(self, top: etree._Element, message: str, faults: IsoFindings) -> Fields:
-        """The fields of a Document below its message root, or of an AppHdr; faults are added."""
+        """Read an AppHdr, or a Document below its message root, adding to `faults`."""
         member = load_tree(resolve_version(message) or message)
         before = len(faults.doubts) + len(faults.objections)
         fields = read_fields_fast(top, message) if message in TREES else None
@@ -252,9 +252,9 @@ def _signers(certificates: bytes) -> "SignatureVerifier":
 def _business_file(
     messages: Sequence[NativeMessage], roots: Sequence[list[etree._Element]]
 ) -> etree._Element:
-    """A head.002 file; its reference and time are those of its first message's header.
+    """Build a head.002 file, taking its reference and time from the first message's header.
 
-    A Pyld holds exactly one element, so AppHdr and Document stand together in one of no namespace.
+    A Pyld holds exactly one element, so AppHdr and Document share a wrapper without a namespace.
     """
     header = messages[0].fields.get("AppHdr") if messages else None
     if not isinstance(header, dict):
@@ -289,7 +289,7 @@ def _whole(element: etree._Element, message: str) -> etree._Element:
 
 
 def _message_by_root(document: etree._Element, faults: IsoFindings) -> str:
-    """The message of a Document without a namespace, by the name of the element in it; empty if none."""
+    """Infer the type of a Document without a namespace from its first child; "" if unknown."""
     name = etree.QName(document[0]).localname if len(document) else ""
     for message in _newest():
         if name in get_group(load_tree(message)).members:
@@ -300,7 +300,7 @@ def _message_by_root(document: etree._Element, faults: IsoFindings) -> str:
 
 
 def _check_named(header: etree._Element | None, message: str, faults: IsoFindings) -> None:
-    """Compare the message with what its header names: another is a mistake, another version is not."""
+    """Check MsgDefIdr against the Document: another type is an error, another version only an objection."""
     named = header.find("{*}MsgDefIdr") if header is not None else None
     text = (named.text or "").strip() if named is not None else ""
     if named is None or not message or text == message:
@@ -327,7 +327,7 @@ def _no_message(root: etree._Element) -> Problem:
 
 
 def _newest() -> list[str]:
-    """The newest version of each message about trades: custodians alone send others."""
+    """List the newest version of each setr message. Only custodians send other types."""
     return [message for message in MESSAGES if TREES[message] == message and message.startswith("setr.")]
 
 

@@ -23,16 +23,16 @@ from adapters.formats.iso20022.tree import AnyElement, ElementGroup, GroupElemen
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
 SCHEMA_INSTANCE = "{http://www.w3.org/2001/XMLSchema-instance}"
-# Where a sender keeps its schemas: allowed on every element, of no meaning to the reader.
+# Schema location hints are allowed on any element, and ignored.
 HINTS = {f"{SCHEMA_INSTANCE}schemaLocation", f"{SCHEMA_INSTANCE}noNamespaceSchemaLocation"}
 NAMES_SHOWN_MAX = 12
 FIELD_MAX = 256
 TEXT_MAX = 512
 ATTRIBUTES_MAX = 50
-ELEMENTS_MAX = 10_000  # the longest real messages have some hundred
+ELEMENTS_MAX = 10_000  # the longest real messages have a few hundred
 
 
-# One element in all messages, which calls itself otherwise from version to version.
+# The names of the BIC element in different message versions.
 BIC_NAMES = ("AnyBIC", "BIC", "BICFI", "BICOrBEI")
 
 
@@ -96,7 +96,7 @@ class DocumentReader:
         for child in element:
             if child.tail:
                 self._check_no_text(element, child.tail)
-            tag: Any = child.tag  # a text: comments and the like are left out by the parser
+            tag: Any = child.tag  # always a str: the parser drops comments and the like
             member = members.get(tag[len(prefix) :]) if tag.startswith(prefix) else None
             if member is None and (member := self._alike(child, tag, group)) is None:
                 astray.add(etree.QName(child).localname)
@@ -104,7 +104,7 @@ class DocumentReader:
                 continue
             if last is not None and last is not member:
                 self._check_order(child, member, last, group)
-            last = member  # also after a fault: what follows is not blamed for it
+            last = member  # even after a fault, so that later elements are not reported too
             if member.is_repeatable:
                 self._add(found, child, member)
             elif member.name not in found:
@@ -116,7 +116,7 @@ class DocumentReader:
         return found
 
     def _refuse_size(self) -> None:
-        """Note once that the message is too long to be read on."""
+        """Report once that the message has too many elements."""
         if not any(fault.rule is Rule.TOO_LARGE for fault in self.faults.problems):
             said = f"more than {ELEMENTS_MAX} elements in one message: send several"
             self.faults.problems.append(self._problem(self._top, Rule.TOO_LARGE, said, "", ""))
@@ -137,7 +137,7 @@ class DocumentReader:
         note(child, Rule.STRUCTURE, "stands more than once: send it once")
 
     def _add(self, found: Fields, child: etree._Element, member: GroupElement) -> None:
-        """Put one of several into the fields; one too many is reported and left out."""
+        """Append a repeating element to the fields; report and drop any beyond its maximum."""
         value = self._value(child, member.node)
         several = found.setdefault(member.name, [])
         assert isinstance(several, list)
@@ -211,7 +211,7 @@ class DocumentReader:
         names = element.keys()
         if not names:
             return
-        if len(names) > ATTRIBUTES_MAX:  # to look at one takes the longer the more there are
+        if len(names) > ATTRIBUTES_MAX:  # each lookup gets slower with more attributes
             self.add_objection(element, Rule.TOO_LARGE, f"{len(names)} attributes: leave them out")
             return
         for name in map(str, names):
@@ -249,7 +249,7 @@ class DocumentReader:
                 self.add_objection(element, Rule.REQUIRED, "missing: send it", below=name)
 
     def _report_unknown(self, child: etree._Element, group: ElementGroup) -> None:
-        """Object to an element that the tree does not know; money in it must not get lost."""
+        """Report an unknown element: as an error if it holds an amount, else as an objection."""
         if child.get("Ccy") or (len(child) and any(each.get("Ccy") for each in child.iter())):
             if len(self.faults.problems) < PROBLEMS_PER_MESSAGE_MAX:
                 said = f"an amount that is not known here: send it in one of {_named(group)}"
@@ -271,7 +271,7 @@ class DocumentReader:
         doubts = self.faults.doubts
         if len(doubts) < PROBLEMS_PER_MESSAGE_MAX:
             doubts.append(self._problem(element, rule, text, value, below))
-        elif not self.faults.problems:  # one that is not noted may be the one that matters
+        elif not self.faults.problems:  # an unrecorded objection might be the important one
             said = f"more than {PROBLEMS_PER_MESSAGE_MAX} faults: mend these first"
             self.faults.problems.append(self._problem(self._top, Rule.STRUCTURE, said, "", ""))
 

@@ -14,7 +14,7 @@ from adapters.format import Format, FormatSettings
 from adapters.formats.iso20022.format import WRAPPER, Iso20022Format
 from adapters.formats.iso20022.tree import NAME_LENGTH, TREES
 
-SENT = tuple(message for message in TREES if message.startswith("setr.044."))  # in whatever version
+SENT = tuple(message for message in TREES if message.startswith("setr.044."))  # all versions
 
 
 def _element_name(wrapper: str) -> str:

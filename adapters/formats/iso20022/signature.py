@@ -65,7 +65,7 @@ class SignatureVerifier:
             for root in roots:
                 try:
                     return _pair(_verified(root, document, certificate))
-                except Exception as error:  # noqa: BLE001 - whatever else a signature may be, it does not hold
+                except Exception as error:  # noqa: BLE001 - any other failure means an invalid signature
                     faults.append(error)
         return _describe_failure(faults)
 
@@ -75,7 +75,7 @@ def _verified(
 ) -> list[VerifyResult]:
     config = SignatureConfiguration(
         location=".//{*}Sgntr/",
-        expect_references=True,  # any number: the caller looks at what they hold
+        expect_references=True,  # any number: the caller checks what they cover
         signature_methods=_METHODS,
         digest_algorithms=_DIGESTS,
         verification_time=certificate.not_valid_before_utc,
@@ -85,7 +85,7 @@ def _verified(
 
 
 class _Verifier(XMLVerifier):
-    """Knows the reference without a URI, which the standard leaves to the two sides: it is the Document."""
+    """Verifier that resolves a reference without a URI to the Document; the standard leaves this open."""
 
     def __init__(self, document: etree._Element) -> None:
         super().__init__()
@@ -99,7 +99,7 @@ class _Verifier(XMLVerifier):
 
 
 def _pair(signed: list[VerifyResult]) -> BusinessMessage | str:
-    """The header and the Document in the signed bytes."""
+    """Extract the header and Document from the signed bytes, or return an error text."""
     parts = [parse_xml(result.signed_data) for result in signed]
     found = [pair for part in parts if not isinstance(part, Problem) for pair in find_messages(part)]
     headers = [pair.header for pair in found if pair.header is not None]

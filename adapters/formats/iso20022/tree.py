@@ -19,13 +19,13 @@ NAME_LENGTH = len("setr.027")
 """The length of a message type's name without its variant and version."""
 
 TREES = {
-    # Older versions are read by the newest: it has their elements.
+    # Older versions are read with the newest tree, which includes their elements.
     **{f"setr.027.001.0{version}": "setr.027.001.05" for version in range(1, 6)},
     **{f"setr.029.001.0{version}": "setr.029.001.02" for version in range(1, 3)},
     **{f"setr.030.001.0{version}": "setr.030.001.03" for version in range(1, 4)},
-    # All versions have the statuses and the codes of their reasons that mappings write.
+    # All versions have the statuses and reason codes that mappings write.
     **{f"setr.044.001.0{version}": "setr.044.001.04" for version in range(1, 5)},
-    # Settlement. The variant 002 is the subset that SWIFT MT can say as well.
+    # Settlement. The variant 002 is the subset that SWIFT MT can also express.
     "sese.020.002.07": "sese.020.002.07",
     "sese.023.002.11": "sese.023.002.11",
     **{f"sese.024.001.{version:02}": "sese.024.001.14" for version in range(1, 15)},
@@ -144,7 +144,7 @@ def get_group(member: GroupElement) -> ElementGroup:
 
 
 class _Compiler:
-    """Makes the nodes of one table, one per type."""
+    """Compiles a type table into nodes, one per type."""
 
     def __init__(self, table: _Table) -> None:
         self._table = table
@@ -172,7 +172,7 @@ class _Compiler:
             attributes = {name: self._text(of) for name, of in part.get("attributes", {}).items()}
             self._nodes[kind] = TextWithAttributes(self._text(part["text"]), attributes)
         else:
-            # Known before its members are made: a type may hold itself.
+            # Register it before building its members: a type may be recursive.
             group = self._nodes[kind] = ElementGroup(is_choice="choice" in part)
             lines = part.get("choice") or part.get("sequence", [])
             group.members = {line.split()[0]: self._member(order, line) for order, line in enumerate(lines)}

@@ -10,7 +10,7 @@ from adapters.format import Fields, Value
 from adapters.formats.iso20022.facets import SimpleType
 from adapters.formats.iso20022.tree import ElementGroup, GroupElement, Node, TextWithAttributes
 
-# Foreign content comes from the caller, but it is text all the same: no entities, no network.
+# Foreign content comes from the caller, but is still untrusted: no entities, no network.
 _FOREIGN = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=False, huge_tree=False)
 
 
@@ -33,7 +33,7 @@ def _ordered(fields: Fields, group: ElementGroup, where: str) -> list[GroupEleme
 
 def _values(value: Value, member: GroupElement, where: str) -> list[Value]:
     if isinstance(value, str) and member.is_repeatable:
-        return [value]  # mappings have no place for a list of texts
+        return [value]  # mappings cannot address a list of strings
     if isinstance(value, list) != member.is_repeatable:
         wanted = "a list" if member.is_repeatable else "one value"
         raise ValueError(f"{where}/{member.name}: {wanted} is wanted")
@@ -74,7 +74,7 @@ def _fill_open(element: etree._Element, value: Fields, where: str) -> None:
 
 
 def _only(value: Value, key: str, where: str) -> str:
-    """The text under `key`, which must be all that `value` holds."""
+    """Return the string under `key`, which must be the only key of `value`."""
     text = value.get(key) if isinstance(value, dict) and len(value) == 1 else None
     if not isinstance(text, str):
         raise ValueError(f'{where}: a text under "{key}" is wanted')

@@ -1,10 +1,9 @@
-"""JSON of a client's own: objects whose names its mapping knows.
+"""A client's own JSON format, with names defined by its mapping.
 
     {"trades": [{"ref": "A1", "funds": [{"code": "F1", "net": 56972601}], "tags": ["x"], "final": true}]}
-
     {"ref": "A1", "funds": [{"code": "F1", "net": "56972601"}], "tags": [{"#": "x"}], "final": "true"}
 
-A file holds one document, or a document on each line. A wrong line spoils its own messages alone.
+A file holds one document, or one per line. An invalid line affects only its own messages.
 """
 
 import json
@@ -24,7 +23,7 @@ from canonical.problems import Rule
 BYTES_MAX = 20_000_000
 VALUES_MAX = 2_000_000  # a file of nothing but commas would fill the memory
 
-_NAMES_MIN = 3  # of a message that stands alone: fewer are what stands around messages
+_NAMES_MIN = 3  # keys in a standalone message; an object with fewer is a wrapper
 
 
 class JsonFormat:
@@ -62,7 +61,7 @@ class JsonFormat:
 
     def _bare(self, text: str) -> tuple[NativeMessage, ...]:
         """Read messages that lack the enclosing structure that the layout expects."""
-        if len(self._layout.places) > 1:  # nobody knows of which kind they are
+        if len(self._layout.places) > 1:  # their message type would be ambiguous
             return ()
         [kind] = self._layout.places.values()
         found = tuple(islice(self._messages(text, JsonReader({(): kind})), MESSAGES_MAX + 1))
@@ -87,6 +86,6 @@ class JsonFormat:
 
 
 def _is_whole(line: str) -> bool:
-    """Whether a line is a document of its own, not a part of one; an empty line may stand between two."""
+    """Return whether a line is blank or looks like a complete document."""
     line = line.strip()
     return not line or (line[0] == "{" and line[-1] not in "{[:,")

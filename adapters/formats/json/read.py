@@ -65,7 +65,7 @@ class JsonReader:
         return self._found
 
     def _part(self, at: int, places: Mapping[Place, str], around: Fields | None) -> int:
-        """Read what begins at `at`, and return where it ends. places: of messages, from here on."""
+        """Read the value at `at` and return its end. places: message paths relative to this value."""
         is_list = self._text.startswith("[", at)
         if () in places:
             kind = places[()]
@@ -83,7 +83,7 @@ class JsonReader:
         return self._value(at)[1]
 
     def _entries(self, at: int, close: str, read: Callable[[int], int]) -> int:
-        """Go through a list or an object with `read`, which returns where an entry ends."""
+        """Call `read` on each entry of an array or object; `read` returns the entry's end."""
         at = self._next(at + 1)
         if self._text.startswith(close, at):
             return at + 1
@@ -141,7 +141,7 @@ class JsonReader:
         return self._decoder.raw_decode(self._text, at)
 
     def _fields(self, pairs: list[tuple[str, Any]]) -> Fields:
-        """An object of a message."""
+        """Convert a JSON object to fields, dropping nulls and recording duplicate keys."""
         names = {self._name(name): value for name, value in pairs}
         if len(names) < len(pairs):
             every = Counter(self._name(name) for name, _ in pairs)
@@ -172,7 +172,7 @@ class JsonReader:
         return value if isinstance(value, dict) else {TEXT: self._convert(name, value)}
 
     def _next(self, at: int) -> int:
-        """Where the next character stands that is no space."""
+        """Skip whitespace and return the next offset."""
         found = _SPACES.match(self._text, at)
         return found.end() if found else at
 
@@ -186,7 +186,7 @@ def _twice(name: str) -> Problem:
 
 
 def _digits(number: str) -> str:
-    """A number without exponent, exactly: Java writes 56972601.0 as 5.6972601E7."""
+    """Expand an exponent exactly: Java writes 56972601.0 as 5.6972601E7."""
     if "e" not in number.lower():
         return number
     exact = Decimal(number)

@@ -21,7 +21,7 @@ def write_document(messages: Sequence[NativeMessage], layout: JsonLayout) -> str
 
 
 _MARGIN = "\n"
-"""Where parts stand on lines of their own, each level two spaces further in."""
+"""The initial margin of indented output; each level adds two spaces."""
 
 
 class _JsonWriter:
@@ -29,7 +29,7 @@ class _JsonWriter:
         self._layout = layout
 
     def document(self, messages: Sequence[NativeMessage], margin: str) -> str:
-        """The document, with what stands around the messages."""
+        """Render the messages inside their enclosing objects."""
         place = self._layout.path_for(messages[0].message)
         if not place:
             [first, *others] = (message.fields for message in messages)
@@ -95,7 +95,7 @@ def _further(margin: str) -> str:
 
 
 def _enclosed(marks: str, entries: Iterable[str], margin: str) -> str:
-    """Entries in brackets, each on a line of its own where there is a margin."""
+    """Join entries inside brackets, one per line if there is a margin."""
     inner = _further(margin)
     text = f",{inner or ' '}".join(entries)
     return f"{marks[0]}{inner}{text}{margin}{marks[1]}" if text else marks

@@ -14,7 +14,7 @@ from adapters.formats.swift_mt.write import write_message
 from adapters.mapping.short_references import make_alias
 
 CHARACTERS_MAX = 10_000  # of a message with its headers and trailers
-ADDED_MAX = 200  # by a client's interface and by the network: a longer header, a reference, trailers
+ADDED_MAX = 200  # room for the headers and trailers that the client's interface and SWIFT add
 STATUS = "509"
 Reasons = Sequence[dict[str, Any]]
 
@@ -47,7 +47,7 @@ def _status(fields: Any) -> dict[str, Any]:
 
 
 def _parts(fields: Fields, reasons: Reasons, count: int) -> Iterator[Fields]:
-    """The messages, each with its share of the reasons."""
+    """Spread the reasons over `count` linked messages."""
     general: Any = fields["GENL"]
     links = general.get("LINK", ())
     links = [links] if isinstance(links, dict) else [*links]

@@ -70,7 +70,7 @@ def split_messages(text: str) -> Iterator[MessageBlocks]:
 
 
 def _refused_for(said: str) -> str | None:
-    """The network's code in its answer to a message; None where it took the message."""
+    """Return the error code of a network NAK, or None for an ACK."""
     if _REFUSED.search(said) is None:
         return None
     reason = _REASON.search(said)
@@ -78,7 +78,7 @@ def _refused_for(said: str) -> str | None:
 
 
 def _all_in(text: str) -> Iterator[MessageBlocks]:
-    """The messages of a file, and those of the network about them."""
+    """Yield all messages of a file, including the network's ACKs and NAKs."""
     found: MessageBlocks | None = None
     line, counted, at = 1, 0, 0
     while (start := _BLOCK.search(text, at)) is not None:
@@ -96,13 +96,13 @@ def _all_in(text: str) -> Iterator[MessageBlocks]:
 
 
 def _content(text: str, start: int, number: str) -> tuple[str, int, bool]:
-    """What a block holds, where it ends, and whether its end was there."""
+    """Return a block's content, its end offset, and whether it was terminated."""
     if number != "4" or text.startswith("{", start):
         braces = _BRACES.match(text, start)
         return (braces[0][:-1], braces.end(), True) if braces else ("", start, False)
     following = _BLOCK.search(text, start)
     limit = following.start() if following else len(text)
-    on_its_own_line = text.find(f"\n{TEXT_END}", start, limit) + 1  # a field may hold the same signs
+    on_its_own_line = text.find(f"\n{TEXT_END}", start, limit) + 1  # a field may hold the same characters
     end = on_its_own_line or text.find(TEXT_END, start, limit)
     if end >= 0:
         return text[start:end], end + len(TEXT_END), True

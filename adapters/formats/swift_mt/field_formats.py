@@ -160,6 +160,6 @@ def _component(found: re.Match[str]) -> FieldComponent:
     if not bracket:
         outer, inner = outer + inner, ""
     count = int(lines) if lines else 0
-    if count:  # "4*35x": so many lines first
+    if count:  # "4*35x": the line count comes first
         length, count = lines, int(length)
     return FieldComponent(name, outer, inner, bool(bracket), int(length or 0), bool(exact), count, kind)

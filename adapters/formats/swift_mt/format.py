@@ -59,7 +59,7 @@ class SwiftMtFormat:
 
 
 def _text(raw: bytes) -> str:
-    """The characters of a file, with line feeds alone; bytes that are no text are kept as lone surrogates."""
+    """Decode a file and normalize line ends to LF. Invalid UTF-8 bytes become lone surrogates."""
     if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         text = raw.decode("utf-16", "replace")
     else:

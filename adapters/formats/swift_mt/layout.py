@@ -72,7 +72,7 @@ def _add_field(holder: MtSequence, order: int, number: str, marks: str, words: l
         qualifier = each.rstrip("!*")
         own = each[len(qualifier) :] if qualifiers else marks
         name = number + qualifier
-        before = holder.places.get(name)  # "?" behind several lists of options
+        before = holder.places.get(name)  # "?" may follow several option lists
         allowed = before.options + options if before else options
         holder.places[name] = FieldInSequence(
             before.order if before else order, allowed, "!" in own, "*" in own
@@ -82,5 +82,5 @@ def _add_field(holder: MtSequence, order: int, number: str, marks: str, words: l
         holder.one_of.append(tuple(names))
 
 
-# What is read of a message of another type: its reference, to answer it by.
+# For other message types, read only the reference, which the answer needs.
 OTHER = _sequence(MtSequence(""), "GENL\n    20 C SEME")

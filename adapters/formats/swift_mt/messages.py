@@ -1,11 +1,10 @@
-"""The messages: which sequences and fields stand where, in which order, and how often.
+"""MT message layouts: the position, order and repetition of sequences and fields.
 
-A line of a field has its number, the letters of its options, and its qualifiers; "?" stands for others. A
-line of a sequence has the code of its 16R. What is indented below stands in it; if nothing is, it is one of
-SEQUENCES. "!" marks what must be there (behind the number: one of the qualifiers), "*" what may be
-there more than once.
+A field line gives the number, option letters and qualifiers; "?" means any other qualifier. A sequence line
+gives its 16R code, with its content indented below or else defined in SEQUENCES. "!" means mandatory (after
+the number: one of the qualifiers is), and "*" means repeatable.
 
-A new type of message is an entry of MESSAGES.
+To add a message type, add an entry to MESSAGES.
 """
 
 from typing import Final

@@ -57,13 +57,13 @@ def _has_number(fields: dict[str, Any], number: str) -> bool:
 
 
 def _tag(name: str, options: str) -> str:
-    """A field as people write it: ":20C::SEME", and "a" for one of several options."""
+    """Format a field in SWIFT notation, such as ":20C::SEME"; "a" means any of several options."""
     tag, qualifier = f":{name[:2]}{'a' if options[1:] else options}:", name[2:]
     return f"{tag}:{qualifier}" if qualifier else tag
 
 
 def _entries(fields: dict[str, Any], path: str) -> Entries:
-    """The parts at a path of one or two sequences, with their places."""
+    """List (indexed path, entry) for a path of one or two sequences."""
     holder, _, name = path.rpartition("/")
     found = fields.get(holder, {}).get(name, ()) if holder else fields.get(name, ())
     if isinstance(found, dict):
@@ -76,7 +76,7 @@ def _function(fields: dict[str, Any]) -> str:
 
 
 def _same_net(fields: dict[str, Any], notes: MtFindings) -> None:
-    """The settlement amount stands with the confirmation or with the settlement details, not in both."""
+    """Check rule E73: the settlement amount is in CONFDET or SETDET, not both."""
     net = fields.get("CONFDET", {}).get("19SETT")
     for place, amount in _entries(fields, "SETDET/AMT") if net else ():
         other = amount.get("19SETT")
@@ -90,7 +90,7 @@ def _same_net(fields: dict[str, Any], notes: MtFindings) -> None:
 
 
 def _parties_once(fields: dict[str, Any], notes: MtFindings) -> None:
-    """Each party has one entry."""
+    """Check rule E84: a party must not appear twice with different values."""
     for path in _ONE_EACH:
         parties = [
             (place, name, party)
@@ -110,7 +110,7 @@ def _parties_once(fields: dict[str, Any], notes: MtFindings) -> None:
 
 
 def _one_previous(fields: dict[str, Any], notes: MtFindings) -> None:
-    """A cancellation names one message."""
+    """Check rule E08: a cancellation refers to only one previous message."""
     if _function(fields) != "CANC":
         return
     previous = [(place, link["20PREV"]) for place, link in _entries(fields, "GENL/LINK") if "20PREV" in link]

@@ -15,20 +15,20 @@ from adapters.formats.swift_mt.layout import MtSequence
 from adapters.formats.swift_mt.read_value import read_value
 from canonical.problems import Rule
 
-DEPTH_MAX = 16  # no message has more than four sequences within each other
+DEPTH_MAX = 16  # real messages nest at most four sequences
 KEPT_CHARACTERS_MAX = 100
 UNQUALIFIED = ("23", "28", "35")
 _FIELD_START = re.compile(r"\n:(?=[0-9]{2}[A-Z]?:)")
-_MARGIN = r"((?:[^\S\n]|>)++)"  # what a mail puts before each line that it shows or quotes
+_MARGIN = r"((?:[^\S\n]|>)++)"  # indentation or quoting added by email
 _FIRST_INDENTED = re.compile(rf"[\s>]*\n{_MARGIN}:[0-9]{{2}}[A-Z]?:")
 _TEXT_LIKE_A_FIELD = re.compile(r"\n:(?![0-9]{2}[A-Z]?:)")
 
 
 @dataclass(slots=True)
 class _Open:
-    """A sequence that is being read. layout: None where it does not belong there.
+    """A sequence that is being read.
 
-    number: which entry it is, from 1; 0 where there is only one.
+    layout: None if it is not allowed here. number: the entry's number from 1, or 0 if it does not repeat.
     """
 
     name: str
@@ -39,7 +39,7 @@ class _Open:
 
     @property
     def place(self) -> str:
-        """What stands before the names of its fields: "SETDET/AMT[2]/"."""
+        """The path prefix of its fields, such as "SETDET/AMT[2]/"."""
         if self.holder is None:
             return ""
         entry = f"[{self.number}]" if self.number else ""
@@ -47,7 +47,7 @@ class _Open:
 
 
 class _Field(NamedTuple):
-    """A field as its sequence has it. name: in the tree."""
+    """A parsed field of a sequence. name: its key in the tree."""
 
     name: str
     part: Fields
@@ -94,7 +94,7 @@ def read_text(text: str, top: MtSequence, notes: MtFindings) -> tuple[Fields, bo
 
 
 def _without_margin(text: str) -> str:
-    """The lines as they were before a mail indented or quoted them, where the first field shows that."""
+    """Strip email indentation or quoting from all lines, if the first field has it."""
     first = _FIRST_INDENTED.match(text)
     if first is None:
         return text
@@ -102,9 +102,9 @@ def _without_margin(text: str) -> str:
     return re.sub(margin, "\n", text)
 
 
-@lru_cache(maxsize=8192)  # sides, dates, parties and securities come again all day
+@lru_cache(maxsize=8192)  # sides, dates, parties and securities repeat all day
 def _read_field(layout: MtSequence, piece: str) -> _Field | None:
-    """A field, from its tag on, in one sequence; None where it does not belong there."""
+    """Parse a field, starting at its tag; None if the sequence does not allow it."""
     tag, name, value = _parted(piece)
     place = layout.place(name)
     if place is None:
@@ -119,18 +119,18 @@ def _read_field(layout: MtSequence, piece: str) -> _Field | None:
 
 
 def _parted(piece: str) -> tuple[str, str, str]:
-    """Tag, name and the value behind the qualifier: "20C", "20SEME" and "//A1"."""
+    """Split a field into tag, name and the value after the qualifier: "20C", "20SEME", "//A1"."""
     tag, _, value = piece.partition(":")
     value = value.rstrip()
     if value[:1] == ":" and value[5:6] == "/" and value[1:5].isalnum():
         return tag, tag[:2] + value[1:5].upper(), value[5:]
-    if value[4:5] == "/" and value[:4].isalpha() and tag[:2] not in UNQUALIFIED:  # one colon for two
+    if value[4:5] == "/" and value[:4].isalpha() and tag[:2] not in UNQUALIFIED:  # a colon is missing
         return tag, tag[:2] + value[:4].upper(), value[4:]
     return tag, tag[:2], value
 
 
 def _put(holder: _Open, found: _Field, notes: MtFindings) -> None:
-    """Put a field into the tree, with what is wrong with it."""
+    """Add a field to the tree and report its faults."""
     name, part, is_repeated, findings = found
     where, before = holder.place + name, holder.fields.get(name)
     if is_repeated:
@@ -168,7 +168,7 @@ def _put_face_amount(holder: _Open, name: str, part: Fields, notes: MtFindings) 
 
 
 def _put_around(open_sequences: list[_Open], piece: str, notes: MtFindings) -> None:
-    """Put a field into the next sequence that has such a one. Mappings may know what none has."""
+    """Add a misplaced field to the nearest outer sequence that allows it, else keep it for mappings."""
     inner = open_sequences[-1]
     for holder in reversed(open_sequences[:-1]):
         found = _read_field(holder.layout, piece) if holder.layout else None
@@ -186,7 +186,7 @@ def _put_around(open_sequences: list[_Open], piece: str, notes: MtFindings) -> N
 
 
 def _open(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
-    """Start a sequence in the innermost one that can hold it; what is open further in was not closed."""
+    """Open a sequence in the innermost one that allows it, ending any unclosed ones in between."""
     inner = open_sequences[-1]
     holding = range(len(open_sequences) - 1, -1, -1) if inner.layout else ()
     for depth in holding:
@@ -206,7 +206,7 @@ def _open(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
 
 
 def _end(open_sequences: list[_Open], depth: int, notes: MtFindings) -> None:
-    """End the sequences from `depth` on, which were not closed."""
+    """End the sequences from `depth` on, reporting each as unclosed."""
     for unclosed in open_sequences[depth:]:
         notes.add_objection(
             unclosed.place.rstrip("/"), "", Rule.STRUCTURE, f"not closed: write :16S:{unclosed.name}"
@@ -215,7 +215,7 @@ def _end(open_sequences: list[_Open], depth: int, notes: MtFindings) -> None:
 
 
 def _entry(holder: _Open, layout: MtSequence, notes: MtFindings) -> _Open:
-    """A new entry of a sequence in the tree."""
+    """Add a new entry of a sequence to the tree."""
     name, entry = layout.name, Fields()
     before: Any = holder.fields.get(name)
     if layout.is_repeated:
@@ -231,7 +231,7 @@ def _entry(holder: _Open, layout: MtSequence, notes: MtFindings) -> _Open:
 
 
 def _close(open_sequences: list[_Open], name: str, notes: MtFindings) -> None:
-    """End a sequence, and what is still open in it."""
+    """Close a sequence and any that are still open inside it."""
     depth = next((n for n in range(len(open_sequences) - 1, 0, -1) if open_sequences[n].name == name), 0)
     if not depth:
         place = f"{open_sequences[-1].place}{name}"

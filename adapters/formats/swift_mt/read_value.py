@@ -82,7 +82,7 @@ def _otherwise(tag: str, form: FieldFormat, text: str) -> Value:
 
 
 def _taken(part: FieldComponent, text: str, findings: list[ComponentFault], *, is_strict: bool) -> str:
-    """One component as the tree has it."""
+    """Validate one component and convert it to its form in the tree."""
 
     def note(rule: Rule, advice: str, *, doubtful: bool = False) -> None:
         findings.append(ComponentFault(part.name, text, rule, advice, doubtful=doubtful))
@@ -137,7 +137,7 @@ _WORDS = {"n": "digits", "a": "letters", "c": "letters and digits", "x": "charac
 
 
 def _whole(tag: str, parts: dict[str, str], findings: list[ComponentFault]) -> Components:
-    """The components together: signs with their numbers, and times with their offsets."""
+    """Combine components: signs with their numbers, and times with their offsets."""
     if "sign" in parts:
         number = next(name for name in NUMBERS if name in parts)
         if parts["sign"]:
@@ -158,7 +158,7 @@ def _whole(tag: str, parts: dict[str, str], findings: list[ComponentFault]) -> C
 
 
 def _moment(parts: dict[str, str]) -> str:
-    """Date and time in the notation of ISO 8601; in UTC where no offset is given."""
+    """Format the date and time as ISO 8601, in UTC if no offset is given."""
     day, time = parts["date"], parts["time"]
     fraction = f".{parts.pop('decimals')}" if "decimals" in parts else ""
     offset = parts.pop("offset", "")
@@ -170,7 +170,7 @@ def _moment(parts: dict[str, str]) -> str:
 
 
 def _instrument(text: str) -> Value:
-    """35B: the ISIN on the first line, or the local code as "/JP/7203", and a description."""
+    """Parse field 35B: an ISIN line, a local code such as "/JP/7203", and a description."""
     parts: dict[str, str] = {}
     findings: list[ComponentFault] = []
     lines = text.split("\n") if text else []

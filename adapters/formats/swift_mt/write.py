@@ -56,7 +56,7 @@ def write_message(message: str, fields: Fields) -> str:
 
 
 def _address(header: dict[str, Any], name: str, terminal: str) -> str:
-    """The logical terminal of a BIC: its letter stands before the branch."""
+    """Build the logical terminal address: the BIC with the terminal letter before the branch."""
     found = _BIC.fullmatch(str(header.get(name, "")))
     if found is None:
         raise ValueError(f"header/{name}: {header.get(name)!r} is no BIC")
@@ -64,7 +64,7 @@ def _address(header: dict[str, Any], name: str, terminal: str) -> str:
 
 
 def _sequence(fields: dict[str, Any], table: MtSequence, where: str) -> Iterator[str]:
-    """What stands in one sequence, in order."""
+    """Render the content of one sequence in the standard's order."""
     ranked: list[tuple[int, str, Any, MtSequence | FieldInSequence]] = []
     for name, value in fields.items():
         node = table.sequences.get(name) or table.place(name)
@@ -87,7 +87,7 @@ def _sequence(fields: dict[str, Any], table: MtSequence, where: str) -> Iterator
 
 
 def _field(name: str, part: dict[str, Any], place: FieldInSequence, where: str) -> str:
-    """One field with its tag. Most come again all day, as sides, dates and parties."""
+    """Render one field with its tag. Short ones are cached: sides, dates and parties repeat all day."""
     if not all(isinstance(text, str) for text in part.values()):
         raise ValueError(f"{where}: its components are texts")
     is_short = sum(map(len, part.values())) <= KEPT_CHARACTERS_MAX
@@ -113,7 +113,7 @@ def _option(name: str, given: dict[str, str], place: FieldInSequence, where: str
     for letter in place.options:
         form = field_format(name[:2] + letter)
         if form is None:
-            return letter  # 35B, which has a form of its own
+            return letter  # 35B, which has its own format
         names = set(form.names)
         needed = names - {part.name for part in form.components if part.is_optional}
         if name[:2] + letter == WITH_MOMENT:
@@ -176,7 +176,7 @@ def _parts_of_moment(moment: str, where: str) -> dict[str, str]:
 
 
 def _instrument(given: dict[str, str], where: str) -> str:
-    """35B: the ISIN, the local code and the description, each on lines of its own."""
+    """Render field 35B: the ISIN, local code and description on separate lines."""
     isin = given.get("isin", "")
     if isin and not _ISIN.fullmatch(isin):
         raise ValueError(f"{where}/isin: {isin!r} is no ISIN")

@@ -17,7 +17,7 @@ from adapters.format import Fields, Value
 from adapters.formats.xml.layout import XmlLayout
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule, shortened
 
-_INSTANCE = "{http://www.w3.org/2001/XMLSchema-instance}"  # hints for programs: they say nothing of a trade
+_INSTANCE = "{http://www.w3.org/2001/XMLSchema-instance}"  # schema hints, not trade data
 _NOTHING = f"{_INSTANCE}nil"
 
 
@@ -78,9 +78,9 @@ class XmlReader:
         without: frozenset[str] | set[str] = frozenset(),
         at: str = "",
     ) -> Fields:
-        """The attributes, the text and the elements within an element.
+        """Convert an element's attributes, text and children to fields.
 
-        without: names that are left out. at: the place of the element, with a slash behind it.
+        without: child names to skip. at: the element's path, with a trailing slash.
         """
         if depth > DEPTH_MAX:
             raise TooDeepError
@@ -103,7 +103,7 @@ class XmlReader:
         return fields
 
     def _doubt(self, place: str, name: str, children: Sequence[etree._Element]) -> None:
-        """Note elements with text alone of which there should be one: nobody can tell which one counts."""
+        """Report a repeated text-only element that is not a declared list: its value is ambiguous."""
         if name in self._layout.lists or any(len(child) or child.attrib for child in children):
             return
         text, value = "It stands several times; give it once.", shortened(", ".join(map(_text, children[:8])))
@@ -111,7 +111,7 @@ class XmlReader:
         self._doubts.append(found.model_copy(update={"line": children[1].sourceline}))
 
     def _value(self, element: etree._Element, depth: int, at: str) -> Value:
-        """A text where the element has nothing else within it."""
+        """Return a leaf element's text, or else the element's fields."""
         has_parts = len(element) > 0 and next(_elements(element), None) is not None
         text = "" if has_parts else _text(element)
         return text if text or (not has_parts and not element.attrib) else self._part(element, depth, at=at)
@@ -122,7 +122,7 @@ class XmlReader:
                 yield self._name(name), str(text).strip()
 
     def _name(self, name: object) -> str:
-        """The name as places have it."""
+        """Convert a qualified name to its form in mapping paths."""
         if name not in self._names:
             qualified = etree.QName(str(name))
             prefix = self._layout.prefixes.get(qualified.namespace or "", "")
@@ -135,12 +135,12 @@ def _within(places: Mapping[Place, str], name: str) -> dict[Place, str]:
 
 
 def _elements(element: etree._Element) -> Iterator[etree._Element]:
-    """The elements within one, without comments and instructions."""
+    """Yield the child elements, skipping comments and processing instructions."""
     return (child for child in element if isinstance(child.tag, str))
 
 
 def _text(element: etree._Element) -> str:
-    """The text that stands in an element itself."""
+    """Return an element's own text, without that of its children."""
     if len(element) == 0:
         return str(element.text or "").strip()
     texts = [element.text or "", *(child.tail or "" for child in element)]

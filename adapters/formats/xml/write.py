@@ -11,7 +11,7 @@ from adapters.formats.xml.layout import XmlLayout
 
 _UNPRINTABLE = re.compile("[^\t\n\r -\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 SEVERAL = "Messages"
-"""The root around messages that are roots themselves."""
+"""The root element that wraps several messages when each is normally a root itself."""
 
 
 def build_document(messages: Sequence[NativeMessage], layout: XmlLayout) -> etree._Element:
@@ -25,7 +25,6 @@ class _XmlWriter:
         self._namespaces = {prefix or None: uri for prefix, uri in layout.namespaces.items()}
 
     def document(self, messages: Sequence[NativeMessage]) -> etree._Element:
-        """The root."""
         place = self._layout.path_for(messages[0].message)
         if len(place) == 1 and len(messages) > 1:
             place = (SEVERAL, *place)
@@ -77,5 +76,5 @@ def _around(fields: Fields) -> Fields:
 
 
 def _printable(text: str) -> str:
-    """Without the characters that no XML can hold."""
+    """Replace characters that XML forbids with "?"."""
     return _UNPRINTABLE.sub("?", text)

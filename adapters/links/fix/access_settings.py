@@ -15,7 +15,7 @@ from adapters.links.fix.certificates import expires_soon, expiry_date, load_priv
 from adapters.secret_files import read_secret
 
 _WIDEST = {4: 8, 6: 7}
-"""The lengths of the widest private networks, 10.0.0.0/8 and fc00::/7: what is wider limits nobody."""
+"""Shortest prefix by IP version: that of 10.0.0.0/8 and fc00::/7. A wider network restricts nothing."""
 
 
 def _fingerprint(text: str) -> str:

@@ -64,7 +64,7 @@ class SequenceResetPolicy:
 
     def __init__(self, *, restarts: bool) -> None:
         self.restarts = self._is_agreed = restarts
-        self.expected: int | None = None  # of our numbers, by who has just refused one
+        self.expected: int | None = None  # the MsgSeqNum that the client's last Logout asked for
         self._before = NextSequenceNumbers(1, 1)
 
     def on_logon(self, logon: bytes, now: NextSequenceNumbers) -> NextSequenceNumbers | None:
@@ -100,11 +100,11 @@ class FixSessionState:
         self._stored = StoredWatermark(state_dir, settings.name)
         self._stored.rewind()
         self.received = ReceiveProgress(self._stored.set)
-        # what we sent, as far as the client confirmed
+        # the last outgoing sequence number that the client confirmed
         self.taken = SequenceWatermark(state_dir, settings.name, "taken")
         self.resends = ResendQueue(state_dir, settings.name)
         self._unsure = self.list_unconfirmed()
-        self._repeated: list[PossibleResend] = []  # since the numbers have restarted
+        self._repeated: list[PossibleResend] = []  # since the last sequence reset
         self.last_answer = ""  # to a test request
         self._tests: dict[str, int] = {}
         self._power_cut = PowerCutRecovery(state_dir, settings.name)

@@ -118,7 +118,7 @@ class EngineChild:
 
     async def release(self, client: str) -> None:
         """Log a client out, and return when its session's files are free for another engine."""
-        del self.sessions[client]  # should the process end meanwhile, the next begins without it
+        del self.sessions[client]  # if the process dies meanwhile, its successor omits this session
         try:
             await self.order(client, RELEASE, 0)
         except SessionCommandError:
@@ -247,15 +247,15 @@ class EngineChild:
 def _fail(future: asyncio.Future[Any], error: Exception) -> None:
     if not future.done():
         future.set_exception(error)
-        future.exception()  # seen: who waits for it may have been cancelled
+        future.exception()  # mark as retrieved: the waiter may have been cancelled
 
 
 async def _start(descriptor: int) -> asyncio.subprocess.Process:
-    """The engine in a session of its own, so that Ctrl-C on a terminal reaches the daemon alone."""
+    """Start the engine in its own process session, so that Ctrl-C reaches only the daemon."""
     paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
     return await asyncio.create_subprocess_exec(
         sys.executable,
-        "-P",  # never from the current folder: another release may lie there
+        "-P",  # never import from the current folder: it may hold another release
         "-m",
         "adapters.links.fix.engine",
         str(descriptor),

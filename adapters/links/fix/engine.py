@@ -62,7 +62,7 @@ def main() -> None:
     engine = exit_on_error(EngineProcess, EXIT_CANNOT_START)(wire, first.header)
     exit_on_error(engine.start, EXIT_CANNOT_START)()
     exit_on_error(engine.serve)()
-    os._exit(0)  # quickfix's threads are not waited for: its store is written after each message
+    os._exit(0)  # no need to join quickfix's threads: it writes its store after each message
 
 
 class EngineProcess:
@@ -92,11 +92,11 @@ class EngineProcess:
         }
         self._held_off = frozenset(configuration["held_off"])
         self._password = str(configuration["password"])
-        self._running: list[Any] = []  # quickfix does not keep what it was made from
+        self._running: list[Any] = []  # quickfix holds no references to these objects
 
     def start(self) -> None:
         """Start the acceptor, initiator and sender thread, and report readiness to the daemon."""
-        with suppress(ValueError, OSError):  # macOS knows no such limit
+        with suppress(ValueError, OSError):  # macOS has no such limit
             resource.setrlimit(resource.RLIMIT_AS, (ADDRESS_SPACE_BYTES_MAX, ADDRESS_SPACE_BYTES_MAX))
         port = find_free_port()
         self._start("acceptor", fix.SocketAcceptor, port)
@@ -110,7 +110,7 @@ class EngineProcess:
         while (frame := self._wire.read()) is not None and frame.kind != FrameKind.STOP:
             if frame.kind == FrameKind.STORED:
                 self._bridge.handover.acknowledge(int(frame.header["token"]))
-            elif frame.kind == FrameKind.ORDER:  # its turn comes when all is sent that was to be sent before
+            elif frame.kind == FrameKind.ORDER:  # runs after all earlier sends
                 self._to_send.put(partial(_in_thread, self._obey, frame.header))
             else:
                 self._to_send.put(frame)
@@ -141,12 +141,12 @@ class EngineProcess:
         self._wire.write(FrameKind.DONE, token=order["token"], text=text, failed=failed)
 
     def _unreadable(self, book: FixSessionState) -> None:
-        """The engine could not read what came last. Whole but unreadable bytes are rejected, not ignored."""
+        """Reject the last message if it arrived intact but the engine could not parse it."""
         if raw := book.incoming.last_if_intact():
             self._to_send.put(lambda: self._by_client[book.client].reject(raw))
 
     def _logs_on(self, book: FixSessionState, raw: bytes) -> None:
-        """Before the engine judges a client's logon: who brings it, and whether our numbers restart."""
+        """Screen the peer and adjust sequence numbers before the engine validates a Logon."""
         session = self._by_client.get(book.client)
         if session is None or book.settings.role != "acceptor":
             return
@@ -175,7 +175,7 @@ class EngineProcess:
                     self._send_all([frame for frame in some if isinstance(frame, EngineFrame)])
 
     def _send_all(self, frames: list[EngineFrame]) -> None:
-        """Send, then have the disk take all of it, then tell the daemon: one wait for the disk for many."""
+        """Send a batch, sync the stores to disk once, then report the results to the daemon."""
         outcomes = [(frame.header["id"], *self._sent_in_turn(frame)) for frame in frames]
         for client in {frame.header["client"] for frame in frames}:
             book = self._by_client[client].book
@@ -248,7 +248,7 @@ class QuickfixSession:
 
     def build_message(self, raw: bytes, *, repeated: bool) -> Any:
         """Parse a business message into a quickfix object. repeated: set PossResend (97=Y)."""
-        unchecked = False  # length and checksum are the engine's to write
+        unchecked = False  # the engine writes the length and checksum
         message = fix.Message(to_quickfix_text(raw), *self._dictionaries, unchecked)
         if repeated:
             message.getHeader().setField(97, "Y")
@@ -320,7 +320,7 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
             book.counting.on_logout(arg0.getField(58) if arg0.isSetField(58) else "")
             if (
                 book.counting.expected is None
-            ):  # it has read up to our own logout, or reads on until that comes
+            ):  # the client has read, or will read, everything up to our Logout
                 book.taken.set(int(live.getExpectedSenderNum()) - 1)
         self._bridge.on_admin_message(
             book, int(arg0.getHeader().getField(34)), int(live.getExpectedTargetNum())

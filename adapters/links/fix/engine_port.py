@@ -37,7 +37,7 @@ def restrict_to_loopback(port: int) -> bool:
     Linux supports this for every user from 5.7 on, and before that for root.
     """
     for file in _OPEN_FILES.iterdir():
-        with suppress(OSError):  # it is no socket
+        with suppress(OSError):  # not a socket
             found = socket.socket(fileno=int(file.name))
             try:
                 if found.getsockname()[1:2] == (port,):
@@ -50,6 +50,6 @@ def restrict_to_loopback(port: int) -> bool:
 def _kept_to_loopback(listener: socket.socket) -> bool:
     try:
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo\0")
-    except (AttributeError, OSError):  # another system, or an old one
+    except (AttributeError, OSError):  # not supported by this OS or version
         return False
     return True

@@ -35,7 +35,7 @@ def wrap_message(message: bytes, data: DataFields = SESSION_DATA_FIELDS) -> byte
     if head is not None and head[2] in ADMINISTRATIVE:
         return message
     if head is None or not _is_whole(message, head):
-        return message if _HELD not in message else b""  # nobody but us writes envelopes
+        return message if _HELD not in message else b""  # only we may write envelopes
     header: dict[bytes, bytes] = {}
     for tag, value in session_fields(message, data):
         header.setdefault(tag, value)
@@ -65,7 +65,7 @@ def _is_whole(message: bytes, head: re.Match[bytes]) -> bool:
 
 
 def _written(message: bytes) -> bytes:
-    """Without a field separator: that becomes 2, and 3 tells of a 2 or 3 that was there before."""
+    """Escape a message so that it contains no SOH: 0x01 becomes 0x02, and 0x03 escapes 0x02 and 0x03."""
     return message.replace(b"\x03", b"\x03c").replace(b"\x02", b"\x03b").replace(b"\x01", b"\x02")
 
 

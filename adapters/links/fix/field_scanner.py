@@ -22,13 +22,13 @@ HEAD = re.compile(rb"8=FIX[^\x01]{1,8}\x019=(\d{1,12})\x01(35=A\x01)?")
 HEAD_BYTES_MAX = 40
 TOO_LOW = re.compile(r"MsgSeqNum too low, expecting (\d{1,9}) but received (\d+)")
 """The text with which QuickFIX engines reject a sequence number that they have already seen."""
-# Type, numbers, names, times, repetitions, and the way back for a reject.
+# Message type, sequence numbers, IDs, times, resend flags, and routing for a Reject.
 SESSION_TAGS = frozenset(
     b"%d" % tag
     for tag in (35, 34, 43, 49, 50, 52, 56, 57, 97, 115, 116, 122, 128, 129, 142, 143, 144, 145, 1128)
 )
 DataFields = Mapping[bytes, bytes]
-"""By the tag of a length, the tag of the data that follows it."""
+"""Maps each length tag to the tag of its data field."""
 SESSION_DATA_FIELDS: DataFields = {
     b"90": b"91",
     b"93": b"89",
@@ -116,5 +116,5 @@ def has_valid_checksum(message: bytes) -> bool:
 
 @lru_cache(maxsize=32)
 def _wanted(lengths: frozenset[bytes]) -> re.Pattern[bytes]:
-    """What finds fields of the session, and lengths. It is quicker than to look at every field."""
+    """Compile a pattern for session and length fields, which is faster than scanning every field."""
     return re.compile(rb"\x01(%b)=([^\x01]*)(?=\x01)" % b"|".join(sorted(SESSION_TAGS | lengths)))

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-RELEASE = "release"  # the order to leave a session to another engine
-FREE = "free"  # the order to end a connection that gives no sign of life
+RELEASE = "release"  # command: hand a session over to another engine
+FREE = "free"  # command: close an unresponsive connection
 FRAME_BYTES_MAX = 256 * 1024 * 1024
 _PREFIX = struct.Struct(">II")
 _LENGTH_BYTES = 4
@@ -28,9 +28,9 @@ class FrameKind(StrEnum):
     # daemon to child
     CONFIGURE = "configure"  # sessions, state_dir, held_off, password: the first frame, once
     STORED = "stored"  # token: the bytes handed over under it are stored
-    SEND = "send"  # id, client, lot: of which none is sent after one that was not; body: the message
-    ORDER = "order"  # token, client, word, number: something to do with a session: see SessionCommands
-    STOP = "stop"  # log out politely and end
+    SEND = "send"  # id, client, lot: a batch that stops at its first failure; body: the message
+    ORDER = "order"  # token, client, word, number: a session command, see SessionCommands
+    STOP = "stop"  # log out cleanly and exit
     # child to daemon
     READY = "ready"  # port: where the engine takes connections; is_ours_alone: others cannot reach it
     ARRIVED = "arrived"  # token, client, origin; body: the message
@@ -39,9 +39,9 @@ class FrameKind(StrEnum):
     AWAY = "away"  # id
     UNSENDABLE = "unsendable"  # id, reason
     LOGGED_ON = "logged_on"  # client, connected
-    FLOODED = "flooded"  # client: too much waits for a message of its that is missing
+    FLOODED = "flooded"  # client: too many messages are queued behind a sequence gap
     EVENT = "event"  # client, event: a line for the log
-    DONE = "done"  # token, text, failed: what became of an order
+    DONE = "done"  # token, text, failed: the result of a command
 
 
 @dataclass(frozen=True, slots=True)

@@ -98,7 +98,7 @@ class Handover:
         return self._tokens
 
     def _wait(self, condition: Callable[[], bool]) -> None:
-        """A daemon that is only slow may take its time: all sessions end with us."""
+        """Wait for the condition. Abort only if the daemon stalls, as aborting ends all sessions."""
         while not condition():
             if not self._changed.wait(STORED_SECONDS_MAX) and not condition():
                 abort_engine("nothing of what arrived has been stored for too long", EXIT_NOT_STORED)

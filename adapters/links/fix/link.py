@@ -1,4 +1,4 @@
-"""FIX sessions as a link: the daemon's side of the FIX engines, which are child processes.
+"""The FIX link: the daemon's side of the FIX engines, which run as child processes.
 
     link = FixLink(sessions, state_dir)
     async with asyncio.TaskGroup() as tasks:
@@ -6,12 +6,12 @@
         ...
         await link.send(delivery)
 
-What arrives is counted as received in the FIX session after `receive` has returned; where that did not
-happen the client's engine sends it again, under the same origin. What is sent enters the FIX session
-once per delivery id, whatever is killed meanwhile. A dead child is replaced and goes on from its store.
+An incoming message counts as received only after `receive` returns; otherwise the client's engine resends it,
+with the same origin. An outgoing message enters the session once per delivery id, even across crashes. A dead
+child is replaced and resumes from its store.
 
-quickfix cannot take up a session while it runs. So there is one child for all sessions of the start, and
-another for those of each change; one that has no session left ends.
+quickfix cannot add a session while running, so one child serves the initial sessions and another is started
+for each change. A child with no sessions left exits.
 """
 
 import asyncio
@@ -106,7 +106,7 @@ class FixLink:
         async with self._changing:
             faults, here, wanted = [], list(self._sessions.values()), _sessions(clients)
             stay = [each for client, each in wanted.items() if self._sessions.get(client) == each]
-            await self._front.change(here)  # without what was prepared before and came to nothing
+            await self._front.change(here)  # discard anything prepared earlier but never applied
             for session in wanted.values():
                 if session in stay:
                     continue
@@ -158,7 +158,7 @@ class FixLink:
             raise ClientUnreachableError(lot[0].client)
         under_way = [child.sending(delivery, self._lots) for delivery in lot]
         await child.drain()
-        await asyncio.wait(under_way)  # all of them: what is sent again must not meet an answer to this lot
+        await asyncio.wait(under_way)  # wait for all, so that a retry cannot get a result of this batch
         for delivery, acknowledged in zip(lot, under_way, strict=True):
             acknowledged.result()
             self._counts[delivery.client].sent += 1
@@ -204,17 +204,17 @@ class FixLink:
         return self._front.left_out.is_new
 
     async def _free(self, client: str) -> None:
-        """End a client's connection if it gives no sign of life."""
+        """Close a client's connection if it is unresponsive."""
         child = self._child_of(client)
         if child is not None and self._counts[client].connected:
-            with suppress(SessionCommandError):  # then the engine refuses the new one
+            with suppress(SessionCommandError):  # then the engine rejects the new connection
                 await child.order(client, FREE, 0)
 
     def _child_of(self, client: str) -> EngineChild | None:
         return next((child for child in self._children if client in child.sessions), None)
 
     async def _release(self, clients: Collection[str]) -> None:
-        """Log clients out and have their engines let go of their files; end engines that have no other."""
+        """Log clients out, release their session files, and stop engines left without sessions."""
         found = [(child, client) for client in clients if (child := self._child_of(client)) is not None]
         await asyncio.gather(*(child.release(client) for child, client in found))
         for child in {child for child, _ in found if not child.sessions}:

@@ -43,7 +43,7 @@ _NEEDED = (
 )
 """Tags without which the engine says nothing at all, what they hold, and an example."""
 _NEEDED_BY = {"FIXT.1.1": ((1137, r"[0-9]+", "9"),)}
-"""Further ones of a version: of the messages that the session carries."""
+"""Additional required Logon tags by BeginString: FIXT needs DefaultApplVerID."""
 _NO_FIX = CodedText("logon_not_fix")
 _WRONG_COUNT = CodedText("logon_checksum")
 
@@ -111,7 +111,7 @@ def add_logout_text(message: bytes, text: str) -> bytes:
 
 
 def _parted(message: bytes) -> tuple[bytes, bytes]:
-    """Tag 8, and what length and checksum are about: from the separator before tag 35 to the last value."""
+    """Verify length and checksum; return tag 8 and the body, from the SOH before 35 to the last value."""
     head, length, rest = message.split(b"\x01", 2)
     body = b"\x01" + rest
     told = re.fullmatch(rb"9=(\d{1,12})", length)
@@ -140,7 +140,7 @@ def split_logon(came: bytes) -> tuple[Logon, bytes] | None:
     if (end := find_message_end(came, head)) > LOGON_BYTES_MAX:
         raise LogonRejectedError(_NO_FIX)
     if end > len(came):
-        if has_valid_checksum(came):  # it is whole, and its length says that more must come
+        if has_valid_checksum(came):  # the message is complete, but BodyLength is too large
             raise LogonRejectedError(_WRONG_COUNT)
         return None
     if head[2] is None:

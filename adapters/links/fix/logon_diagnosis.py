@@ -92,7 +92,7 @@ def diagnose_sequence_logout(message: bytes, session: FixSession) -> str | None:
 
 
 def _seconds_off(logon: Logon) -> float:
-    """How far the client's clock is from ours, as far as it says."""
+    """Return the clock skew in seconds according to SendingTime (52), or 0 if that is invalid."""
     try:
         sent = datetime.strptime(logon.value(52)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
     except ValueError:

@@ -17,7 +17,7 @@ from adapters.durable_files import replace_durably
 from adapters.links.fix.field_scanner import ADMINISTRATIVE, message_type, tag_value
 from adapters.links.fix.store import read_epoch, read_sent_backwards
 
-_ON_THE_WAY = timedelta(seconds=10)  # a client that is heard has what was sent so long before
+_ON_THE_WAY = timedelta(seconds=10)  # an active client has received anything sent this long ago
 
 
 class PossibleResend(NamedTuple):
@@ -88,7 +88,7 @@ def find_unconfirmed(state_dir: Path, session: str, taken: int, heard: datetime)
 
 
 def _sent(state_dir: Path, session: str, counts: Callable[[int, bytes], bool]) -> list[PossibleResend]:
-    """The last business messages, as far back as all count."""
+    """List the latest business messages sent, going back for as long as `counts` is true."""
     epoch = read_epoch(state_dir, session)
     last = takewhile(lambda each: counts(*each), read_sent_backwards(state_dir, session))
     found = [PossibleResend(f"{epoch}.{sent}", raw) for sent, raw in last if _is_business(raw)]

@@ -67,10 +67,10 @@ from adapters.messages import CodedText
 LOGON_SECONDS_MAX = 10.0
 ENGINE_SECONDS_MAX = 10.0
 CONNECTIONS_MAX = 256
-SILENT_CONNECTIONS_MAX = 64  # from one address, before their logon: no stranger can take all places
+SILENT_CONNECTIONS_MAX = 64  # per address, before Logon, so that one peer cannot take all slots
 
 log = structlog.get_logger(__name__)
-_Place = tuple[str, int] | str  # where clients connect, or the name of a client that we connect to
+_Place = tuple[str, int] | str  # a listening address, or the name of a client that we connect to
 
 
 @dataclass(eq=False, slots=True)
@@ -117,12 +117,12 @@ class FixProxy:
         self._servers: dict[_Place, asyncio.Server] = {}
         self._connections: set[_Connection] = set()
         self._refused = RejectedFixLogonLog()
-        self._shown: dict[str, Certificate] = {}  # by clients, when they connected last
+        self._shown: dict[str, Certificate] = {}  # presented by each client at its last connection
         self._engines: defaultdict[FixSession, EngineAddress] = defaultdict(EngineAddress)
         self.left_out = LostMessageLog()
         self.free: Callable[[str], Awaitable[None]] | None = None  # ends a client's connection if it is dead
         self.held_off: set[str] = set()  # clients that an operator has logged off
-        self.engine_password = secrets.token_hex(16)  # without it no engine lets anybody log on
+        self.engine_password = secrets.token_hex(16)  # engines reject any Logon without it
 
     async def __aenter__(self) -> Self:
         await self.change(self._sessions)
@@ -223,7 +223,6 @@ class FixProxy:
         return await asyncio.start_server(meet, host, port, limit=CHUNK)
 
     async def _handle_connection(self, place: _Place, connection: _Connection) -> None:
-        """One connection, from its beginning to its end."""
         try:
             self._enter(connection)
             if isinstance(place, str):
@@ -240,7 +239,7 @@ class FixProxy:
             client = connection.session.client if connection.session else None
             log.warning("fix_connection_cut", client=client, peer=connection.peer, reason=str(error))
         except (OSError, asyncio.CancelledError):
-            pass  # one of both ends is gone, or we hang up: FIX goes on with the next connection
+            pass  # either side disconnected; FIX resumes on the next connection
         finally:
             self._connections.discard(connection)
             connection.stream.close()
@@ -363,7 +362,7 @@ class FixProxy:
 
 
 async def _first_message(stream: ByteStream) -> tuple[Logon, bytes] | None:
-    """The logon and what came behind it; None for who hangs up without a word, as probes of a port do."""
+    """Read the Logon and any bytes after it; None if the peer sends nothing, as port probes do."""
     came = b""
     while chunk := await stream.read():
         came += chunk

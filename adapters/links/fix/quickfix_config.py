@@ -136,7 +136,7 @@ def _session_words(session: EngineSession, state_dir: Path, listen_port: int) ->
     words |= {f"ResetOn{event.capitalize()}": "Y" for event in session.reset_on}
     if session.role == "acceptor":
         words["SocketAcceptPort"] = str(listen_port)
-        # quickfix listens on every interface; the daemon's front, on this host, is its only peer.
+        # quickfix listens on every interface; the daemon's local proxy is its only peer.
         words["AllowedRemoteAddresses"] = "127.0.0.1"
     else:
         words |= {
@@ -149,7 +149,7 @@ def _session_words(session: EngineSession, state_dir: Path, listen_port: int) ->
 
 
 def _dictionary_words(dictionaries: list[Path]) -> dict[str, str]:
-    """One for all, or one for the session's own messages and one for what these carry."""
+    """Build the settings for a single dictionary, or for FIXT transport and application dictionaries."""
     if len(dictionaries) == 1:
         return {"DataDictionary": str(dictionaries[0])}
     transport, application = map(str, dictionaries)

@@ -50,7 +50,7 @@ class FixStreamSplitter:
         return b"".join(passed)
 
     def _end(self, found: re.Match[bytes]) -> int:
-        """Where the message ends, or what must be there first to know its limit."""
+        """Return the message's end offset, or the offset needed to tell which size limit applies."""
         if not found[2] and len(found.string) < found.end() + len(_LOGON):
             return found.end() + len(_LOGON)
         end = find_message_end(found.string, found)
@@ -61,7 +61,7 @@ class FixStreamSplitter:
 
 
 def _beginning(chunk: bytes, at: int) -> int:
-    """Where a message may begin that has not said so yet."""
+    """Return the offset where an incomplete message header may start, or the chunk's length."""
     found = chunk.find(b"8=FIX", max(at, len(chunk) - HEAD_BYTES_MAX))
     if found >= 0:
         return found

@@ -26,7 +26,7 @@ class ResendRequestLimiter:
     def on_logon(self, logon: bytes) -> None:
         """Restart tracking at a client's Logon, whose sequence numbers may have been reset."""
         self._last = self._logon = sequence_number(logon) or 0
-        self._after_gaps = [self._last]  # numbers before which others may be missing
+        self._after_gaps = [self._last]  # sequence numbers that may follow a gap
         self._missing = GapTracker()
 
     def on_message(self, message: bytes) -> Numbers:
@@ -49,7 +49,7 @@ class ResendRequestLimiter:
             return message
         first, last = (int(tag_value(message, tag) or 0) for tag in (7, 16))
         behind = [number for number in self._after_gaps if number > first]
-        if last or len(behind) != 1:  # several gaps: all of them are filled by one answer
+        if last or len(behind) != 1:  # several gaps: one response fills them all
             self._missing.on_resend_request(range(max(first, self._logon + 1), (last or self._last) + 1))
             return message
         self._missing.on_resend_request(range(max(first, self._logon + 1), behind[0]))

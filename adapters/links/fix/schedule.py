@@ -40,7 +40,7 @@ class FixSchedule:
         return WEEKDAYS[day.weekday()] in self.days and day not in self.holidays
 
     def _opening(self, day: date) -> tuple[datetime, datetime]:
-        """In UTC: clocks that are put forward or back make an opening shorter or longer."""
+        """Return a day's session start and end in UTC, as daylight saving can change its length."""
         last = day if self.end > self.start else day + timedelta(days=1)
         begin, end = datetime.combine(day, self.start, self.zone), datetime.combine(last, self.end, self.zone)
         return begin.astimezone(UTC), end.astimezone(UTC)

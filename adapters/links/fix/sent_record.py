@@ -34,7 +34,7 @@ class SentDeliveryLog:
     def __init__(self, state_dir: Path, session: str, ids_max: int = SENT_IDS_MAX) -> None:
         self._path = state_dir / f"{session}.sent"
         self._ids_max = ids_max
-        self._numbers: dict[str, dict[str, int]] = {}  # of deliveries, by epoch, the oldest first
+        self._numbers: dict[str, dict[str, int]] = {}  # deliveries' sequence numbers by epoch, oldest first
         for note in self._kept(state_dir, session):
             self._keep(note)
         self._written = 0

@@ -47,7 +47,7 @@ class GapTracker:
         return () if self._keeps_messages else tuple(self._left_out)
 
     def _take(self, numbers: range) -> list[range]:
-        """Take these off what is missing; which of them were."""
+        """Remove these numbers from the gaps, and return the ranges that were missing."""
         taken, rest = list[range](), list[range]()
         for each in self._missing:
             both = range(max(each.start, numbers.start), min(each.stop, numbers.stop))
@@ -87,7 +87,7 @@ class LostMessageLog:
 
 
 def _shown(noted: Sequence[tuple[float, range]]) -> str:
-    """The latest of them in words: "messages 5 and 9 to 12"."""
+    """Format the latest ranges, such as "messages 5 and 9 to 12"."""
     ranges = [numbers for _, numbers in noted[-_RANGES_TOLD:]]
     told = [f"{each[0]}" if len(each) == 1 else f"{each[0]} to {each[-1]}" for each in ranges]
     if sum(map(len, ranges)) == 1:

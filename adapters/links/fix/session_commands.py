@@ -18,7 +18,7 @@ from adapters.links.fix.possible_resends import PossibleResend, list_sent_since
 HOURS_LOOK_SECONDS = 1.0
 LOGOUT_SECONDS_MAX = 3.0
 ANSWER_SECONDS_MAX = 10.0
-SIGN_SECONDS_MAX = 3.0  # whoever logs on anew waits for so long
+SIGN_SECONDS_MAX = 3.0  # how long a new Logon waits while the old connection is tested
 RESENT_MAX = 10_000
 _LOOK_SECONDS = 0.02
 
@@ -58,7 +58,7 @@ class SessionCommands:
         self._turn = threading.Lock()
         self._held_off = False
         self._is_released = False
-        self._is_shut = False  # to a stranger, until the client comes
+        self._is_shut = False  # closed to an unknown peer until the real client connects
 
     def start(self, *, held_off: bool) -> None:
         """Apply an operator's log-off and start the schedule, before the engine makes any connection."""
@@ -96,7 +96,7 @@ class SessionCommands:
             return commands[word]()
 
     def _release(self) -> str:
-        """Leave the session and its files to another engine."""
+        """Hand the session and its files over to another engine."""
         self._end("the session's settings have changed")
         self._is_released = True
         self._book.on_shutdown()
@@ -161,7 +161,7 @@ class SessionCommands:
         return f"it has answered a test request after {(time.monotonic() - began) * 1000:.0f} ms"
 
     def _answers(self, seconds: float) -> bool:
-        """Whether the client answers a test request; then it has taken all that was sent before."""
+        """Send a TestRequest and return whether it is answered, which confirms all earlier messages."""
         name = f"TEST-{secrets.token_hex(4)}"
         self._session.send_test_request(name)
         return _until(lambda: self._book.last_answer == name, seconds)
@@ -173,7 +173,7 @@ class SessionCommands:
                 self._keep_hours()
 
     def _keep_hours(self) -> None:
-        """Log the client off when its hours end, and let it in when they begin, with numbers from 1 on."""
+        """Enforce the schedule: log out at the end time; reset sequence numbers and enable at the start."""
         opened = self._book.opened()
         if self._is_released:
             return
@@ -190,12 +190,12 @@ class SessionCommands:
             self._let_in()
 
     def _confirm(self) -> None:
-        """Learn what the client has taken: once its numbers restart it cannot ask for the rest."""
+        """Confirm what the client has received, as it cannot request resends after a sequence reset."""
         if self._session.lookup().isLoggedOn():
             self._answers(LOGOUT_SECONDS_MAX)
 
     def _end(self, reason: str) -> None:
-        """End the connection and take no other; what came is stored when this returns."""
+        """Disconnect, block new connections, and wait until all received messages are stored."""
         live, self._is_shut = self._session.lookup(), False
         live.logout(reason)
         _until(lambda: not live.isLoggedOn(), LOGOUT_SECONDS_MAX)
@@ -210,7 +210,7 @@ class SessionCommands:
             book.resends.add(lost)
         live.reset()
         if book.settings.role == "initiator":
-            live.setResetOnLogon(True)  # until it is logged on: tag 141 has the client restart as well
+            live.setResetOnLogon(True)  # until the next Logon: tag 141 makes the client reset too
         return len(lost)
 
     def _let_in(self) -> None:

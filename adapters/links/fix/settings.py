@@ -18,7 +18,7 @@ from adapters.settings_text import HOST, is_loopback
 
 
 def _comp_id(text: str) -> str:
-    """It stands in file names and log lines; "-" and "/" would make them ambiguous."""
+    """Validate a CompID. It is used in file names and logs, where "-" and "/" would be ambiguous."""
     if not re.fullmatch(r"[A-Za-z0-9_.:@]{1,64}", text):
         raise ValueError("Input should be 1 to 64 letters, digits and signs of _.:@")
     return text

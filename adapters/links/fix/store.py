@@ -73,7 +73,7 @@ def read_sent_backwards(state_dir: Path, session: str) -> Iterator[tuple[int, by
 
 
 def _backwards(places: BinaryIO) -> Iterator[bytes]:
-    """The words of a file, from the last to the first. What no space follows is torn."""
+    """Yield a file's space-terminated words in reverse, skipping a partly written last one."""
     end, rest, is_last = places.seek(0, os.SEEK_END), b"", True
     while end > 0:
         begin = max(0, end - _CHUNK)
@@ -177,7 +177,7 @@ class StoredWatermark(SequenceWatermark):
 
 
 def _boot() -> str:
-    """This run of the host; empty where the system does not name it."""
+    """Return the host's boot ID, or "" if the system has none."""
     try:
         return _BOOT_ID.read_text("ascii").strip()
     except OSError:
@@ -185,5 +185,5 @@ def _boot() -> str:
 
 
 def _write_numbers(state_dir: Path, session: str, sending: int, receiving: int) -> None:
-    """In the form and length by which quickfix knows its own file."""
+    """Write the sequence numbers in the exact format and length that quickfix expects."""
     (state_dir / f"{session}.seqnums").write_text(f"{sending:020d} : {receiving:020d}", "ascii")

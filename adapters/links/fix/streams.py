@@ -71,7 +71,7 @@ class TlsStream:
             self._tls.set_accept_state()
         else:
             self._tls.set_connect_state()
-            if not _is_address(host):  # RFC 6066: a server of many names is told which one
+            if not _is_address(host):  # SNI takes host names only (RFC 6066)
                 self._tls.set_tlsext_host_name(host.encode("idna"))
         self.peer: tuple[Certificate, ...] = ()
 
@@ -84,7 +84,7 @@ class TlsStream:
             except SSL.WantReadError:
                 await self._flush()
             except SSL.Error as error:
-                await self._flush()  # the alert that says why
+                await self._flush()  # send the TLS alert
                 raise TlsError(_reason(error)) from error
             if not await self._feed():
                 raise TlsError("the other side hung up")
@@ -119,7 +119,7 @@ class TlsStream:
             self._tls.shutdown()
             self._inner.writer.write(self._tls.bio_read(CHUNK))
         except SSL.Error:
-            pass  # nothing was agreed on, or nothing is left to say
+            pass  # no handshake, or already shut down
         self._inner.close()
 
     async def _feed(self) -> bool:
@@ -162,6 +162,6 @@ def build_tls_context(certificates: tuple[Certificate, ...], key: Any, *, accept
 
 
 def _reason(error: SSL.Error) -> str:
-    """OpenSSL's own words: "no shared cipher", "peer did not return a certificate"."""
+    """Extract OpenSSL's reason, such as "no shared cipher"."""
     told = [str(part[-1]) for part in error.args[0]] if error.args and isinstance(error.args[0], list) else []
     return ", ".join(filter(None, told)) or "the other side hung up"

@@ -31,7 +31,7 @@ OPEN_HERE_QUIET_SECONDS: Final = 30.0
 EMPTY_QUIET_SECONDS: Final = 600.0
 """The quiet time for an empty file: programs buffer their first kilobytes."""
 _LOCAL: Final = frozenset(("ext2", "ext3", "ext4", "xfs", "btrfs", "f2fs", "jfs", "zfs", "tmpfs"))
-"""File systems that refuse a lease for no other reason."""
+"""Local file systems, on which a denied lease reliably means that a writer has the file open."""
 
 _TEMPORARY_PREFIX: Final = ".yakujo-"
 _TEMPORARY_SUFFIX: Final = ".tmp"
@@ -90,7 +90,7 @@ def open_complete(file: Path, expected: FileIdentity) -> BufferedReader:
 
     Also raises it while the file is still being written under its final name, as in a copy to a share.
     """
-    # O_NONBLOCK: to open a pipe that took the file's place would wait for ever.
+    # O_NONBLOCK: if a pipe has replaced the file, opening it would block forever.
     descriptor = os.open(file, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
     opened = os.fdopen(descriptor, "rb")
     try:
@@ -114,10 +114,10 @@ def _check_written(descriptor: int) -> None:
 
 
 def _is_being_written(descriptor: int) -> bool:
-    """Whether a program may go on writing the file.
+    """Return whether a program may still be writing the file.
 
-    Where nothing tells, a file is whole once it was renamed after the last write, or was left alone: on a
-    share for longer, since a refusal there looks as if somebody had it open.
+    Unless a lease shows otherwise, a file is complete once renamed after its last write, or after a quiet
+    period. The period is longer on a network share, where a denied lease looks like an open writer.
     """
     status, is_open = os.fstat(descriptor), _has_writer(descriptor)
     if is_open is False:
@@ -142,15 +142,14 @@ def has_local_writer(file: Path) -> bool:
 
 
 def _has_writer(descriptor: int) -> bool | None:
-    """Whether somebody seems to have a file open for writing; None where nothing tells.
+    """Return whether the file seems to be open for writing, or None if that is unknown.
 
-    Linux grants a lease on a file only while nobody has. It grants none at all on files of other users and
-    on some network shares.
+    Linux grants a read lease only if there is no writer, and never on other users' files or on some shares.
     """
     if not hasattr(fcntl, "F_SETLEASE"):
         return None
     try:
-        fcntl.fcntl(descriptor, fcntl.F_SETSIG, signal.SIGURG)  # a writer that comes now ends no process
+        fcntl.fcntl(descriptor, fcntl.F_SETSIG, signal.SIGURG)  # so that a lease break cannot kill us
         fcntl.fcntl(descriptor, fcntl.F_SETLEASE, fcntl.F_RDLCK)
         fcntl.fcntl(descriptor, fcntl.F_SETLEASE, fcntl.F_UNLCK)
     except BlockingIOError:
@@ -161,7 +160,7 @@ def _has_writer(descriptor: int) -> bool | None:
 
 
 def _is_local(device: int) -> bool:
-    """Whether a disk of this machine has the file; not if Linux does not say so."""
+    """Return whether Linux reports the device as a local file system."""
     number = f"{os.major(device)}:{os.minor(device)}"
     try:
         mounts = Path("/proc/self/mountinfo").read_text(encoding="utf-8", errors="replace").splitlines()
@@ -188,7 +187,7 @@ def write_atomically(folder: Path, name: str, raw: bytes) -> None:
 def move(file: Path, target: Path, expected: FileIdentity) -> None:
     """Move `file` to `target` durably. Raises FileChangingError and moves nothing if it changed."""
     file.replace(target)
-    # Looked at after the move: a look before it would leave a moment for a newer file to slip in unread.
+    # Check after the move: checking before it would let a newer file slip in unread.
     if stat_identity(target) != expected:
         target.replace(file)
         raise FileChangingError(f"{file.name} was replaced by a newer file")

@@ -24,7 +24,7 @@ class LateWriteMonitor:
     def poll(self) -> None:
         """Check which watched files have grown, and forget those that are closed or gone."""
         for file, taken in tuple(self._open.items()):
-            is_open = has_local_writer(file)  # first, so that nothing is written between the two looks
+            is_open = has_local_writer(file)  # first, so that nothing is written between the two checks
             if not _is_still(file, taken):
                 self._grown.add(file)
             if file in self._grown or not is_open:
@@ -40,7 +40,7 @@ class LateWriteMonitor:
 
 
 def _is_still(file: Path, taken: FileIdentity) -> bool:
-    """Whether a file has what was taken, or is gone."""
+    """Return whether a file is unchanged since it was read, or is gone."""
     try:
         return stat_identity(file) == taken
     except OSError:

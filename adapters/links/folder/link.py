@@ -62,7 +62,7 @@ from adapters.messages import CodedText
 
 FILES_PER_POLL_MAX: Final = 1_000
 LARGE_BYTES: Final = 500_000
-"""A larger file is offered a section at a time."""
+"""Files above this size are processed in sections."""
 DIGEST_MARK_LENGTH: Final = 16
 _NAMES_TOLD: Final = 5
 REFUSAL: Final = "refusal"
@@ -70,10 +70,10 @@ COPY: Final = "copy"
 ANSWER_MARK_LENGTH: Final = 8
 
 _FOLDER: Final = ""
-"""What stands for a file's name where the folder itself is in trouble."""
+"""The file name under which errors of the folder itself are recorded."""
 
 WRITING_SECONDS_MAX: Final = 120.0
-"""For how long a client may write one file before somebody is told."""
+"""The time that a client may spend writing one file before a warning is raised."""
 
 _UNFINISHED: Final = (".tmp", ".part")
 _NAME_IN_ORIGIN: Final = re.compile(r"(?:unread:)?(.+?):[0-9.]+:[0-9a-f]+(?: rows [0-9-]+)?$", re.DOTALL)
@@ -110,8 +110,8 @@ class FolderLink:
         self._make_inbox = partial(
             _Inbox, refuse_too_large=refuse_too_large, take_in_sections=take_in_sections
         )
-        for client in chosen:  # files may come before anybody is served
-            with suppress(OSError):  # is told then
+        for client in chosen:  # files may arrive before the link runs
+            with suppress(OSError):  # reported once the link runs
                 make_folder(client.in_folder)
         self._inboxes = {client.client: self._make_inbox(client) for client in chosen}
         self._clients = {client.client: client for client in chosen}
@@ -230,7 +230,7 @@ class _Inbox:
         self._late = LateWriteMonitor()
 
     async def serve(self, receive: Receive, unbroken: asyncio.Lock) -> None:
-        """Take files until cancelled. unbroken: held while one is taken."""
+        """Poll for files until cancelled. unbroken: a lock held while a file is processed."""
         is_ready = False
         while True:
             is_ready = is_ready or await self._prepare()
@@ -251,7 +251,7 @@ class _Inbox:
         return True
 
     async def _names(self) -> list[str]:
-        # Names in trouble come on top, so that a thousand of them do not hide the files behind them.
+        # Stuck files do not count towards the limit, so that they cannot hide the others.
         count_max = FILES_PER_POLL_MAX + len(self._trouble.keys() | self._growing.keys())
         try:
             found = await asyncio.to_thread(list_names, self.client.in_folder, self._is_meant, count_max)
@@ -271,14 +271,14 @@ class _Inbox:
         return names
 
     def _note_strangers(self, names: set[str]) -> None:
-        """Log names that no pattern takes, once, where they were there at the last look too."""
+        """Log, once, each file that has matched no pattern in two consecutive polls."""
         for name in sorted((names & self._others) - self.strangers):
             patterns = list(self.client.patterns)
             _log.warning("file_not_taken", client=self.client.client, file=_legible(name), taken=patterns)
         self.strangers, self._others = names & self._others, names
 
     def faults(self) -> Iterator[str]:
-        """What lies in the folder and is not taken, each with what to do."""
+        """Describe each file that is not being processed, and how to fix it."""
         for name, reason in sorted(self._trouble.items()):
             code = "link_file_unusable" if name else "link_folder_unusable"
             yield CodedText(
@@ -307,12 +307,12 @@ class _Inbox:
         return not _is_hidden(name) and any(fnmatch.fnmatchcase(low, p.lower()) for p in self.client.patterns)
 
     async def _take(self, name: str, receive: Receive) -> bool:
-        """Whether the file was received and moved away. What `receive` raises passes."""
+        """Receive a file and return whether it was moved away. Errors from `receive` propagate."""
         file = self.client.in_folder / name
         try:
             identity = await asyncio.to_thread(stat_identity, file)
         except FileNotFoundError:
-            return False  # the client took it back
+            return False  # the client removed it
         except OSError as error:
             return self._note(name, error)
         if self._taken.get(name, (None,))[0] != identity:
@@ -323,7 +323,7 @@ class _Inbox:
         return await self._clear(file)
 
     async def _hand_over(self, file: Path, identity: FileIdentity, receive: Receive) -> Path | None:
-        """Have the file received, or refused if it is too large; where it then belongs, None if it stays."""
+        """Submit the file, or reject it if too large. Return its destination, or None if it stays."""
         if identity.size > self.client.sectioned_bytes_max:
             return await self._refuse(file.name, identity)
         raw = None
@@ -336,12 +336,12 @@ class _Inbox:
         except OSError as error:
             self._note(file.name, error)
             return None
-        if raw is not None:  # what it raises is for the node
+        if raw is not None:  # outside the try: errors from `receive` must propagate
             await receive(Arrival(self.client.client, _origin(file, identity, digest), raw))
         return self.client.archive_folder / tag_file_name(file.name, digest[:DIGEST_MARK_LENGTH])
 
     async def _in_sections(self, file: Path, identity: FileIdentity) -> str:
-        """Offer a large file a section at a time; its digest, empty where it must be read whole."""
+        """Submit a large file in sections. Return its digest, or "" if it must be read whole."""
         with await asyncio.to_thread(open_complete, file, identity) as opened:
             digest = (await asyncio.to_thread(hashlib.file_digest, opened, "sha256")).hexdigest()
             large = LargeFile(
@@ -386,7 +386,7 @@ class _Inbox:
         self._growing.pop(name, None)
 
     def _note(self, name: str, error: OSError) -> Literal[False]:
-        """Log what holds a file or the folder up, once for as long as it stays the same."""
+        """Log a file or folder error, unless it is the same as last time."""
         if isinstance(error, FileChangingError):
             now = time.monotonic()
             if now - self._growing.setdefault(name, now) < WRITING_SECONDS_MAX:
@@ -405,12 +405,12 @@ class _Inbox:
 
 
 def _is_hidden(name: str) -> bool:
-    """Whether a name says that the file is not meant for anybody yet."""
+    """Return whether the name marks a hidden or unfinished file."""
     return name.startswith(".") or name.lower().endswith(_UNFINISHED)
 
 
 def _prepare_folders(client: FolderClient) -> None:
-    """Make the folders and clear them up. Raises OSError, also where files cannot be moved between them."""
+    """Create the folders and remove temporary files. Raises OSError, also if they span file systems."""
     for folder in client.folders:
         make_folder(folder)
     for folder in (client.out_folder, client.error_folder):
@@ -439,7 +439,7 @@ def _origin(file: Path, identity: FileIdentity, digest: str) -> str:
 
 
 def _name_of(delivery: Delivery, client: FolderClient) -> str:
-    """The name of a file going out. Answers to a file have its name, and a mark that tells later ones."""
+    """Name an outgoing file: by delivery id, or after the file that it answers plus a unique tag."""
     own = _NAME_IN_ORIGIN.match(delivery.answers) if client.answers_together else None
     if own is None or delivery.kind == COPY:
         return f"{delivery.id}.{client.extension}"
@@ -448,7 +448,7 @@ def _name_of(delivery: Delivery, client: FolderClient) -> str:
 
 
 def _legible(name: str) -> str:
-    """`name` as text that can be stored: bytes in it that are not UTF-8 are written out."""
+    """Escape the non-UTF-8 bytes of a file name so that it can be stored."""
     return os.fsencode(name).decode("utf-8", "backslashreplace")
 
 

@@ -14,7 +14,7 @@ from adapters.link import LinkSettings
 SECTIONED_BYTES_MAX: Final = 1_000_000_000
 _ENDING: Final = re.compile(r"[A-Za-z]{2,4}")
 _SEVERAL: Final = re.compile(r"\{.*,.*\}|[,;| ]\s*\*\.")
-"""Several patterns in one, as other programs have them: "*.{csv,txt}", "*.csv;*.txt"."""
+"""Matches other programs' syntax for multiple patterns: "*.{csv,txt}", "*.csv;*.txt"."""
 
 
 def _extension(text: str) -> str:
@@ -36,7 +36,7 @@ class FolderLinkSettings(LinkSettings):
         may be as large as SECTIONED_BYTES_MAX if its format reads it a section at a time.
     """
 
-    delivers_once = False  # the same file comes back
+    delivers_once = False  # a repeated delivery writes the file again
 
     kind: Literal["folder"] = "folder"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen
     in_folder: Path

@@ -176,7 +176,7 @@ _SENTENCES = {
 
 
 def _given(value: object) -> str:
-    """What was sent, as text; empty where it was a list, an object or null."""
+    """Format a submitted value as short text; "" for a list, object or null."""
     if isinstance(value, str):
         return shortened(value)
     return shortened(json.dumps(value)) if isinstance(value, bool | int | float) else ""

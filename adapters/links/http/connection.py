@@ -20,11 +20,11 @@ class ConnectionLimiter:
         self._make = make
         self.count_max = count_max
         self.idle_seconds = idle_seconds
-        # who has waited longest without a request first
+        # ordered by idle time, longest first
         self.open: dict[asyncio.BaseTransport, IdleTimeoutProtocol] = {}
 
     def __call__(self) -> asyncio.Protocol:
-        """The protocol of a new connection."""
+        """Create the protocol for a new connection."""
         return IdleTimeoutProtocol(self._make(), self)
 
     def admit(self, new: "IdleTimeoutProtocol") -> bool:
@@ -37,7 +37,7 @@ class ConnectionLimiter:
         ]
         if not idle:
             return False
-        max(idle, key=lambda each: by_peer[each.peer]).abort()  # the first of those that have as many
+        max(idle, key=lambda each: by_peer[each.peer]).abort()  # on a tie, the longest idle
         return True
 
     def begin_request(self, transport: asyncio.BaseTransport | None) -> None:

@@ -151,7 +151,7 @@ class HttpLink:
             self._receive = None
 
     async def _end_polls(self) -> None:
-        """When the node ends, answer those who wait at once."""
+        """End all long polls as soon as the node shuts down."""
         try:
             await asyncio.get_running_loop().create_future()
         finally:
@@ -193,7 +193,7 @@ class HttpLink:
         return found
 
     async def _awaited(self, client: str, asked: AnswersQuery) -> list[Delivery]:
-        """Wait for answers; none where none came in time, or the node ends."""
+        """Long-poll for answers; return none on timeout or shutdown."""
         poll: asyncio.Task[object] = asyncio.ensure_future(self._first(client, asked))
         self._polls[poll] = client
         try:
@@ -221,7 +221,7 @@ def encode_answer(name: str, kind: str, raw: bytes) -> bytes:
 
 
 def _fitting(found: Sequence[Delivery]) -> Sequence[Delivery]:
-    """As many from the first on as one reply may hold, and at least one."""
+    """Return the leading deliveries that fit in one response, and at least one."""
     size, count = 0, 0
     for delivery in found:
         size += len(delivery.raw)

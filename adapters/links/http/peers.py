@@ -3,7 +3,7 @@
 import asyncio
 from ipaddress import IPv6Address, IPv6Network, ip_address
 
-IPV6_PREFIX = 64  # what one connection to the Internet has: its addresses are as good as one
+IPV6_PREFIX = 64  # a subscriber gets a whole /64, so it counts as one address
 
 
 def peer_address(transport: asyncio.BaseTransport | None) -> str:

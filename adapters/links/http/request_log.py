@@ -12,7 +12,7 @@ from typing import NamedTuple
 import structlog
 
 TOGETHER_SECONDS = 10.0
-IDLE_SECONDS = 600.0  # for requests that gave nothing away
+IDLE_SECONDS = 600.0  # logging interval for requests that returned no data
 LOOK_SECONDS = 1.0
 _TURNED_AWAY = (401, 429, 503)
 
@@ -20,7 +20,7 @@ log = structlog.get_logger(__name__)
 
 
 class _Alike(NamedTuple):
-    """client: None for whoever needs no name. route: as the node calls it; None where there is none such."""
+    """Key that groups similar requests. client: None if anonymous. route: None if unknown."""
 
     client: str | None
     route: str | None
@@ -30,7 +30,7 @@ class _Alike(NamedTuple):
 
 @dataclass(slots=True)
 class _More:
-    """Requests that have not been told. due: when they are."""
+    """Count of requests not logged yet. due: when to log them."""
 
     due: float
     times: int = 0

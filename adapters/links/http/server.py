@@ -47,9 +47,9 @@ QUERY_FIELDS_MAX = 20
 KEY_CHARACTERS_MAX = 128
 EVENT_CHARACTERS_MAX = 256
 HANDSHAKE_SECONDS = 10.0
-ENDING_SECONDS = 2.0  # for what is under way when the node ends
+ENDING_SECONDS = 2.0  # grace period for running requests at shutdown
 
-_silent = logging.getLogger("yakujo.http")  # the library's own words quote requests
+_silent = logging.getLogger("yakujo.http")  # the library's own log lines quote requests
 _silent.addHandler(logging.NullHandler())
 _silent.propagate = False
 log = structlog.get_logger(__name__)
@@ -219,7 +219,7 @@ class HttpServer(Reconfigurable):
         for route in self._routes:
             served = self._served(route)
             application.router.add_route(route.method, route.path, served)
-            if route.method == "GET":  # load balancers and monitors ask so; the library sends no body
+            if route.method == "GET":  # load balancers and monitors use HEAD; the library sends no body
                 application.router.add_route("HEAD", route.path, served)
         return application
 
@@ -280,7 +280,7 @@ class HttpServer(Reconfigurable):
     async def _sent(
         self, request: web.Request, reply: HttpResponse, events: Events, client: str
     ) -> web.StreamResponse:
-        """A reply that goes on, once it has come to its end."""
+        """Stream the events, and return the response when the stream ends."""
         assert self._streams is not None
         response = web.StreamResponse(status=reply.status, headers=_headers(reply))
         await self._streams.send(request, response, events, client)
@@ -301,7 +301,7 @@ class HttpServer(Reconfigurable):
         return client
 
     async def _body(self, request: web.Request, route: Route) -> bytes:
-        """The body, if the route takes one."""
+        """Read the request body, enforcing the route's size, type and time limits."""
         if (request.content_length or 0) > route.bytes_max:
             raise _too_large(route.bytes_max)
         if route.bytes_max == 0:
@@ -328,7 +328,7 @@ _UNKNOWN = (
 
 
 def _route(request: web.Request) -> str | None:
-    """As it was given, such as /v1/trades/{name}; None for a path that there is not."""
+    """Return the matched route template, such as /v1/trades/{name}, or None."""
     resource = request.match_info.route.resource
     return resource.canonical if resource is not None else None
 
@@ -411,5 +411,5 @@ def _library_words(status: int) -> str:
 
 
 def _no_password() -> bytes:
-    """A key that asks for a passphrase must not make the daemon ask a terminal."""
+    """Supply an empty passphrase, so that an encrypted key never causes a terminal prompt."""
     return b""

@@ -32,7 +32,7 @@ def embedded_endpoint(port: int, certificate_file: Path | None, user: str, passw
     context = None
     if certificate_file:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = False  # it is for the name by which clients know this machine
+        context.check_hostname = False  # the certificate names the public host, not 127.0.0.1
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         _load(certificate_file, partial(context.load_verify_locations, certificate_file))
     return MqttEndpoint("127.0.0.1", port, False, user, password, context)  # noqa: FBT003 - see `is_new`

@@ -29,10 +29,10 @@ from adapters.links.mqtt.origins import MqttMessage
 
 UNDER_WAY_MAX: Final = 100  # messages that the broker sends ahead of our acknowledgements
 _AT_LEAST_ONCE: Final = 1
-_SESSION_SECONDS: Final = 30 * 24 * 3600  # the broker keeps messages so long for a node that is away
+_SESSION_SECONDS: Final = 30 * 24 * 3600  # the broker keeps messages this long for an offline node
 _ANSWER_SECONDS: Final = 30.0
 _NOBODY_LISTENS: Final = 16
-_REFUSED_FROM: Final = 128  # in all packets of MQTT 5, and in the answer to a subscription of any version
+_REFUSED_FROM: Final = 128  # lowest failure code in all MQTT 5 packets, and in SUBACK of any version
 _ADVICE: Final = {
     "Not authorized": "check `user` and `password_file`, and what the broker lets this user do",
     "Bad user name or password": "check `user` and `password_file`",
@@ -56,11 +56,11 @@ class MqttConnection:
     def __init__(self, access: MqttEndpoint, identifier: str, status_topic: str | None) -> None:
         self._is_new = access.is_new
         self._repeated: set[int] = set()
-        self._under_way: set[int] = set()  # here, and not acknowledged yet
+        self._under_way: set[int] = set()  # received but not yet acknowledged
         self._asked: dict[int, asyncio.Future[ReasonCode]] = {}
         self._client = _client(access, identifier, status_topic)
-        self._paho = self._client._client  # aiomqtt has no way of its own to what follows
-        self._paho.manual_ack_set(True)  # noqa: FBT003 - paho's way to say it
+        self._paho = self._client._client  # aiomqtt does not expose the features used below
+        self._paho.manual_ack_set(True)  # noqa: FBT003 - paho's API
         self._pass_on: Any = self._paho.on_message
         self._paho.on_message = self._arrived
         self._paho.on_publish = self._answered
@@ -77,11 +77,11 @@ class MqttConnection:
     ) -> None:
         for answer in self._asked.values():
             answer.cancel()
-        with suppress(MqttError):  # it has gone already
+        with suppress(MqttError):  # already disconnected
             await self._client.__aexit__(kind, error, trace)
         lost = self._client._disconnected
         if lost.done():
-            lost.exception()  # asyncio would log that nobody has looked at it
+            lost.exception()  # asyncio would log it as never retrieved
 
     async def subscribe(self, topic: str) -> None:
         """Subscribe to a topic with QoS 1, receiving also what the broker has queued for this node."""
@@ -137,7 +137,7 @@ class MqttConnection:
             raise MqttBrokerError(f"it does not take a message to {topic}: {_advised(str(reason))}")
 
     def _arrived(self, paho: Any, data: Any, message: Any) -> None:
-        """Pass a message on, but not again while it is being stored: the broker repeats it after a while."""
+        """Forward a message, unless it is a redelivery of one that is still being stored."""
         if message.dup and message.mid in self._under_way:
             return
         self._under_way.add(message.mid)
@@ -163,7 +163,7 @@ class MqttConnection:
 
 
 def _client(access: MqttEndpoint, identifier: str, status_topic: str | None) -> Client:
-    """One whose session the broker keeps, and whose last will is "down"."""
+    """Create a client with a persistent session and the last will "down"."""
     is_new = access.is_new
     kept = {"SessionExpiryInterval": _SESSION_SECONDS, "ReceiveMaximum": UNDER_WAY_MAX}
     return Client(
@@ -189,7 +189,7 @@ def _properties(kind: int, values: dict[str, Any]) -> Properties:
 
 
 def _reason(error: MqttError) -> str:
-    """Why there is no connection, and what helps."""
+    """Explain a connection failure and how to fix it."""
     code = error.rc if isinstance(error, MqttCodeError) else None
     return _advised(error_string(code) if isinstance(code, int) else str(code or error))
 

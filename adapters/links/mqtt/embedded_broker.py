@@ -29,14 +29,14 @@ from adapters.links.mqtt.settings import MqttLinkSettings
 from adapters.orphaned_process import stop_orphan
 from adapters.secret_files import read_secret_text
 
-_NODE: Final = "node-of-"  # a client; its user in the client's account
+_NODE: Final = "node-of-"  # plus a client's name: the node's user in that client's account
 _STOP_SECONDS: Final = 20.0
 _RESTART_SECONDS: Final = 1.0
 _POLL_SECONDS: Final = 0.05
 _RELOAD_LOOKS: Final = 100
 _RELOADED: Final = b"Reloaded server configuration"
 _PAYLOAD_BYTES_MIN: Final = 8_000_000
-_SPARE_BYTES: Final = 1_000_000  # a message that is a little too large reaches the node, which says so
+_SPARE_BYTES: Final = 1_000_000  # lets a slightly oversized message reach the node, which reports it
 
 _log = structlog.get_logger(__name__)
 
@@ -101,7 +101,7 @@ class EmbeddedMqttBroker:
                 self._process.terminate()
 
     async def _reloaded(self, process: asyncio.subprocess.Process, config: Path) -> bool:
-        """Have the process read its configuration again; whether it has taken that over."""
+        """Rewrite and reload the broker's configuration; return whether it took effect."""
         before = self._written
         await asyncio.to_thread(self._write, config)
         if self._written == before:
@@ -117,7 +117,7 @@ class EmbeddedMqttBroker:
         return False
 
     async def _serve(self, config: Path) -> None:
-        """Return when it has ended."""
+        """Run the broker process until it exits."""
         installed = Path(sysconfig.get_path("scripts")) / "nats-server"
         self._process = process = await asyncio.create_subprocess_exec(
             *(str(installed) if installed.exists() else "nats-server", "--config", str(config)),
@@ -143,7 +143,7 @@ class EmbeddedMqttBroker:
                 await process.wait()
 
     def _write(self, config: Path) -> None:
-        """Write its configuration, which holds secrets."""
+        """Write the broker's configuration, which contains secrets."""
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         first = next(iter(self.clients.values()))
         payload = max(_PAYLOAD_BYTES_MIN, *(own.bytes_max + _SPARE_BYTES for own in self.clients.values()))
@@ -151,7 +151,7 @@ class EmbeddedMqttBroker:
             "listen": first.address,
             "max_ack_pending": 100,
             "ack_wait": "3s",
-            "js_api_timeout": "30s",  # to store a message; then it hangs up on the client
+            "js_api_timeout": "30s",  # to store a message; after that the client is disconnected
         }
         if first.certificate_file:
             serving["tls"] = {"cert_file": str(first.certificate_file), "key_file": str(first.key_file)}
@@ -185,7 +185,6 @@ class EmbeddedMqttBroker:
 
 
 async def _listens(port: int) -> bool:
-    """Whether clients can connect."""
     try:
         _, writer = await asyncio.open_connection("127.0.0.1", port)
     except OSError:

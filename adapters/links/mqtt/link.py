@@ -1,10 +1,10 @@
-"""The link of clients that use an MQTT broker.
+"""The link for clients that use an MQTT broker.
 
-In. The node subscribes with a session that the broker keeps, and acknowledges a message only when it is
-stored. What was not acknowledged comes again.
+Inbound: the node subscribes with a persistent session and acknowledges a message only once it is stored. The
+broker redelivers unacknowledged messages.
 
-Out. Each answer is published with quality of service 1, and is delivered once the broker has it. With MQTT 5
-it carries the correlation data of the message that it answers, and goes to the topic that this message names.
+Outbound: answers are published with QoS 1 and count as delivered once the broker has them. With MQTT 5, an
+answer carries the request's correlation data and goes to its response topic.
 """
 
 import asyncio
@@ -45,15 +45,15 @@ class MqttLink:
     async def run(self, receive: Receive) -> None:
         """Keep all connections up until cancelled."""
         self._receive = receive
-        async with asyncio.TaskGroup() as group:  # it ends last, so that its clients hear of our end
+        async with asyncio.TaskGroup() as group:  # the broker stops last, so clients see us go down
             group.create_task(self._broker.run(), name="mqtt broker")
             await self._tasks.run()
 
     def _begin(self, clients: Mapping[str, MqttLinkSettings]) -> None:
-        """Make the sessions that there are not yet, and begin them."""
+        """Create and start the sessions that do not exist yet."""
         fresh = {name: settings for name, settings in clients.items() if name not in self._tasks}
         if fresh:
-            from adapters.links.mqtt.session import MqttSession as Made  # noqa: PLC0415 - its libraries, only where used
+            from adapters.links.mqtt.session import MqttSession as Made  # noqa: PLC0415 - lazy import
 
             self._folder.mkdir(parents=True, exist_ok=True)
             for name, settings in fresh.items():
@@ -127,7 +127,7 @@ def build_mqtt_link(
 
 
 def _access_faults(name: str, own: MqttLinkSettings) -> Iterator[str]:
-    """What would keep the broker from serving all: a password or certificate that cannot be read."""
+    """Report an unreadable password or certificate, which would stop the broker for all clients."""
     try:
         load_endpoint(own)
     except YakujoError as error:

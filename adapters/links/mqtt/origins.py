@@ -19,7 +19,7 @@ from urllib.parse import parse_qs, urlencode
 from adapters.durable_files import replace_durably
 
 _DOUBT_SECONDS: Final = 10.0
-KEPT: Final = 1_100  # a nats-server has up to 1,024 messages under way, other brokers fewer
+KEPT: Final = 1_100  # a nats-server has up to 1,024 messages in flight, other brokers fewer
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class MqttOrigins:
 
     def __init__(self, file: Path) -> None:
         self._file = file
-        self._known = _read(file)  # with the time of each, the latest last
+        self._known = _read(file)  # origin -> time, newest last
         self._doubtful: set[str] = set()
 
     def connected(self) -> None:
@@ -102,9 +102,9 @@ class MqttOrigins:
         wanted = {"topic": message.reply_topic, "correlation": message.correlation}
         asked = "?" + urlencode({key: value for key, value in wanted.items() if value})
         fresh = f"{secrets.token_hex(8)}{name}{asked}".rstrip("?")
-        if message.is_retained:  # it comes with each subscription, also when it was heard long ago
+        if message.is_retained:  # redelivered on every subscription, even if received long ago
             return self._latest(f":{content}") or f"retained:{content}{asked}".rstrip("?")
-        if message.is_repeated:  # a nats-server that was restarted gives other numbers
+        if message.is_repeated:  # a nats-server assigns new packet ids after a restart
             return self._latest(name) or self._latest(f":{content}") or fresh
         again = (origin for origin in self._doubtful if origin.endswith(f":{content}{asked}".rstrip("?")))
         doubtful = next(again, "")
@@ -116,7 +116,7 @@ class MqttOrigins:
 
 
 def _read(file: Path) -> dict[str, float]:
-    """What was written; nothing where a crash of the machine has left half of it."""
+    """Load the saved origins; empty if the file is missing or was cut short by a crash."""
     try:
         found: Any = json.loads(file.read_text(encoding="ascii"))
     except (FileNotFoundError, ValueError):

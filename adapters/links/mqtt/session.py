@@ -93,13 +93,13 @@ class MqttSession:
             raise
         finally:
             self._connection = None
-            if status:  # a broker sends the last will only where nobody has said goodbye
+            if status:  # a broker sends the last will only after an unclean disconnect
                 with suppress(MqttBrokerError, TimeoutError):
                     async with asyncio.timeout(_FAREWELL_SECONDS):
                         await connection.publish(status, b"down", retain=True)
 
     async def _take(self, lot: list[MqttMessage], receive: Receive) -> None:
-        """Have all stored, in order, but those without a word: they only clear what a broker has retained."""
+        """Store the messages in order, skipping empty ones, which only clear a retained message."""
         lot = [message for message in lot if message.raw]
         origins = await asyncio.to_thread(self._origins.of, lot, time.time())
         async with asyncio.TaskGroup() as group:
@@ -133,7 +133,7 @@ class MqttSession:
             self._sent.popitem(last=False)
 
     async def _publish(self, connection: MqttConnection, delivery: Delivery) -> None:
-        """Where its sender wants it, or else where this client hears its answers."""
+        """Publish to the request's response topic, falling back to the client's outbound topic."""
         reply = self._origins.reply(delivery.answers)
         words = [("id", delivery.id), ("kind", delivery.kind)]
         properties: dict[str, Any] = {"UserProperty": words}
@@ -142,13 +142,13 @@ class MqttSession:
         if self._settings.content_type:
             properties["ContentType"] = self._settings.content_type
         if reply.topic and reply.topic not in self.closed and not set("+#\0") & set(reply.topic):
-            with suppress(NoSubscribersError):  # its sender has gone: it must not be lost
+            with suppress(NoSubscribersError):  # the requester has gone: fall back, so nothing is lost
                 await connection.publish(reply.topic, delivery.raw, **properties)
                 return
         await connection.publish(self._settings.out_topic, delivery.raw, **properties)
 
     def _note(self, fault: str) -> None:
-        """Log what is wrong, once for as long as it stays the same."""
+        """Log a connection fault, unless it is the same as last time."""
         if fault != self.fault:
             self.fault = fault
             _log.warning("broker_not_reached", client=self._name, reason=fault)

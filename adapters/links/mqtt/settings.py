@@ -133,7 +133,7 @@ def load_endpoint(settings: MqttLinkSettings) -> MqttEndpoint:
 
 
 def _is_near(host: str) -> bool:
-    """Whether what is sent there stays on this machine."""
+    """Return whether the host is a loopback address or localhost."""
     try:
         return ip_address(host).is_loopback
     except ValueError:

@@ -47,7 +47,7 @@ from node.core.ledger.entry import (
 
 SECRET_BYTES = 32
 LEI_CHARACTERS = 20  # ISO 17442
-FIRST = bytes(KEY_ID_BYTES)  # the previous secret of a relationship's first
+FIRST = bytes(KEY_ID_BYTES)  # `previous` of a relationship's first secret
 
 _COMMITMENT_LABEL = "yakujo day secret 1"
 _MESSAGE_KEY_LABEL = b"yakujo message key 1\x00"
@@ -73,7 +73,7 @@ _BOX_LABEL = b"yakujo key box 1\x00"
 _MESSAGE_LABEL = b"yakujo sealed message 1\x00"
 _BOX_PLAINTEXT_BYTES = 256
 _BOX_BYTES = ENCAPSULATION_BYTES + _BOX_PLAINTEXT_BYTES + TAG_BYTES
-_GRANT_SLOT = 255  # no box of a key entry has it
+_GRANT_SLOT = 255  # never used by a key entry's boxes
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,9 +127,9 @@ def new_secret(
 
 
 def _keyed(value: bytes) -> tuple["hashlib._Hash", "hashlib._Hash"]:
-    """The two states of HMAC (RFC 2104, section 4) after key and label, made once per secret.
+    """Return HMAC's inner and outer states (RFC 2104, section 4) after the key and label.
 
-    hmac.digest would set up the key anew for each message, which costs more than the rest of it.
+    Computed once per secret: hmac.digest would redo the key setup, its main cost, for each message.
     """
     block = value.ljust(64, b"\x00")
     inner = hashlib.sha256(bytes(byte ^ 0x36 for byte in block) + _MESSAGE_KEY_LABEL)
@@ -293,7 +293,7 @@ def decrypt_entry(entry: SealedEntry, secret: DaySecret, sp: str) -> bytes:
 
 
 def _box_info(network: bytes, key_id: bytes, slot: int) -> bytes:
-    """What a box is bound to; every part but the label has a fixed length."""
+    """Build the context that a key box is bound to; all parts but the label have fixed lengths."""
     return _BOX_LABEL + network + bytes([SUITE, slot]) + key_id
 
 
@@ -317,7 +317,7 @@ def _box_plaintext(secret: DaySecret) -> bytes:
 
 
 def _committed_secret(plaintext: bytes, entry: KeyEntry | GrantEntry, network: bytes) -> DaySecret:
-    """The secret in an opened box, checked against the commitment before anyone uses it."""
+    """Parse the secret in a decrypted box, and verify it against the entry's commitment."""
     try:
         broker, investor, day, previous, acts, value = _box_parts(cbor.decode(unpad(plaintext)))
         on = datetime.date.fromisoformat(day)
@@ -339,5 +339,5 @@ def _box_parts(item: object) -> tuple[str, str, str, bytes, int, bytes]:
 
 
 def _message_header(secret: DaySecret, entry_id: bytes, sp: str, kind: EntryKind) -> bytes:
-    """The associated data; every part but the last has a fixed length, so that no two headers look alike."""
+    """Build a message's associated data; only the last part varies in length, so it is unambiguous."""
     return _MESSAGE_LABEL + secret.network + bytes([SUITE, kind]) + secret.key_id + entry_id + sp.encode()

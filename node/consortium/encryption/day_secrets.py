@@ -161,7 +161,7 @@ class DaySecrets:
         named = (self._register.id, broker, investor, max(day, latest), previous)
         secret = new_secret(*named, acts=self._register.acts)
         readers = self._register.reader_keys(broker, investor, secret.day)
-        return encrypt_secret(secret, readers) if readers else None  # all delegations may have run out
+        return encrypt_secret(secret, readers) if readers else None  # all delegations may have expired
 
     def create_missing_entries(self, lei: str, day: date) -> list[KeyEntry]:
         """Create key entries for an institution's relationships that have no secret for a business day."""
@@ -234,9 +234,9 @@ class DaySecrets:
             raise BadCiphertextError(f"{sp} made a day secret for two institutions, but it acts for neither")
 
     def _follows(self, secret: DaySecret) -> bool:
-        """Whether a secret is the next in its chain."""
+        """Return whether a secret is the next in its chain."""
         chain = self._chains.get(_relationship(secret))
-        if secret.acts != self._register.acts:  # made before an act that may have changed who reads
+        if secret.acts != self._register.acts:  # predates an act that may have changed the readers
             return False
         if any(self._is_shredded(lei, secret.day) for lei in _relationship(secret)):
             return False
@@ -254,7 +254,7 @@ class DaySecrets:
         )
 
     def _was_founded(self, broker: str, investor: str) -> bool:
-        """Whether this node's keys have been able to read all of a relationship since its beginning."""
+        """Return whether this node's keys could read a relationship from its start."""
         held = frozenset(own.encryption.public_text for own in self._ring.keys.institutions.values())
         return self._register.beginnings.served_from_start(self._sp, broker, investor, held)
 
@@ -337,14 +337,14 @@ class DaySecrets:
         return secret is not None
 
     def _destroyed_day(self, connection: sqlite3.Connection, secret: DaySecret) -> str | None:
-        """The day of the secret before this one, if a side has had it destroyed: nobody grants that."""
+        """Return the previous secret's day if a side has destroyed it; it will never be granted."""
         rows = fetch_all(connection, "SELECT day FROM known_key WHERE key_id = ?", secret.previous)
         day = rows[0][0] if rows else ""
         sides = _relationship(secret)
         return day if day and any(self._is_shredded(lei, date.fromisoformat(day)) for lei in sides) else None
 
     def _granted_chain(self, relationship: PartyPair) -> SecretChain:
-        """Grants come in any order: the last secret is the one that no other follows."""
+        """Build a chain from grants, which come in any order: the last secret has no successor."""
         held = [one for one in self._by_id.values() if _relationship(one) == relationship]
         followed = {one.previous for one in held}
         last = max((one for one in held if one.key_id not in followed), key=lambda one: (one.day, one.key_id))

@@ -44,7 +44,7 @@ from node.core.base import cbor
 from node.core.ledger.entry import DOCUMENT_BOX_BYTES_MAX, DocumentEntry
 
 KEY_BYTES = 32
-TEXT_BYTES_MAX = DOCUMENT_BOX_BYTES_MAX - TAG_BYTES - 256  # beside it stand both sides and padding
+TEXT_BYTES_MAX = DOCUMENT_BOX_BYTES_MAX - TAG_BYTES - 256  # leaves space for both parties and padding
 OPENING_BYTES_MAX = 2 * TEXT_BYTES_MAX
 
 _ID_LABEL = "yakujo document 1"
@@ -57,8 +57,8 @@ class DocumentKind(StrEnum):
 
     RULES = "rules"
     CORRECTION = "correction"
-    STANDING_DETAILS = "standing details"  # of an institution with itself
-    INSTRUCTING = "instructing"  # the same
+    STANDING_DETAILS = "standing details"  # an institution is both parties
+    INSTRUCTING = "instructing"  # likewise
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,7 +181,7 @@ def _checked(document: PrivateDocument) -> PrivateDocument:
 
 
 def _box_info(network: bytes, document_id: bytes, slot: int) -> bytes:
-    """What a box is bound to; every part has a fixed length."""
+    """Build the context that a key box is bound to; all parts have fixed lengths."""
     return _KEY_LABEL + network + bytes([SUITE, slot]) + document_id
 
 

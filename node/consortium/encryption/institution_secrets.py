@@ -23,7 +23,7 @@ from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import EntryKind, KeyEntry, SealedEntry, decode_entry, encode_entry
 from node.core.store.store import fetch_all
 
-_KEPT_MAX = 1_000  # in memory; others are opened again
+_KEPT_MAX = 1_000  # cached in memory; others are decrypted again
 
 
 class InstitutionSecrets:

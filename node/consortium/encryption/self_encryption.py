@@ -14,7 +14,7 @@ from node.core.keys.keyring import KeyRing
 
 SUITE = 1
 _STEP_BYTES = 64
-_DEFLATE = -15  # without head and checksum: the box has its own
+_DEFLATE = -15  # raw deflate, without header or checksum: the box has its own
 
 
 class SelfCipher:

@@ -12,14 +12,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 PAYLOAD_BYTES_MAX = 1024 * 1024  # of one message; a block with its headers stays below
-VERSION_MIN = (2, 15, 1)  # before, `sync_interval: always` is slow and damaged snapshots delete streams
+VERSION_MIN = (2, 15, 1)  # earlier, `sync_interval: always` is slow and damaged snapshots delete streams
 LOG_BYTES_MAX = 8 * 1024 * 1024
 LOG_FILES_MAX = 4
 USER = "yakujo"
 ROUTE_FILE = "route.pem"
 
 _ANY_PORT = "127.0.0.1:-1"
-_NOWHERE = "127.0.0.1:1"  # tcpmux (RFC 1078), which nobody serves
+_NOWHERE = "127.0.0.1:1"  # tcpmux (RFC 1078), on which nothing listens
 _STORE_MAX = "1PB"
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
@@ -97,7 +97,7 @@ def render_isolated_config(settings: NatsServerSettings, password: str) -> str:
         *_common(settings, "examining", password),
         _jetstream(settings),
     ]
-    if settings.routes:  # without a cluster a server passes over a replicated stream
+    if settings.routes:  # without a cluster a server ignores a replicated stream
         lines += _cluster(settings, _ANY_PORT, (_NOWHERE,))
     return _text(lines)
 
@@ -121,7 +121,7 @@ def _common(settings: NatsServerSettings, stem: str, password: str) -> list[str]
         f"log_file: {_quoted(str(directory / f'{stem}.log'))}",
         f"logfile_size_limit: {LOG_BYTES_MAX}",
         f"logfile_max_num: {LOG_FILES_MAX}",
-        # As a list: a server that reads its configuration again ends connections of a user who is not in it.
+        # Use the list form: on reload, the server disconnects any user who is not in the list.
         f"authorization {{ users: [{{ user: {USER}, password: {_quoted(password)}{_denied(settings)} }}] }}",
     ]
 
@@ -138,7 +138,7 @@ def _denied(settings: NatsServerSettings) -> str:
 
 
 def _on_any_ports(settings: NatsServerSettings) -> list[str]:
-    """Ports that the system chooses; NatsProcess.ports reads which."""
+    """Return config lines that let the OS choose the ports; NatsProcess.ports reads them."""
     return [
         f'listen: "{_ANY_PORT}"',
         f'http: "{_ANY_PORT}"',
@@ -147,7 +147,7 @@ def _on_any_ports(settings: NatsServerSettings) -> list[str]:
 
 
 def _jetstream(settings: NatsServerSettings) -> str:
-    """Where the store is. Its limit is the disk, which the guard watches, not what was free at the start."""
+    """Return the JetStream config. The store is limited only by the disk, which the watchdog checks."""
     store = _quoted(str(settings.directory.absolute() / "store"))
     return f"jetstream {{ store_dir: {store}, sync_interval: always, max_file_store: {_STORE_MAX} }}"
 
@@ -181,5 +181,4 @@ def _text(lines: list[str]) -> str:
 
 
 def _quoted(text: str) -> str:
-    """`text` as a string of the configuration language."""
     return json.dumps(text, ensure_ascii=False)

@@ -18,7 +18,7 @@ from node.core.ledger.ledger import LedgerGapError
 
 HEARTBEAT_SECONDS = 1
 SILENCE_SECONDS = 3 * HEARTBEAT_SECONDS
-INACTIVE_SECONDS = 30  # after which the server forgets a consumer that nobody reads
+INACTIVE_SECONDS = 30  # the server deletes a consumer that is idle this long
 _NANOSECONDS = 1_000_000_000
 
 

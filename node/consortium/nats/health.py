@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-FIRST_SEQUENCE = 1  # of every stream: a later generation is filled with all blocks from the first
+FIRST_SEQUENCE = 1  # in every stream: a later generation is refilled from the first block
 
-# What a server says where files of its store are not what it wrote.
+# Server messages that indicate corrupt store files.
 _CORRUPT = re.compile(r"corrupt|checksum|bad magic|unexpected EOF", re.IGNORECASE)
 
 

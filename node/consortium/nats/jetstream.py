@@ -45,7 +45,7 @@ from node.core.ledger.ledger import (
 APPEND_SECONDS = 3.0
 RESEND_SECONDS = (0.5, 1.0)  # a leader that steps down drops blocks that are not yet ordered
 REQUEST_SECONDS = 1.0
-REWIND_SECONDS = 15.0  # how long a new leader may take to know of its last block
+REWIND_SECONDS = 15.0  # how long a new leader may take to learn of its last block
 RECONNECT_SECONDS = 0.2
 RESUME_SECONDS_MAX = 2.0
 
@@ -184,7 +184,7 @@ class JetStreamLedger:
         )
 
     async def _connect(self) -> None:
-        """Connect, and from then on reconnect for as long as it takes."""
+        """Connect, with unlimited automatic reconnects afterwards."""
         try:
             async with asyncio.timeout(self._settings.wait_seconds):
                 await self._client.connect(
@@ -204,15 +204,14 @@ class JetStreamLedger:
             raise LedgerUnavailableError(f"no connection: {describe_nats_error(error)}") from error
 
     async def _disconnect(self) -> None:
-        """Close the connection, whatever state it is in."""
-        if not self._client.is_connected:  # closing fails half way while there is something left to send
+        if not self._client.is_connected:  # close() fails midway if unsent data remains
             self._client._pending.clear()
             self._client._pending_data_size = 0
         with suppress(OSError, nats.errors.Error):
             await self._client.close()
 
     async def _attach(self) -> None:
-        """Wait for a quorum, make the stream if it is absent, and check everything that can be checked."""
+        """Wait for a quorum, create the stream if it is absent, and run the safety checks."""
         attempts = AsyncRetrying(
             stop=stop_after_delay(self._settings.wait_seconds),
             wait=wait_exponential(multiplier=RECONNECT_SECONDS, max=RESUME_SECONDS_MAX),
@@ -232,7 +231,7 @@ class JetStreamLedger:
             log.warning("the ledger could not be checked in full", finding=str(finding))
 
     async def _ensure_stream(self) -> None:
-        """Make the stream unless it is there. Nodes that do so at the same time all succeed."""
+        """Create the stream if it is absent. Safe when several nodes do so at once."""
         name = self._settings.stream
         try:
             await self._stream_info()
@@ -259,7 +258,7 @@ class JetStreamLedger:
                 raise
 
     async def _check_not_rewound(self, after: int) -> None:
-        """LedgerGapError if the engine no longer has sequence `after`, though it was read before."""
+        """Raise LedgerGapError if the stream has lost sequence `after`, which was already read."""
         deadline = asyncio.get_running_loop().time() + REWIND_SECONDS
         while (head := await self.head()) < after:
             if asyncio.get_running_loop().time() >= deadline:
@@ -310,7 +309,7 @@ class JetStreamLedger:
                 f"the ledger does not answer: {describe_nats_error(error)}"
             ) from error
         if (task := asyncio.current_task()) is not None and task.cancelling():
-            raise asyncio.CancelledError  # Python 3.11 loses one that meets the answer
+            raise asyncio.CancelledError  # Python 3.11 can lose a cancellation that races the reply
         return message.data
 
     async def _interrupt_feeds(self) -> None:
@@ -372,7 +371,7 @@ class PublishFence:
         return sequence
 
     async def _last(self) -> int:
-        """The sequence of the last block that this node has published; 0 where there is none."""
+        """Return the sequence of this node's last published block, or 0."""
         try:
             found = await self._api(self._ask, {"last_by_subj": self._subject})
         except JetStreamApiError as error:

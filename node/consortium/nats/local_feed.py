@@ -17,7 +17,7 @@ from node.consortium.nats.feed import BlockFeed
 from node.consortium.nats.monitoring import peer_id
 from node.core.ledger.ledger import LedgerUnavailableError
 
-ATTEMPTS_MAX = 16  # one in three is local, so all attempts fail once in 650 times
+ATTEMPTS_MAX = 16  # one attempt in three is local, so all fail about once in 650 times
 AGAIN_SECONDS = 30.0  # a remote feed is read for this long, then recreated
 
 log = structlog.get_logger(__name__)
@@ -30,7 +30,7 @@ async def open_local_feed(client: Client, stream: str, after: int, api: JetStrea
 
     api: calls the JetStream API; its exceptions propagate.
     """
-    here = str(client._server_info.get("server_name"))  # it changes where a client has several to choose from
+    here = str(client._server_info.get("server_name"))  # may change if the client has several servers
     if not holds_stream(await api(f"STREAM.INFO.{stream}", {}), here):
         feed, server = await _create_feed(client, stream, after, api)
         log.info(
@@ -43,7 +43,7 @@ async def open_local_feed(client: Client, stream: str, after: int, api: JetStrea
         if server in {here, None}:
             return feed
         await feed.close()
-        with suppress(LedgerUnavailableError):  # else the server forgets it by itself
+        with suppress(LedgerUnavailableError):  # on failure the server expires it
             await api(f"CONSUMER.DELETE.{feed.path}", {})
     feed, server = await _create_feed(client, stream, after, api)
     if server != here:

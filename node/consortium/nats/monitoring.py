@@ -14,7 +14,7 @@ from typing import Any
 MONITORING_SECONDS = 5.0
 MONITORING_BYTES_MAX = 16 * 1024 * 1024
 
-# A server on loopback, or in the SP's own network: never by way of a proxy of the environment.
+# Ignore the environment's proxy settings: the server is on loopback or in the SP's own network.
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -29,7 +29,7 @@ def _fetched(url: str) -> dict[str, Any]:
     try:
         with _DIRECT.open(url, timeout=MONITORING_SECONDS) as answer:
             text = answer.read(MONITORING_BYTES_MAX)
-    except urllib.error.HTTPError as error:  # /healthz says with 503 what is wrong
+    except urllib.error.HTTPError as error:  # /healthz reports problems in a 503 response
         with error:
             text = error.read(MONITORING_BYTES_MAX)
     fetched = json.loads(text)

@@ -23,7 +23,7 @@ from node.consortium.nats.config import VERSION_MIN, NatsServerSettings
 from node.core.base.exit_codes import TRY_AGAIN
 
 STOP_SECONDS = 20.0
-HAND_OVER_SECONDS = 3.0  # a second that the server takes for it, and time to close its store
+HAND_OVER_SECONDS = 3.0  # one second to hand over leadership, plus time to close the store
 READY_POLL_SECONDS = 0.05
 LOG_TAIL_BYTES = 16_384
 
@@ -58,7 +58,7 @@ class NatsProcess:
 
     @property
     def pid(self) -> int | None:
-        """The process id; None while it does not run."""
+        """The process id, or None if the server is not running."""
         process = self._process
         return process.pid if process is not None and process.returncode is None else None
 
@@ -87,7 +87,7 @@ class NatsProcess:
         await stop_orphan(self._config.with_suffix(".pid"), str(self._config), STOP_SECONDS)
 
     async def _run(self) -> None:
-        for old in self._config.parent.glob("*.ports"):  # of one that was killed
+        for old in self._config.parent.glob("*.ports"):  # left by a killed server
             old.unlink(missing_ok=True)
         self._process = await asyncio.create_subprocess_exec(
             self._binary,
@@ -150,7 +150,7 @@ class NatsProcess:
         """
         while True:
             for file in self._config.parent.glob(f"*_{self.pid}.ports"):
-                with suppress(OSError, ValueError):  # it is being written
+                with suppress(OSError, ValueError):  # the file may be incomplete
                     return {kind: urls[0] for kind, urls in json.loads(file.read_bytes()).items()}
             await asyncio.sleep(READY_POLL_SECONDS)
 
@@ -174,7 +174,7 @@ async def find_nats_binary(settings: NatsServerSettings) -> Path:
 
 
 def _binary(settings: NatsServerSettings) -> Path:
-    """The nats-server to run: as set, else the one installed beside this Python, else on the PATH."""
+    """Find nats-server: the configured path, else beside this Python, else on the PATH."""
     if settings.binary is not None:
         return settings.binary
     installed = Path(sysconfig.get_path("scripts")) / "nats-server"
@@ -199,7 +199,7 @@ async def _check_version(binary: Path) -> None:
 
 
 async def _greeting_name(port: int) -> str | None:
-    """The server_name in the greeting on a client port of this host; OSError or ValueError if none."""
+    """Read server_name from a local client port's greeting. Raises OSError or ValueError."""
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     try:
         async with asyncio.timeout(2):

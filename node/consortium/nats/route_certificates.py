@@ -32,7 +32,7 @@ from node.core.base.private_file import write_private
 
 LIFE_DAYS = 90
 CLOCKS_DIFFER = datetime.timedelta(days=1)
-_BETWEEN_MAX = 1  # certificates between a key that others trust and the server's
+_BETWEEN_MAX = 1  # intermediate certificates between a trusted key and the server's
 
 
 class RouteCertificates:
@@ -90,7 +90,7 @@ class RouteCertificates:
 
     @cached_property
     def _joining_key(self) -> Ed25519PrivateKey:
-        """One that everybody who has the cluster's secret can make; slowly, so that nobody guesses it."""
+        """Derive the joining key from the cluster secret, with scrypt to resist guessing."""
         salt = f"yakujo routes 1\n{self._server.cluster}".encode()
         seed = Scrypt(salt=salt, length=32, n=2**14, r=8, p=1).derive(self._server.cluster_secret.encode())
         return Ed25519PrivateKey.from_private_bytes(seed)
@@ -154,7 +154,7 @@ def _begun(key: Ed25519PublicKey, by: Ed25519PrivateKey, now: datetime.datetime)
 
 
 def _name(key: Ed25519PublicKey) -> x509.Name:
-    """Equal at all who write a certificate for or with this key."""
+    """Derive a certificate name from a key, so that every member computes the same one."""
     digest = hashlib.sha256(key.public_bytes_raw()).hexdigest()[:32]
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, f"yakujo {digest}")])
 

@@ -41,7 +41,7 @@ def _troubles(server: NatsServerSettings, lines: Iterable[str]) -> dict[str, str
     found: dict[str, str] = {}
     since = datetime.now() - RECENT  # noqa: DTZ005 - the log has local time
     for line in lines:
-        if _START in line:  # what was wrong before may be mended
+        if _START in line:  # errors before a restart may be fixed by now
             found.clear()
         if (error := _LINE.match(line)) is None or error[3] not in ports:
             continue

@@ -35,7 +35,7 @@ __all__ = [
     "find_nats_binary",
 ]
 
-READY_SECONDS = 120.0  # a large store takes a while to be read
+READY_SECONDS = 120.0  # a large store is slow to load
 SETTLED_SECONDS = 3.0  # after this uptime an exit has an outside cause: restart at once
 RESTART_SECONDS_MIN, RESTART_SECONDS_MAX = 0.2, 30.0
 START_ATTEMPTS = 3
@@ -44,7 +44,7 @@ log = structlog.get_logger(__name__)
 
 
 async def _nothing() -> None:
-    """What is done before a start where nobody guards the server."""
+    """Do nothing: the default `before_start` hook."""
 
 
 class EmbeddedServer:
@@ -97,7 +97,7 @@ class EmbeddedServer:
         return config
 
     async def _start_at_last(self, process: NatsProcess) -> None:
-        """Start the server, again where it ends at once: whatever killed it may be over."""
+        """Start the server, retrying if it exits at once: the cause may be transient."""
         attempts = AsyncRetrying(
             retry=retry_if_exception_type(ServerStartError),
             stop=stop_after_attempt(START_ATTEMPTS),
@@ -150,7 +150,7 @@ class EmbeddedServer:
         self._open.set()
 
     async def _supervise(self, process: NatsProcess) -> None:
-        """Start the server again for as long as this daemon lives, more slowly where it keeps ending."""
+        """Restart the server whenever it exits, backing off if it keeps exiting."""
         pause = RESTART_SECONDS_MIN
         while True:
             lived = await _lifetime(process)
@@ -166,7 +166,7 @@ class EmbeddedServer:
                 await self._start(process)
             except (LedgerError, NatsServerError, OSError) as error:
                 self.trouble = str(error)
-                log.error("nats-server does not start", reason=self.trouble)  # noqa: TRY400 - the text says all
+                log.error("nats-server does not start", reason=self.trouble)  # noqa: TRY400 - no traceback needed
                 await process.stop()
 
     async def _start(self, process: NatsProcess) -> None:
@@ -182,7 +182,7 @@ class EmbeddedServer:
 
 
 async def _lifetime(process: NatsProcess) -> float:
-    """Wait for the process to end; the seconds that took, none where it does not run."""
+    """Wait for the process to exit; return the seconds waited, or 0 if it is not running."""
     if process.pid is None:
         return 0.0
     loop = asyncio.get_running_loop()

@@ -13,7 +13,7 @@ from node.consortium.nats.health import find_copy_damage, find_stream_copy
 from node.consortium.nats.monitoring import fetch_monitoring
 from node.core.ledger.ledger import LedgerFinding
 
-# Long enough for a retry after a change of leader. Copies that come later cost space and nothing else.
+# Long enough for a retry after a change of leader. Later duplicates only cost space.
 DUPLICATE_WINDOW_SECONDS = 120
 
 REBUILD = "If most of the servers have lost their data for good, see `yakujo rebuild`"

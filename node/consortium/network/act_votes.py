@@ -25,7 +25,7 @@ from node.consortium.network.network_file import (
 
 PART_MAX = 1_000
 INSTALLED_MAX = 64
-LISTED_MAX = 200  # in one act
+LISTED_MAX = 200  # relationships or securities in one act
 
 ContractId = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*/[1-9][0-9]*:[0-9a-f]{64}$")]
 """A contract's name and digest, as node.pipeline.contracts.identity builds it."""

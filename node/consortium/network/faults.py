@@ -126,7 +126,7 @@ def _key(place: str, read: Callable[[str], object], text: str) -> Iterator[str]:
 
 
 def _find_duplicates(place: str, entries: EntryNames) -> Iterator[str]:
-    """A fault for each value that an entry shares with an earlier one, or has itself twice."""
+    """Yield an error for each value repeated within an entry or across entries."""
     seen: set[tuple[str, str]] = set()
     for number, values in enumerate(entries):
         for name, value in values:

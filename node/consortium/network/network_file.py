@@ -124,7 +124,7 @@ def _none(given: tuple[Canonical, ...]) -> bool:
     return not given
 
 
-def _is_false(given: bool) -> bool:  # noqa: FBT001 - the form of pydantic's callback
+def _is_false(given: bool) -> bool:  # noqa: FBT001 - pydantic's callback signature
     return not given
 
 
@@ -149,7 +149,7 @@ class Network(Canonical):
     calendars: tuple[Calendar, ...] = ()
     # keeps existing networks' ids
     deadlines: Annotated[tuple[NetworkDeadlines, ...], Field(exclude_if=_none)] = ()
-    markets: Annotated[tuple[Market, ...], Field(exclude_if=_none)] = ()  # by matching/4 and later
+    markets: Annotated[tuple[Market, ...], Field(exclude_if=_none)] = ()  # used from matching/4 on
     funds: tuple[FundEntry, ...] = ()
     signatures: tuple[FoundingSignature, ...] = ()
 

@@ -42,7 +42,7 @@ class AnnouncedKeys:
 
 
 def _by_id(network: Network) -> dict[bytes, str]:
-    """The SP of each delegation."""
+    """Map each delegation id to its SP."""
     return {delegation_id(i.lei, d): d.sp for i in network.institutions for d in i.delegations}
 
 

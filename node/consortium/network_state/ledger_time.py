@@ -15,7 +15,7 @@ from node.core.store.store import save_setting, settings_matching
 
 TIME_MAX = 253_402_214_400_000_000  # the start of the last day of 9999, valid in any time zone
 
-_LAST = "time/"  # settings: the time of each SP's last block
+_LAST = "time/"  # prefix of the settings that hold each SP's last block time
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 MicrosecondClock = Callable[[], int]

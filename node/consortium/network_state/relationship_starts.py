@@ -41,7 +41,7 @@ class RelationshipStarts:
         return any(one is not None and (held is None or one.encryption_key in held) for one in known)
 
     def _founding(self, lei: str, sp: str) -> Delegation | None:
-        """What the SP acted with for the institution when that came into the network."""
+        """Return the SP's delegation from when the institution joined the network, if any."""
         founded = self._genesis.by_lei.get(lei)
         known = founded.delegations if founded is not None else ()
         first = self._first.get(lei)

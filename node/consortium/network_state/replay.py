@@ -36,7 +36,7 @@ def replay_acts(register: NetworkState, connection: sqlite3.Connection, after: i
 def load_announced_keys(register: NetworkState, connection: sqlite3.Connection) -> None:
     """Load the announced day keys into a network state that already has the store's acts."""
     for sp, delegation, day, key in fetch_all(connection, "SELECT sp, delegation, day, key FROM announced"):
-        with suppress(ActRejectedError):  # it was of a delegation that has ended since
+        with suppress(ActRejectedError):  # its delegation has since ended
             register.announce(sp, delegation, datetime.date.fromisoformat(day), key)
 
 

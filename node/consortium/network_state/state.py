@@ -242,7 +242,7 @@ class NetworkState:
         self.proposals.prune(self._is_possible, self.is_member, position)
 
     def _is_possible(self, act: Vote | JointStatement) -> bool:
-        """Whether what is pending may still be decided."""
+        """Return whether a pending act can still be decided."""
         if isinstance(act, JointStatement):
             return not isinstance(act, AgreeRules) or self.agreed.is_next(act)
         try:
@@ -271,7 +271,7 @@ class NetworkState:
                 raise AssertionError(f"members do not vote on {type(act).__name__}")
 
     def _enact(self, act: MembersAct, position: int) -> int:
-        """Have a decision take effect; from which position on."""
+        """Apply a decided act; return the position from which it takes effect."""
         match act:
             case ActivateContract():
                 since = act.since if act.since is not None else position + 1 + (act.notice or 0)
@@ -359,7 +359,7 @@ class NetworkState:
 
 
 def _register_digest(register: NetworkState) -> bytes:
-    """32 bytes. Members sign it in checkpoints, so it never holds what a node alone knows."""
+    """Hash the state to 32 bytes. Members sign it in checkpoints, so it excludes node-local data."""
     now = register.now
     state: list[Any] = [
         [json.loads(canonical_bytes(m)) for m in now.members],
@@ -380,7 +380,7 @@ def _register_digest(register: NetworkState) -> bytes:
 
 def _master_data(now: Network) -> tuple[tuple[Model, ...], ...]:
     found = (now.relationships, now.securities, now.funds, now.calendars, now.deadlines)
-    return (*found, now.markets) if now.markets else found  # as releases without markets have it
+    return (*found, now.markets) if now.markets else found  # same digest as releases without markets
 
 
 def _digest_of(values: tuple[Model, ...]) -> str:

@@ -15,7 +15,7 @@ from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.store.archived_days import FOLDER
 from node.core.store.store import STORE_FILE, save_setting
 
-STREAM = "LEDGER"  # of the first generation
+STREAM = "LEDGER"  # the first generation's stream name
 LOCK_FILE = "lock"
 _LOOKS, _LOOK_SECONDS = 20, 0.05  # `is_running` holds the lock briefly
 
@@ -31,7 +31,7 @@ def lock_data_folder(folder: Path) -> Iterator[IO[bytes]]:
 
 
 def _is_taken(lock: IO[bytes]) -> bool:
-    """Whether this process has the lock now; waits a little where another has it."""
+    """Try to take the lock; if another process holds it, sleep briefly and return False."""
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

@@ -82,7 +82,7 @@ def _check_cards(plan: Mapping[str, Any], cards: Sequence[MemberCard]) -> None:
 
 
 def _delegated(lei: object, cards: Sequence[MemberCard]) -> dict[str, Any]:
-    """An institution's identity key and delegations, as the cards have them."""
+    """Collect an institution's identity key and delegations from the members' cards."""
     asking = [card for card in cards if isinstance(lei, str) and lei in card.delegations]
     if not asking:
         raise SetupError(

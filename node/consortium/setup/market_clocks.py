@@ -11,9 +11,9 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from canonical.market import ClockChange
 from node.consortium.setup.cards import SetupError
 
-YEARS = 20  # so that a longer calendar needs no other clock
-_NEVER = date(2100, 1, 1)  # without a calendar it is refused in any case
-_FIRST_YEAR = 1970  # nobody trades earlier: that is refused
+YEARS = 20  # so that extending a calendar needs no new clock changes
+_NEVER = date(2100, 1, 1)  # placeholder: a market without a calendar is rejected anyway
+_FIRST_YEAR = 1970  # earlier trade dates are rejected
 _DAY, _MINUTE = timedelta(days=1), timedelta(minutes=1)
 
 
@@ -48,7 +48,7 @@ def _zone(name: str) -> ZoneInfo:
 
 
 def _changes(zone: ZoneInfo, first_year: int) -> Iterator[ClockChange]:
-    """What the clock shows at the beginning of a year, and each change in the years after that."""
+    """Yield the UTC offset at the start of `first_year`, then each change for YEARS years."""
     day = datetime(max(first_year, _FIRST_YEAR), 1, 1, tzinfo=UTC)
     yield _change(day, zone)
     while day.year < min(first_year + YEARS, date.max.year):
@@ -66,7 +66,7 @@ def _change(moment: datetime, zone: ZoneInfo) -> ClockChange:
 
 
 def _ahead(moment: datetime, zone: ZoneInfo) -> int:
-    """How many minutes a clock is ahead of UTC."""
+    """Return a zone's UTC offset in minutes."""
     ahead = moment.astimezone(zone).utcoffset()
     assert ahead is not None, "a time of a zone has one"
     return ahead // _MINUTE

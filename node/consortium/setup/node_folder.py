@@ -19,7 +19,7 @@ NODE_FILE = "node.toml"
 
 
 def write_node(folder: Path, network: Network, settings: NodeSettings, cluster_secret: str) -> None:
-    """Write a node's settings, its clients' and the network file into `folder`, beside its keys."""
+    """Write the node's and clients' settings, the network file and the cluster secret to `folder`."""
     write_toml(folder / NETWORK_FILE, network)
     written = load_network(folder / NETWORK_FILE)
     if written.id != network.id:

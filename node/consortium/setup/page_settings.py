@@ -30,7 +30,7 @@ SignOutUrl = Annotated[
         "write a path or an address with a path, percent-encoded, such as /oauth2/sign_out",
     ),
 ]
-EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - as hosts: all addresses of this machine
+EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - hosts that mean all interfaces
 
 
 class Act(StrEnum):
@@ -42,7 +42,7 @@ class Act(StrEnum):
     CONSENT = "consent"  # to a change of an agreed trade
     CANCEL = "cancel"  # consent to the counterparty's cancellation
     REFUSE = "refuse"
-    CORRECT = "correct"  # one's own figures, typed over
+    CORRECT = "correct"  # edit one's own figures
 
 
 class ApprovalSettings(BaseModel):
@@ -73,7 +73,7 @@ class ProxySettings(BaseModel):
         IPv6Network("::1"),
     )
     name_header: HeaderName
-    secret_header: HeaderName = "X-Yakujo-Proxy"  # noqa: S105 - its name alone
+    secret_header: HeaderName = "X-Yakujo-Proxy"  # noqa: S105 - a header name, not a secret
     secret_file: Path
     sign_out_url: SignOutUrl | None = None
 
@@ -106,7 +106,7 @@ class PageSettings(BaseModel):
         return self
 
     def check_approvals(self, institutions: Container[str]) -> Iterator[str]:
-        """Yield a fault for each rule that protects nobody. institutions: the LEIs of the network."""
+        """Yield an error for each approval rule whose LEI is not among the network's `institutions`."""
         for lei in dict.fromkeys(rule.institution for rule in self.approvals):
             if lei not in institutions:
                 yield (

@@ -9,7 +9,7 @@ from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import SettingsError
 
 PROGRAMS, FOLDER, USER = "/opt/yakujo/bin", "/srv/yakujo", "yakujo"
-"""What stands for these in the shipped files."""
+"""The defaults in the shipped files, replaced on installation."""
 PLACES = {
     "yakujo.service": "etc/systemd/system/yakujo.service",
     "yakujo-nats.service": "etc/systemd/system/yakujo-nats.service",
@@ -48,7 +48,7 @@ def write_service_files(root: Path, folder: Path, user: str) -> list[Path]:
 
 
 def _adapted(text: str, instead: Mapping[str, str]) -> str:
-    """A shipped file with this machine's own paths and user."""
+    """Replace the default paths and user in a shipped file with this machine's."""
     text = text.replace(PROGRAMS, instead[PROGRAMS]).replace(FOLDER, instead[FOLDER])
     for key in ("User", "Group"):
         text = text.replace(f"\n{key}={USER}\n", f"\n{key}={instead[USER]}\n")

@@ -1,6 +1,6 @@
 """The settings of one node: `node.toml` and, beside it, one file per client in `clients/`.
 
-Every path in these files counts from the file's own folder, so that a configuration can be moved as a whole.
+Paths in these files are relative to the file's own folder, so a configuration can be moved as a whole.
 """
 
 import datetime
@@ -41,7 +41,7 @@ from node.core.base.toml_files import WHOLE, explain_errors
 
 
 def _written_time(given: object) -> object:
-    """A time as a person writes it. A number counts seconds after midnight: `yakujo check` asks about it."""
+    """Require HH:MM in a time string. A number means seconds after midnight; `yakujo check` warns."""
     if isinstance(given, str) and not re.fullmatch(r"([01]\d|2[0-3]):[0-5]\d.*", given):
         raise ValueError('write a time of day with two digits each, such as "02:30"')
     return given
@@ -302,7 +302,7 @@ class AlarmSettings(SettingsModel):
 
 
 def _usual(alarms: AlarmSettings) -> bool:
-    """Whether a new node.toml needs no section about them."""
+    """Return whether the alarm settings are the defaults, which a new node.toml omits."""
     return alarms == AlarmSettings()
 
 
@@ -368,7 +368,7 @@ class NodeSettings(SettingsModel):
 
     @property
     def client_files(self) -> tuple[Path, ...]:
-        """The clients' files as they are now; empty for settings that were not read from files."""
+        """The current client files; empty if the settings were not loaded from a file."""
         return _client_files(self._file) if self._file else ()
 
     @property
@@ -439,7 +439,7 @@ def _client_files(path: Path) -> tuple[Path, ...]:
 
 
 def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
-    """The clients of all files beside node.toml; the mistakes of all of them go into `wrong`."""
+    """Load all client files beside node.toml, appending their errors to `wrong`."""
     clients, files = dict[str, ClientSettings](), dict[str, str]()
     if fault := find_listing_error(path.parent / "clients"):  # unreadable clients must not count as removed
         wrong.append(fault)
@@ -485,7 +485,7 @@ def _load(path: Path, model: type[Model], tree: dict[str, Any]) -> Model:
 
 
 def _anchored(model: Model, folder: Path) -> Model:
-    """`model` with every relative path made absolute, from `folder`."""
+    """Return a copy of `model` with relative paths resolved against `folder`."""
     changes: dict[str, Any] = {}
     for name in type(model).model_fields:
         value = getattr(model, name)

@@ -19,7 +19,7 @@ def toml_files(folder: Path, pattern: str = "*.toml") -> tuple[Path, ...]:
 def find_listing_error(folder: Path) -> str:
     """Return an error text if a folder exists but cannot be listed, else an empty string."""
     try:
-        os.listdir(folder)  # noqa: PTH208 - as `glob` does, which passes over what it may not read
+        os.listdir(folder)  # noqa: PTH208 - the call `glob` makes, but `glob` hides its errors
     except OSError as error:
         return describe_read_error(folder, error) if os.path.lexists(folder) else ""
     return ""

@@ -36,7 +36,7 @@ def make_trial(folder: Path, sp: str, first_port: int, passphrase_file: Path | N
     """
     shipped = shared_folder("conf")
     plan = tomllib.loads((shipped / "plan.toml").read_text(encoding="utf-8"), parse_float=Decimal)
-    for relationship in plan["relationships"]:  # so that one can also try to affirm the other side's figures
+    for relationship in plan["relationships"]:  # lets users try affirming the counterparty's figures
         agreeing = relationship.setdefault("rules", {}).setdefault("agreeing", {})
         agreeing["own_figures_first"] = False
     settings = NodeSettings(
@@ -96,7 +96,7 @@ def write_example_files(folder: Path, sp: str) -> None:
 
 
 def _copy_examples(shipped: Path, folder: Path) -> None:
-    """The clients' files with their comments, files to drop, and the folders to drop them into."""
+    """Copy the example clients, users and sample files, and create the exchange folders."""
     for name in CLIENTS:
         shutil.copyfile(shipped / "clients" / f"{name}.toml", folder / "clients" / f"{name}.toml")
         for part in ("in", "out", "error", "archive"):

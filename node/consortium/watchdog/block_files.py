@@ -56,13 +56,13 @@ class BlockFileScan:
         except OSError:  # a read error counts as damage
             return path.name
         if not self._left:
-            with suppress(OSError):  # no room: they are made anew next time
+            with suppress(OSError):  # disk full: the digests are recomputed next time
                 write_private(self._file, json.dumps(self._digests | {path.name: digest}).encode())
         return path.name if self._digests.setdefault(path.name, digest) != digest else None
 
 
 def _digest(path: Path) -> str:
-    """The SHA-256 of what is on the disk, hexadecimal, leaving the cache to those who need it."""
+    """Return the hex SHA-256 of a file as it is on disk, without filling the page cache."""
     found = hashlib.sha256()
     with path.open("rb", buffering=0) as file:
         _drop_cached(file.fileno())
@@ -73,7 +73,7 @@ def _digest(path: Path) -> str:
 
 
 def _drop_cached(descriptor: int) -> None:
-    if hasattr(os, "posix_fadvise"):  # Linux has it, macOS has not
+    if hasattr(os, "posix_fadvise"):  # not on macOS
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 

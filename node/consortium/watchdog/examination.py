@@ -20,7 +20,7 @@ from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.base.private_file import write_private
 
 START_SECONDS = 120.0
-READ_BYTES_PER_SECOND = 20_000_000  # of a slow disk; a slower one is reported
+READ_BYTES_PER_SECOND = 20_000_000  # assumes a slow disk; anything slower is reported
 _LOG_STAMP = re.compile(r"^\[\d+\] \S+ \S+ \[\w+\] ")  # process, date, time, level
 
 
@@ -73,7 +73,7 @@ def _config_file(settings: NatsServerSettings) -> Path:
 
 
 async def _prepared(settings: NatsServerSettings) -> NatsProcess:
-    """The server's process, not yet started, with a log of its own that is empty."""
+    """Return an isolated server process, not yet started, with its own empty log."""
     config = _config_file(settings)
     config.with_suffix(".log").unlink(missing_ok=True)
     write_private(config, render_isolated_config(settings, secrets.token_hex(32)).encode())

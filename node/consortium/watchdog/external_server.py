@@ -26,7 +26,7 @@ COMMAND_SECONDS = 60.0
 log = structlog.get_logger(__name__)
 
 
-def _ignored(_: bool) -> None:  # noqa: FBT001 - the form of the callback
+def _ignored(_: bool) -> None:  # noqa: FBT001 - callback signature
     """Ignore disk state changes; the default callback."""
 
 
@@ -91,7 +91,7 @@ class ExternalWatchdog:
             return
         self._report.looks += 1
         self._report.sequence = look.copy.last if look.copy is not None else None
-        if look.store_folder and (store := Path(look.store_folder)).is_dir():  # it is on this machine
+        if look.store_folder and (store := Path(look.store_folder)).is_dir():  # the store is local
             self._disk.also(store)
         if (cut := look.cut(self._settings.stream)) is not None:
             self._report.say(ServerCondition.NEEDS_A_PERSON, cut)
@@ -117,7 +117,7 @@ class ExternalWatchdog:
             self._report.say(ServerCondition.NEEDS_A_PERSON, text)
 
     async def _fence(self, damaged: str, look: ServerSnapshot) -> NoReturn:
-        """Have the server stopped, and end the node with what a person must do."""
+        """Run the fence command, if any, and raise LedgerDamagedError with the recovery steps."""
         stopped = bool(self._command) and await self._run_command(self._command)
         self._report.fenced += int(stopped)
         text = format_recovery_steps(damaged, look, self._settings, stopped=stopped)
@@ -129,7 +129,7 @@ class ExternalWatchdog:
         try:
             process = await asyncio.create_subprocess_exec(*command, stdin=asyncio.subprocess.DEVNULL)
         except OSError as error:
-            log.error("the fence command cannot be run", command=command[0], reason=error.strerror)  # noqa: TRY400 - the reason says all
+            log.error("the fence command cannot be run", command=command[0], reason=error.strerror)  # noqa: TRY400 - no traceback needed
             return False
         try:
             async with asyncio.timeout(COMMAND_SECONDS):

@@ -30,8 +30,8 @@ TICK_SECONDS = 1.0
 POLL_SECONDS = 10.0
 SILENT_SECONDS = 60.0  # restart a server whose monitoring is silent this long
 ILL_SECONDS = 60.0  # health checks fail briefly after a start or a leader change
-STALL_SECONDS = 120.0  # without a new block while it lacks some
-GROUP_SECONDS = 20.0  # a group that is being made has no node for a moment
+STALL_SECONDS = 120.0  # a lagging server without a new block for this long has stalled
+GROUP_SECONDS = 20.0  # a Raft group briefly has no node while it is created
 OFF_SECONDS = 60.0  # between two restarts of a server that switches JetStream off
 SWEEP_SECONDS = 24 * 3600.0
 NO_MAJORITY = (
@@ -57,7 +57,7 @@ class WatchdogSettings:
     disk: DiskThresholds = field(default_factory=DiskThresholds)
 
 
-def _ignored(_: bool) -> None:  # noqa: FBT001 - the form of the callback
+def _ignored(_: bool) -> None:  # noqa: FBT001 - callback signature
     """Ignore disk state changes; the default callback."""
 
 
@@ -170,7 +170,7 @@ class EmbeddedWatchdog:
         self.server.unfence()
 
     async def _restart(self, why: str) -> None:
-        """Stop the server and start it again, by way of the admission."""
+        """Restart the server, which repeats the start check."""
         for each in (self._silent, self._ill, self._behind, self._groupless):
             each.end()
         self._report.restarted += 1
@@ -180,7 +180,7 @@ class EmbeddedWatchdog:
         self.server.unfence()
 
     async def _switch_on(self, now: float) -> None:
-        """JetStream that has switched itself off, as it does on a full disk, stays off until a restart."""
+        """Restart the server once there is space: JetStream stays off after a full disk."""
         if self._disk.low is not None:
             self._report.say(
                 ServerCondition.CHECKING,
@@ -191,13 +191,13 @@ class EmbeddedWatchdog:
             await self._restart("JetStream had switched itself off")
 
     async def _refill(self, look: ServerSnapshot, target: int, now: float) -> None:
-        """Watch Raft fill the server anew, up to `target`."""
+        """Track Raft's resynchronisation of the server up to sequence `target`."""
         last = look.copy.last if look.copy is not None else 0
         if look.damage is None and last >= target:
             self._report.target = None
             self._report.resynchronised += 1
             self._sweep.reset()
-            with suppress(OSError):  # what is left of them takes room, which the watermark sees
+            with suppress(OSError):  # leftovers only use space, which the disk check sees
                 await asyncio.to_thread(self._store.drop_old_asides)
             state = self._report.state
             text = f"resynchronised in {state.written - state.since:.0f} seconds: {last} blocks, none missing"
@@ -242,7 +242,7 @@ class EmbeddedWatchdog:
             together = self._together.seconds("together" if not away else None, now)
             if not away and look.lacks_majority:
                 if together < ILL_SECONDS:
-                    return  # those that have just come back are choosing who leads
+                    return  # servers that just came back are electing a leader
                 away = NO_MAJORITY
             self._report.say(ServerCondition.NEEDS_A_PERSON, f"it is not well: {look.illness}{away}")
         elif look.illness is None:

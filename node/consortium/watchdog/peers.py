@@ -117,7 +117,7 @@ def _config_file(settings: NatsServerSettings) -> Path:
 
 
 async def _stream_info(url: str, password: str, stream: str) -> dict[str, Any]:
-    """The leader's answer, or an empty one where none came in time."""
+    """Fetch the stream info from the leader; return {} on a timeout or error."""
     client = Client()
     try:
         async with asyncio.timeout(ASK_SECONDS):

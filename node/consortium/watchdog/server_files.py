@@ -91,7 +91,7 @@ class NatsStoreFiles:
         return sorted(folder.iterdir()) if folder.is_dir() else []
 
     def _free_place(self) -> Path:
-        """A name that sorts behind all others."""
+        """Return an unused, timestamped path in `aside` that sorts last."""
         stamp = f"{self.clock():%Y%m%dT%H%M%SZ}"
         taken = {path.name for path in self.asides()}
         numbers = (f"{stamp}-{number:02}" for number in range(1, 100))

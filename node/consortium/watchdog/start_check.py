@@ -177,7 +177,7 @@ class StartCheck:
         return LedgerUnavailableError(text)
 
     def _check_room(self, needed: int, purpose: str) -> None:
-        """Raise ServerStartError where the disk has no room for what is to be done."""
+        """Raise ServerStartError if `needed` bytes are not free, even after deleting old copies."""
         free = shutil.disk_usage(self._settings.directory).free
         if free < needed:
             self._store.drop_old_asides()

@@ -12,7 +12,7 @@ from typing import TypeVar
 Found = TypeVar("Found")
 
 
-async def wait_for(awaited: Awaitable[Found], timeout: float | None) -> Found:  # noqa: ASYNC109 - as in the library
+async def wait_for(awaited: Awaitable[Found], timeout: float | None) -> Found:  # noqa: ASYNC109 - as in asyncio
     """Await a result. Raises TimeoutError after `timeout` seconds, and CancelledError if cancelled."""
     async with asyncio.timeout(timeout):
         return await awaited

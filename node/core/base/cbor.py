@@ -13,7 +13,7 @@ Item: TypeAlias = int | bytes | str | Sequence["Item"] | Mapping[int, "Item"]
 
 BYTES, ARRAY = 0x40, 0x80  # major types in the first byte of a head
 _INLINE = 24  # smaller counts fit in the first byte
-DEPTH_MAX = 8  # containers within containers
+DEPTH_MAX = 8  # maximum nesting of containers
 
 # cbor2 turns these tags into Python objects (dates, patterns, fractions …) before they can be checked. None
 # belongs in untrusted input, so all are rejected.

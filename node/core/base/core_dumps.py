@@ -6,5 +6,5 @@ from contextlib import suppress
 
 def disable_core_dumps() -> None:
     """Disable core dumps for this process and its children."""
-    with suppress(ValueError, OSError):  # a unit that forbids the call has LimitCORE=0
+    with suppress(ValueError, OSError):  # a systemd unit that forbids the call has LimitCORE=0
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))

@@ -8,7 +8,7 @@ import gc
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-THRESHOLDS = (20_000, 20, 100)  # objects, then collections of the younger generation
+THRESHOLDS = (20_000, 20, 100)  # allocations, then collections of the younger generation
 WITHOUT_TASKS = (300_000, 20, 100)  # for a worker process: more than its whole cache
 
 

@@ -5,9 +5,9 @@ from collections.abc import Iterable
 
 
 def is_same_person(names: Iterable[str], others: Iterable[str]) -> bool:
-    """Tell whether any of a person's names (sign-in name, full name) is among another's.
+    """Return whether any of a person's names (sign-in name, full name) is among another's.
 
-    Case, width, spaces, punctuation and the order of given name and family name do not count.
+    Ignores case, character width, spaces, punctuation and the order of given and family name.
     """
     return not _keys(names).isdisjoint(_keys(others))
 

@@ -53,7 +53,7 @@ def configure_logging(form: LogFormat = LogFormat.AUTO, level: LogLevel = LogLev
         structlog.processors.ExceptionRenderer(lambda exc_info: format_traceback(exc_info[1])),
     ]
     if in_words:
-        plain = structlog.dev.plain_traceback  # the other one shows the values of variables
+        plain = structlog.dev.plain_traceback  # the rich formatter would leak variables' values
         processors.append(
             structlog.dev.ConsoleRenderer(colors=sys.stderr.isatty(), exception_formatter=plain)
         )
@@ -96,19 +96,19 @@ class _LogFile:
     def __init__(self, stream: TextIO, told: Callable[[int], str]) -> None:
         self._descriptor = stream.fileno()
         self._told = told
-        self._borne = _NO_ROOM | ({errno.EIO} if stream.isatty() else set())  # a terminal that was closed
+        self._borne = _NO_ROOM | ({errno.EIO} if stream.isatty() else set())  # EIO: terminal closed
         self._missing = 0
         self._is_torn = False
 
     def write(self, text: str) -> None:
-        """Write one line, whole or not at all."""
+        """Write one line, or count it as lost if it cannot be written."""
         if self._missing and self._is_written(self._told(self._missing)):
             self._missing = 0
         if self._missing or not self._is_written(text):
             self._missing += 1
 
     def flush(self) -> None:
-        """There is nothing to flush."""
+        """Do nothing: writes are unbuffered."""
 
     def _is_written(self, text: str) -> bool:
         rest = (self._is_torn * "\n" + text).encode("utf-8", "backslashreplace")

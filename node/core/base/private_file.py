@@ -39,7 +39,7 @@ def write_private(path: Path, content: bytes) -> None:
 
 
 def make_private_folder(folder: Path) -> None:
-    """Make a folder where it is missing, mode 0700."""
+    """Create a folder with mode 0700 if it is missing."""
     if not folder.exists():
         make_folder(folder)
         chown_to_folder_owner(folder)
@@ -49,7 +49,7 @@ def chown_to_folder_owner(path: Path) -> None:
     """When running as root, give `path` to the owner of its parent folder."""
     if os.geteuid() == 0:
         owner = path.parent.stat()
-        with suppress(PermissionError):  # not every share lets root do so
+        with suppress(PermissionError):  # some network shares deny this to root
             os.chown(path, owner.st_uid, owner.st_gid)
 
 

@@ -78,7 +78,7 @@ def _faults_below_misspelt(fault: Any, model: AnyModel) -> Iterator[tuple[str, s
     fields = {known: field for one in holders.values() for known, field in one.model_fields.items()}
     for meant in find_close_match(str(name), sorted(fields)):
         models = _models_in(fields[meant]) if get_origin(fields[meant].annotation) is not tuple else {}
-        kind = "" if "" in models else str(fault["input"].get(_KIND))  # "": it has no kinds
+        kind = "" if "" in models else str(fault["input"].get(_KIND))  # "": not a union
         if (one := models.get(kind)) is not None:
             yield from _faults_within((*holder, meant), one, fault["input"])
         elif models:
@@ -161,7 +161,7 @@ def find_close_match(name: str, known: Sequence[str]) -> list[str]:
 
 def format_location(steps: tuple[int | str, ...]) -> str:
     """Format a pydantic error location with indexes from 1: rules.commission.tariffs[1].bands[2].rate."""
-    named = (step for step in steps if step != "[key]")  # pydantic's word for a name in a table
+    named = (step for step in steps if step != "[key]")  # pydantic's marker for a dict key
     text = "".join(f"[{step + 1}]" if isinstance(step, int) else f".{step}" for step in named)
     return text.lstrip(".") or WHOLE
 
@@ -196,7 +196,7 @@ def _sentence(fault: Any, model: AnyModel) -> str:
 
 
 def _no_choice(given: object, choices: str) -> str:
-    """choices: as pydantic lists them, 'a', 'b' or 'c', or with commas alone."""
+    """Describe an invalid choice. choices: pydantic's list, 'a', 'b' or 'c', or with commas alone."""
     known = re.findall(r"'([^']*)'", choices) or choices.split(", ")
     close = find_close_match(given, known) if isinstance(given, str) else []
     return f"{_shown(given)} is none of {choices}{f': do you mean {close[0]}?' if close else ''}"
@@ -223,14 +223,14 @@ def _elsewhere(model: AnyModel, name: str, here: int | str) -> str:
         f"[{table}]"
         for table, field in model.model_fields.items()
         if table != here
-        and get_origin(field.annotation) is not tuple  # these have a file or a place for each
+        and get_origin(field.annotation) is not tuple  # skip arrays of tables
         and any(name in inner.model_fields for inner in _models_in(field).values())
     ]
     return f"it counts under {' or '.join(tables)}: move it there" if tables else ""
 
 
 def _names_at(model: AnyModel, steps: tuple[int | str, ...]) -> list[str]:
-    """The names that may stand at a place."""
+    """Return the field names allowed at a location."""
     _, models = _followed(model, steps)
     return sorted({name for one in models.values() for name in one.model_fields})
 
@@ -241,7 +241,7 @@ def _followed(
     """Return the location's steps as written in the file, and the models at its end by kind."""
     models, written = {"": model}, list[int | str]()
     for step in steps:
-        if isinstance(step, str) and step in models and len(models) > 1:  # the kind of one of several
+        if isinstance(step, str) and step in models and len(models) > 1:  # a union's discriminator
             models = {"": models[step]}
         else:
             written.append(step)
@@ -252,7 +252,7 @@ def _followed(
 
 
 def _models_in(field: FieldInfo) -> dict[str, AnyModel]:
-    """The models that a field may hold, by their kinds where there are several."""
+    """Return the models that a field may hold, keyed by kind if there are several."""
     if one_of := next((each for each in field.metadata if isinstance(each, OneOf)), None):
         return dict(one_of.models)
     found = list(_models_within(field.annotation))

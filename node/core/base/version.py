@@ -36,7 +36,7 @@ def _read_source_version(root: Path) -> str | None:
 
 def find_commit(root: Path) -> str | None:
     """Return a checkout's commit, marked if tracked files have changed; None if git cannot tell."""
-    if not (root / ".git").exists():  # git would answer for a repository further up
+    if not (root / ".git").exists():  # git would report an enclosing repository
         return None
     try:
         commit = _run_git(root, "rev-parse", "--short=7", "HEAD")

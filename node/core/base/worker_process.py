@@ -88,7 +88,7 @@ class WorkerProcess:
         except (ConnectionError, asyncio.IncompleteReadError):
             return None
         except TimeoutError:
-            log.error("a process of the node does not answer", module=self._module)  # noqa: TRY400 - its code says why
+            log.error("a process of the node does not answer", module=self._module)  # noqa: TRY400 - see its exit code
             process.kill()
             return None
 
@@ -115,7 +115,7 @@ async def start_process(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asy
     paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
     return await asyncio.create_subprocess_exec(
         sys.executable,
-        "-P",  # never from the current folder: another release may lie there
+        "-P",  # never import from the current folder, which may hold another release
         "-m",
         module,
         stdin=asyncio.subprocess.PIPE,

@@ -129,7 +129,7 @@ class DayTree:
         return next((place for up in range(LEVELS + 1) if (place := number >> up) in self.seeds), None)
 
 
-NO_DAYS = DayTree({})  # that of a key set without day keys
+NO_DAYS = DayTree({})  # for a key set without day keys
 
 
 def new_day_tree() -> DayTree:
@@ -167,7 +167,7 @@ def _child(seed: bytes, bit: int) -> bytes:
 
 
 def _is_seed(number: object, seed: object) -> bool:
-    """Whether the two can stand in a tree: a place in it, and 32 bytes."""
+    """Return whether the pair is a valid tree node number and a 32-byte seed."""
     return (
         type(number) is int
         and _ROOT <= number < 2 * _FIRST_LEAF

@@ -27,7 +27,7 @@ class KeyFileExistsError(KeyFileError):
 
 
 class KeyFileMissingError(KeyFileError):
-    """No such key file: make it, or correct the directory in the configuration."""
+    """A key file is missing: create it, or correct the directory in the configuration."""
 
 
 class KeyFileExposedError(KeyFileError):
@@ -63,8 +63,8 @@ class TokenMissingError(TokenError):
 
 
 class TokenPinError(TokenError):
-    """The PIN is wrong, locked, or was never set. A token locks itself after a few wrong ones."""
+    """The PIN is wrong, locked or unset. A token locks itself after a few wrong PINs."""
 
 
 class TokenKeyError(TokenError):
-    """The token has no such key, has it twice, or cannot make it."""
+    """The key is missing from the token, exists twice, or cannot be created."""

@@ -58,7 +58,7 @@ def write_new(path: Path, owner: str, content: bytes, wrapping: KeyWrapping) -> 
     """Create a key file. Raises KeyFileExistsError if it exists: keys are never overwritten."""
     part = _write_temp_file(path, owner, content, wrapping)
     try:
-        os.link(part, path)  # unlike a rename, it fails where the name is taken
+        os.link(part, path)  # unlike a rename, this fails if the target exists
     except FileExistsError as error:
         raise KeyFileExistsError(format_exists_error(path)) from error
     finally:
@@ -104,7 +104,7 @@ def replace(path: Path, owner: str, content: bytes, wrapping: KeyWrapping) -> No
     for the limits.
     """
     path.chmod(0o600)  # an operator may have made it read-only
-    with path.open("r+b") as old:  # stays open, so that its bytes can be reached when it has lost its name
+    with path.open("r+b") as old:  # kept open, so that it can be overwritten once unlinked
         part = _write_temp_file(path, owner, content, wrapping)
         try:
             replace_durably(part, path)
@@ -176,7 +176,7 @@ def _write_temp_file(path: Path, owner: str, content: bytes, wrapping: KeyWrappi
 def _overwrite(file: BinaryIO) -> None:
     """Overwrite an unlinked file with zeros, ignoring disk errors."""
     status = os.fstat(file.fileno())
-    if status.st_nlink:  # under another name it may be the key file itself: see write_new
+    if status.st_nlink:  # still linked, so it may be the live key file: see write_new
         return
     with contextlib.suppress(OSError):
         os.pwrite(file.fileno(), bytes(status.st_size), 0)

@@ -72,7 +72,7 @@ def add_institution(directory: Path, institution: str, protection: Protection) -
     check_absent(path)
     wrapping = make_wrapping(protection)
     with lock_key_folder(directory):
-        # Proves the passphrase before it is used.
+        # Verify the passphrase before using it.
         wrapping.opened(SP_OWNER, read_fields(_path(directory, SP_OWNER), SP_OWNER))
         write_new(path, institution, _new_content(institution), wrapping)
     return load_keys(directory, wrapping)
@@ -153,7 +153,7 @@ def _path(directory: Path, owner: str) -> Path:
 
 
 def _opened(directory: Path, files: Mapping[str, dict[str, Any]], wrapping: KeyWrapping) -> dict[str, bytes]:
-    """The contents by owner; WrappingsMixedError where some files open and some are wrapped otherwise."""
+    """Unwrap the key files, by owner. Raises WrappingsMixedError if they are wrapped differently."""
     mixed = f"the keys in {directory} are protected in different ways: a change of protection was interrupted"
     mixed += " or is still running. Run it again, with the same old and the same new protection"
     if len({str(fields.get("cipher")) for fields in files.values()}) > 1:

@@ -31,7 +31,7 @@ class KeyRing:
     @classmethod
     def load(cls, folder: Path, protection: Protection) -> "KeyRing":
         """Load the key ring from a keys folder. Raises KeyFileError."""
-        wrapping = make_wrapping(protection)  # kept: its slow step is done once
+        wrapping = make_wrapping(protection)  # reused, so that its slow step runs once
         return cls(load_keys(folder, wrapping), folder, wrapping, load_next_key(folder, wrapping))
 
     def has_day(self, lei: str, day: datetime.date) -> bool:

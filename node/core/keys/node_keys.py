@@ -64,7 +64,7 @@ class InstitutionKeys:
 
 @dataclass(frozen=True, slots=True)
 class NodeKeys:
-    """All private keys of a node. signing: of its blocks. institutions: by LEI."""
+    """All private keys of a node: the key that signs its blocks, and its institutions' keys by LEI."""
 
     signing: Ed25519PrivateKey = field(repr=False)
     institutions: Mapping[str, InstitutionKeys]

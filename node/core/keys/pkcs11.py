@@ -83,7 +83,7 @@ def make_token_key(place: TokenLocation) -> None:
     Raises TokenKeyError if the label is taken or the token refuses.
     """
     with _session(place, writing=True) as session:
-        import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session
+        import pkcs11  # noqa: PLC0415 - optional; _session has checked for it
 
         if _keys_named(session, place.key):
             why = f"the token {place.token!r} has a key {place.key!r} already"
@@ -107,9 +107,9 @@ def make_token_key(place: TokenLocation) -> None:
 
 
 def _crypt(place: TokenLocation, act: str, nonce: bytes, text: bytes) -> bytes:
-    """AES-GCM in the token. act: "encrypt" or "decrypt"."""
+    """Run AES-GCM in the token. act: "encrypt" or "decrypt"."""
     with _session(place) as session:
-        import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session
+        import pkcs11  # noqa: PLC0415 - optional; _session has checked for it
 
         key = _wrapping_key(session, place)
         how = pkcs11.GCMParams(nonce, _LABEL, _TAG_BITS)
@@ -135,8 +135,8 @@ def _wrapping_key(session: "pkcs11.Session", place: TokenLocation) -> Any:
 
 
 def _keys_named(session: "pkcs11.Session", label: str) -> list[Any]:
-    """The AES keys of this label. Session.get_key would leave a search open that ends after its session."""
-    import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session
+    """List the AES keys with a label. Session.get_key would leave a search open past its session."""
+    import pkcs11  # noqa: PLC0415 - optional; _session has checked for it
 
     kind = {
         pkcs11.Attribute.CLASS: pkcs11.ObjectClass.SECRET_KEY,
@@ -147,7 +147,7 @@ def _keys_named(session: "pkcs11.Session", label: str) -> list[Any]:
 
 @contextlib.contextmanager
 def _session(place: TokenLocation, *, writing: bool = False) -> Iterator["pkcs11.Session"]:
-    """The token, logged in. Only one at a time in this process; others wait."""
+    """Open a logged-in session with the token. Other sessions of this process wait."""
     try:
         import pkcs11  # noqa: PLC0415 - optional: the extra `pkcs11`
     except ImportError as error:
@@ -172,7 +172,7 @@ def _session(place: TokenLocation, *, writing: bool = False) -> Iterator["pkcs11
 
 
 def _token(place: TokenLocation) -> "pkcs11.Token":
-    import pkcs11  # noqa: PLC0415 - optional, and proven to be there by _session
+    import pkcs11  # noqa: PLC0415 - optional; _session has checked for it
 
     if not place.module.is_file():
         raise TokenLibraryError(
@@ -190,5 +190,5 @@ def _token(place: TokenLocation) -> "pkcs11.Token":
 
 
 def _named(error: Exception) -> str:
-    """The kind of error, for most come without a text."""
+    """Format an error with its class name, since most have no message."""
     return f"{type(error).__name__} {error}".strip()

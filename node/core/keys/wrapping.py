@@ -58,7 +58,7 @@ class ClearWrapping(KeyWrapping):
 
     cipher = _NONE
 
-    def closed(self, owner: str, content: bytes) -> dict[str, str]:  # noqa: ARG002 - nothing binds it here
+    def closed(self, owner: str, content: bytes) -> dict[str, str]:  # noqa: ARG002 - owner is not needed here
         """Return key file fields with `content` in base64, unencrypted."""
         return {"cipher": self.cipher, "secret": to_text(content)}
 
@@ -111,7 +111,7 @@ class KeyedWrapping(KeyWrapping):
 
     @abstractmethod
     def _key_of(self, origin: bytes) -> bytes:
-        """The key, 32 bytes, that belongs to `origin`."""
+        """Return the 32-byte wrapping key for `origin`."""
 
 
 class PassphraseWrapping(KeyedWrapping):

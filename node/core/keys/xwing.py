@@ -16,7 +16,7 @@ _MLKEM_SEED_BYTES = 64
 
 @dataclass(frozen=True, slots=True)
 class EncryptionKey:
-    """An X-Wing key pair. public_bytes: 1,216 bytes as in the X-Wing draft, ML-KEM's key, then X25519's."""
+    """An X-Wing key pair. public_bytes: the ML-KEM, then the X25519 key (1,216 bytes, per the draft)."""
 
     private: MLKEM768X25519PrivateKey = field(repr=False)
     public: MLKEM768X25519PublicKey = field(repr=False)

@@ -41,7 +41,7 @@ _ENTRY_HEAD_BYTES = 5  # CBOR head of a byte string below 4 GiB
 _ALGORITHM, _KEY_ID = 1, 4  # labels of COSE header parameters, RFC 9052, section 3.1
 _EDDSA = -8  # RFC 9053, section 2.2
 
-_MARK = b"yakujo left out 1 "  # no CBOR array begins like this, so that earlier releases find no block either
+_MARK = b"yakujo left out 1 "  # not a CBOR array, so earlier releases do not take it for a block either
 _FORM = re.compile(re.escape(_MARK) + rb"(.{32})([a-z]{1,16})", re.DOTALL)
 
 
@@ -65,10 +65,10 @@ class BlockFault(StrEnum):
     """The reason why a ledger block was rejected."""
 
     MALFORMED = "malformed"  # not the CBOR or COSE structure of a block
-    VERSION = "version"  # of a layout that this node does not know
+    VERSION = "version"  # a layout version unknown to this node
     LIMIT = "limit"  # too many bytes or entries, or a number out of range
     NETWORK = "network"  # made for another network
-    MEMBER = "member"  # of an SP that is not a member
+    MEMBER = "member"  # from an SP that is not a member
     KEY = "key"  # names a key that is not the member's
     SIGNATURE = "signature"  # not signed by that key, or altered since
     DIGEST = "digest"  # the entries are not those that were signed
@@ -132,7 +132,7 @@ def head_digest(raw: bytes) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class _Parsed:
-    """The parts of a block. count, digest: of the entries, as signed. body_bytes: what the digest is of."""
+    """A parsed block. count, digest: of the entries, as signed. body_bytes: the length hashed."""
 
     block: Block
     count: int
@@ -178,7 +178,7 @@ def _sign1(payload: bytes, key: Ed25519PrivateKey) -> bytes:
 
 
 def _signed_bytes(protected: bytes, payload: bytes) -> bytes:
-    """What is signed: Sig_structure of RFC 9052, section 4.4, without external data."""
+    """Build the Sig_structure of RFC 9052, section 4.4, without external data."""
     return cbor.encode(["Signature1", protected, b"", payload])
 
 
@@ -189,7 +189,7 @@ def _at_least_one(parts: list[bytes]) -> list[bytes]:
 
 
 def _sign1_parts(signed: bytes) -> tuple[bytes, bytes, bytes]:
-    """The protected header, payload and signature of a COSE_Sign1 structure without unprotected header."""
+    """Split a COSE_Sign1 into protected header, payload and signature; reject unprotected headers."""
     protected, unprotected, payload, signature = cbor.as_record(
         cbor.decode(signed), bytes, dict, bytes, bytes
     )
@@ -199,14 +199,14 @@ def _sign1_parts(signed: bytes) -> tuple[bytes, bytes, bytes]:
 
 
 def _header(payload: bytes, entries: list[bytes]) -> tuple[Block, int, bytes]:
-    """The block, and the count and digest of the entries that its author signed."""
+    """Parse the signed payload into the block, its entry count and its entries' digest."""
     kinds = (int, bytes, str, int, int, int, bytes)
     version, network, sp, seq, time, count, digest = cbor.as_record(cbor.decode(payload), *kinds)
     return Block(version, network, sp, seq, time, tuple(entries)), count, digest
 
 
 def _signer(protected: bytes) -> bytes:
-    """The key id in the protected header."""
+    """Return the key id in the protected header."""
     match cbor.decode(protected):
         case {1: -8, 4: bytes(kid), **rest} if not rest:
             return kid
@@ -214,7 +214,7 @@ def _signer(protected: bytes) -> bytes:
 
 
 def _framed_bytes(item: bytes) -> int:
-    """The length of `item` as a byte string."""
+    """Return the length of `item` encoded as a CBOR byte string."""
     return len(cbor.encode_head(cbor.BYTES, len(item))) + len(item)
 
 

@@ -10,7 +10,7 @@ from node.core.base import cbor
 from node.core.ledger.block import BLOCK_VERSION, BlockFault, BlockInvalidError, key_id
 
 _EDDSA = -8  # RFC 9053, section 2.2
-_FIELDS = (int, bytes, str, int, int, int, bytes)  # the version, and what Header has
+_FIELDS = (int, bytes, str, int, int, int, bytes)  # the version, then the header's fields
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 from node.core.ledger.tree import HASH_BYTES
 
 NOTE_BYTES_MAX = 64 * 1024
-SIGNATURES_MAX = 64  # signed-note asks for 16 at least
+SIGNATURES_MAX = 64  # C2SP signed-note requires at least 16
 NAME_CHARACTERS_MAX = 255
 TIME_MAX = 2**63 - 1
 
@@ -32,7 +32,7 @@ _KEY_ID_BYTES = 4
 _TIME_BYTES = 8
 _ED25519_BYTES = 64
 _COSIGNATURE_BYTES = _TIME_BYTES + _ED25519_BYTES
-_LINE = "\u2014 "  # an em dash and a space begin a line of a signature
+_LINE = "\u2014 "  # an em dash and a space begin each signature line
 
 SIZE_MAX = 2**63 - 1
 _UNSAFE = re.compile(r"[^A-Za-z0-9._~-]+")  # all but the unreserved characters of RFC 3986, section 2.3

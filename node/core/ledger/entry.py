@@ -20,7 +20,7 @@ BOX_BYTES_MAX = 4096
 SUITE_MAX = 255
 KIND_MAX = 65_535
 DOCUMENT_BOX_BYTES_MAX = 256 * 1024 + 16  # the largest size class of a document, and its tag
-TEXT_BYTES_MAX = 16 * 1024  # of an act or a checkpoint
+TEXT_BYTES_MAX = 16 * 1024  # for a governance act or a checkpoint
 DAYS_MAX = 31
 DELEGATION_ID_BYTES = 16
 ORIGIN_BOXES_MAX = 1_000  # as many as a block has entries
@@ -334,7 +334,7 @@ def _day(text: str) -> datetime.date:
         day = datetime.date.fromisoformat(text)
     except ValueError as error:
         raise EntryInvalidError("entry refused: a day is written as 2026-11-20") from error
-    _require(day.isoformat() == text, "a day is written as 2026-11-20")  # ISO 8601 knows other forms
+    _require(day.isoformat() == text, "a day is written as 2026-11-20")  # ISO 8601 allows other forms
     return day
 
 

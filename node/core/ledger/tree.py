@@ -17,7 +17,7 @@ from node.core.base import cbor
 HASH_BYTES = 32
 EMPTY_ROOT = hashlib.sha256(b"").digest()
 
-_LEAF, _NODE = b"\x00", b"\x01"  # so that no entry can pass for the inside of a tree
+_LEAF, _NODE = b"\x00", b"\x01"  # hash prefixes, so that no leaf can pass for an inner node
 TILE_HEIGHT = 8
 TILE_HASHES = 1 << TILE_HEIGHT
 TILE_BYTES = TILE_HASHES * HASH_BYTES
@@ -91,9 +91,9 @@ def is_consistent(old: int, new: int, old_root: bytes, new_root: bytes, path: Se
         _check_path(path, 0)
         return old_root == (EMPTY_ROOT if old == 0 else new_root) and (new > 0 or new_root == EMPTY_ROOT)
     height = (old & -old).bit_length() - 1  # of the largest perfect subtree that ends where the old tree ends
-    last = (old - 1) >> height  # its number among those of its height
+    last = (old - 1) >> height  # that subtree's index at its height
     inner, border = _siblings(last, (new - 1) >> height)
-    if last == 0:  # it is the old tree itself, whose root the path leaves out
+    if last == 0:  # the subtree is the old tree, whose root the proof omits
         path = (old_root, *path)
     _check_path(path, 1 + inner + border)
     before = after = path[0]
@@ -106,9 +106,9 @@ def is_consistent(old: int, new: int, old_root: bytes, new_root: bytes, path: Se
 
 
 def _siblings(place: int, last: int) -> tuple[int, int]:
-    """How many siblings a node has below and above the point where its way meets that of the last node.
+    """Count a node's siblings below and above the point where its path joins the last node's.
 
-    Below, there is one at each height, on either side; above, only on the left, where there is a tree.
+    Below, there is one at each height, on either side; above, only subtrees on the left.
     """
     inner = (place ^ last).bit_length()
     return inner, (place >> inner).bit_count()
@@ -181,7 +181,7 @@ def consistency_path(connection: sqlite3.Connection, old: int, new: int) -> tupl
         else:
             path.append(reader.span(start, middle))
             start = middle
-    if start > 0:  # else it is the old tree itself, whose root the reader of the proof has
+    if start > 0:  # otherwise this is the old tree, whose root the verifier has
         path.append(reader.span(start, end))
     return tuple(reversed(path))
 
@@ -198,14 +198,14 @@ def subtree_hash(connection: sqlite3.Connection, height: int, number: int, size:
 
 
 class _Reader:
-    """Tiles of one store, each read once."""
+    """Computes subtree hashes from a store's tiles, reading each tile once."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
         self._tiles: dict[tuple[int, int], bytes] = {}
 
     def span(self, start: int, end: int) -> bytes:
-        """The root over the entries from `start` to before `end`, where the tree has or had a node."""
+        """Return the root hash of entries [start, end), which must be a present or past tree node."""
         nodes = []
         while start < end:
             height = (end - start).bit_length() - 1
@@ -217,7 +217,7 @@ class _Reader:
         return node
 
     def _perfect(self, height: int, number: int) -> bytes:
-        """The root of a perfect subtree: of a part of a tile, a power of two wide."""
+        """Return the root hash of a perfect subtree, from a power-of-two slice of one tile."""
         level, within = divmod(height, TILE_HEIGHT)
         tile, first = divmod(number << within, TILE_HASHES)
         at, end = first * HASH_BYTES, (first + (1 << within)) * HASH_BYTES
@@ -233,7 +233,7 @@ class _Reader:
 
 
 def _extend(connection: sqlite3.Connection, level: int, before: int, hashes: Sequence[bytes]) -> list[bytes]:
-    """Put hashes behind the `before` ones of a level; the roots of the tiles that are full by it."""
+    """Append hashes to a level that holds `before` of them; return the roots of the tiles filled."""
     first, width = divmod(before, TILE_HASHES)
     begun = _stored(connection, level, first) if width else b""
     if len(begun) != width * HASH_BYTES:
@@ -252,5 +252,5 @@ def _stored(connection: sqlite3.Connection, level: int, number: int) -> bytes:
 
 
 def _left(count: int) -> int:
-    """How many of `count` entries stand in the left subtree: the largest power of two below it."""
+    """Return the size of the left subtree: the largest power of two below `count`."""
     return 1 << (count - 1).bit_length() - 1

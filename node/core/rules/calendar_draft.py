@@ -15,7 +15,7 @@ from canonical.calendar import Calendar
 
 YEARS_MAX = 20
 _FIRST_YEAR = 2007  # earlier years had other holidays, and are not needed
-_LAST_YEAR = 2099  # formulas of the equinoxes hold until then
+_LAST_YEAR = 2099  # the equinox formulas are valid until then
 _SATURDAY = 5
 _NEW_YEAR = {(1, 1): "年始休業日", (1, 2): "年始休業日", (1, 3): "年始休業日", (12, 31): "年末休業日"}
 
@@ -37,7 +37,7 @@ class CalendarDraft:
 
 @dataclass(frozen=True, slots=True)
 class _Draft:
-    """How a calendar is drafted. holidays: from the library's module, of these years."""
+    """The source of a calendar draft. holidays: lists closed days, given the library and the years."""
 
     library: str
     holidays: Callable[[Any, range], ClosedDays]
@@ -45,7 +45,7 @@ class _Draft:
 
 
 def _japanese(library: Any, years: range) -> ClosedDays:
-    """Public holidays, and the turn of the year."""
+    """List Japan's public holidays and New Year closing days."""
     new_year = {date(year, *day): why for year in years for day, why in _NEW_YEAR.items()}
     return new_year | dict(library.between(date(years[0], 1, 1), date(years[-1], 12, 31)))
 

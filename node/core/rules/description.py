@@ -265,7 +265,7 @@ def describe_document(document: RulesDocument) -> RulesDescription:
 
 
 def _is_stated(rules: Rules, place: str) -> bool:
-    """Whether the document has the place, or one above or below it."""
+    """Return whether the rules explicitly set a dotted path, or a parent or child of it."""
     here: Any = rules
     for step in place.split("."):
         name, _, number = step.partition("[")
@@ -317,7 +317,7 @@ def _words(document: RulesDocument) -> dict[str, str]:
 
 
 def _leaves(value: Any, steps: tuple[int | str, ...] = ()) -> Iterator[tuple[str, str]]:
-    """Every value of a document by its place."""
+    """Yield the path and text of every value in a document."""
     if isinstance(value, Model):
         for name in type(value).model_fields:
             yield from _leaves(getattr(value, name), (*steps, name))

@@ -36,7 +36,7 @@ EXECUTIONS_MAX = 10_000
 
 
 def _account(value: Any) -> Any:
-    """An account by its code alone: "F1"."""
+    """Expand a bare account code, such as "F1", into an account."""
     return {"code": value} if isinstance(value, str) else value
 
 
@@ -182,5 +182,5 @@ def _of_message(path: Path) -> _TrialInput:
 
 
 def _block(message: Confirmation | InvestorCalculation) -> BlockFigures:
-    """The block of a message that names none: all of its funds, at the price of the first."""
+    """Derive a message's missing block: its funds' total quantity, at the first fund's price."""
     return BlockFigures(quantity=total(fund.quantity for fund in message.funds), price=message.funds[0].price)

@@ -17,9 +17,9 @@ from node.core.base.box_cipher import BoxCipher, BoxError
 from node.core.store.connections import connect_immutable, record_udf_error
 from node.core.store.file import StoreError, connect_for_reading
 
-FOLDER = "sealed_days_folder"  # the setting that names where the files lie
+FOLDER = "sealed_days_folder"  # the setting that names the archive folder
 BLOCKS = "archive"
-KINDS = ("raw", "delivery", BLOCKS)  # each a table of the store, and one of a sealed file
+KINDS = ("raw", "delivery", BLOCKS)  # tables in both the store and an archived day's file
 NUMBERS = {"raw": "id", "delivery": "number", BLOCKS: "sequence"}
 CONTENTS = {"raw": "bytes", "delivery": "bytes", BLOCKS: "block"}
 _READ_BYTES = 2**20
@@ -76,7 +76,7 @@ class ArchivedDayReader:
         self._open: tuple[ArchivedDay, sqlite3.Connection] | None = None
 
     def close(self) -> None:
-        """Close the file."""
+        """Close the open archive file, if any."""
         if self._open is not None:
             self._open[1].close()
             self._open = None
@@ -85,7 +85,7 @@ class ArchivedDayReader:
         """Return the archived bytes of a row of table `kind`. key: a message's. Raises ArchivedDayError."""
         day = self._day_of(kind, number)
         if day is None:
-            return b""  # a block that was empty when it came
+            return b""  # the block arrived empty
         return self.read_from_day(day, kind, number, key or day.key) or b""
 
     def read_from_day(self, day: ArchivedDay, kind: str, number: int, key: bytes) -> bytes | None:

@@ -118,7 +118,7 @@ def open_raw(store: Path, part: Path | None = None) -> Iterator[FileIO]:
 
 
 def _close_read(store: _Inode) -> None:
-    """Close what was read, where no connection is open. Called with the lock."""
+    """Close a store's raw descriptors if it has no open connection. The caller holds the lock."""
     if _connections[store] == 0:
         del _connections[store]
         for descriptor in _read.pop(store, ()):

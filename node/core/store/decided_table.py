@@ -100,7 +100,7 @@ def awaiting_counterparty(connection: sqlite3.Connection, sp: str) -> list[tuple
     return fetch_all(
         connection,
         "SELECT position, key_id FROM decided CROSS JOIN attested USING (position)"  # the few open ones first
-        " WHERE finality IN ('open', 'provisional') AND finality = 'open'"  # as the index has it
+        " WHERE finality IN ('open', 'provisional') AND finality = 'open'"  # to match the index
         " AND attested.sp = ? AND attested.digest = decided.digest",
         sp,
     )

@@ -23,7 +23,7 @@ HELD_BACK = "delivered IS queued - 1"
 REPEATED_UPTO = "told again"
 """The setting that names the last delivery that a client may have had from a lost node."""
 
-_AGAIN = "~"  # in no other id
+_AGAIN = "~"  # occurs in no other delivery id
 _WAITING = """delivered IS NULL AND (kind <> 'result'
     OR NOT EXISTS (SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL))"""
 """SQL condition: the delivery can go out. Results wait while another node has signed another ledger."""
@@ -85,7 +85,7 @@ def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], ke
     held = """SELECT number FROM delivery WHERE client IN (SELECT value FROM json_each(?))
         AND delivered = queued - 1 AND sealed_key IS NULL
         AND source IN (SELECT source FROM said WHERE key_id = ?) ORDER BY number"""
-    # Each gets a new number: a client that reads on from its last answer must find it behind that.
+    # Renumber each, so that a client that resumes after its last answer still finds it.
     release = """UPDATE delivery SET delivered = NULL, number = (SELECT MAX(number) + 1 FROM delivery)
         WHERE number = ?"""
     connection.executemany(release, fetch_all(connection, held, json.dumps(clients), key_id))
@@ -93,7 +93,7 @@ def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], ke
 
 def release_restored(connection: sqlite3.Connection, after: int) -> None:
     """Queue the deliveries after a number that a restore made from the ledger and marked as done."""
-    # The node's own rejections went out at once.
+    # Skip the node's own rejections, which were delivered immediately.
     query = """UPDATE delivery SET delivered = NULL
         WHERE number > ? AND delivered = queued AND (kind = 'copy' OR outcome <> '')"""
     connection.execute(query, (after,))
@@ -294,7 +294,7 @@ def has_rejection(connection: sqlite3.Connection, source: str, client: str) -> b
 
 def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, raw: int) -> bool:
     """Return whether the node itself rejected or only recorded a message of arrival `raw`."""
-    # The id of such an answer names the arrival.
+    # Such an answer's id contains the arrival's id.
     query = """SELECT 1 FROM delivery WHERE source = ? AND client = ?
         AND (kind = 'refusal' OR id GLOB '*-noted-*') AND id GLOB '*-' || ? || '-[0-9]*' LIMIT 1"""
     return bool(fetch_all(connection, query, source, client, raw))
@@ -324,7 +324,7 @@ def count_rejected_among_ordered(connection: sqlite3.Connection) -> int:
 
 def count_from(connection: sqlite3.Connection, number: int) -> list[tuple[str, int]]:
     """Return how many deliveries each client has from a number on, except those held back."""
-    # With a +, the rows from that number on are read in order, and not those of a client.
+    # The unary + makes SQLite scan by number instead of using the index by client.
     query = f"SELECT client, COUNT(*) FROM delivery WHERE number >= ? AND NOT {HELD_BACK} GROUP BY +client"  # noqa: S608 - a constant
     return fetch_all(connection, query, number)
 

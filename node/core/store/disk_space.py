@@ -29,7 +29,7 @@ class FreeSpace:
 
     async def wait(self) -> None:
         """Wait until at least ROOM_BYTES_MIN are free."""
-        while (free := shutil.disk_usage(self._folder).free) < ROOM_BYTES_MIN:  # noqa: ASYNC110 - a disk tells nobody when it has room
+        while (free := shutil.disk_usage(self._folder).free) < ROOM_BYTES_MIN:  # noqa: ASYNC110 - free space must be polled
             await asyncio.sleep(LOOK_SECONDS)
         log.info("there is room again, the node goes on", free_bytes=free)
 

@@ -35,9 +35,9 @@ STORE_FILE = "yakujo.db"  # in the data folder
 CACHE_KIB = 65_536
 LOG_PAGES = 4_000  # between WAL checkpoints, so that frequently changed pages are copied once
 
-_PRIMARY = 0xFF  # the part of SQLite's error codes that says the kind
+_PRIMARY = 0xFF  # masks SQLite's primary result code
 _DAMAGE = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
-_NO_ROOM = (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR_SHMSIZE)  # the second: no room for the log's index
+_NO_ROOM = (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR_SHMSIZE)  # SHMSIZE: no space for the WAL index
 
 log = structlog.get_logger(__name__)
 
@@ -87,7 +87,7 @@ class StoreOutdatedError(StoreVersionError):
 
 
 class StoreDowngradedError(StoreOutdatedError):
-    """The store has only what `yakujo downgrade` hands over; any release fetches the rest of the ledger."""
+    """The store is the stub left by `yakujo downgrade`; any release can restore it from the ledger."""
 
     mend = (
         "`yakujo downgrade` has written it for an earlier release. To go on with that one, run its `yakujo"
@@ -196,7 +196,7 @@ def _raise_if_damaged(path: Path, damage: Iterator[str]) -> None:
 
 
 def _version_of(connection: sqlite3.Connection, path: Path) -> int:
-    """The version of a store's tables; 0 where it has none yet. Raises StoreVersionError."""
+    """Return a store's schema version, or 0 if it has no tables. Raises StoreVersionError."""
     (version,) = connection.execute("PRAGMA user_version").fetchone()
     if version == FIRST_VERSION and _is_handed_over(connection):
         raise StoreDowngradedError(path, version)
@@ -214,7 +214,7 @@ def _is_handed_over(connection: sqlite3.Connection) -> bool:
 
 
 def _check_room(path: Path, needed: int) -> None:
-    """Raise StoreFullError where the disk has not so many bytes free."""
+    """Raise StoreFullError if the disk has fewer than `needed` bytes free."""
     free = shutil.disk_usage(path.parent).free
     if free < needed:
         raise StoreFullError(
@@ -225,7 +225,7 @@ def _check_room(path: Path, needed: int) -> None:
 
 
 def _prepare(connection: sqlite3.Connection, *, is_new: bool) -> None:
-    """Make the tables of a new store, all or none of them."""
+    """Set the connection's pragmas and, for a new store, create the tables atomically."""
     if is_new:
         connection.execute(f"PRAGMA page_size = {PAGE_BYTES}")
     connection.execute("PRAGMA journal_mode = WAL")
@@ -254,6 +254,6 @@ def as_store_error(path: Path, verb: str, error: Exception) -> StoreError:
 
 
 def _is(error: Exception, codes: tuple[int, ...]) -> bool:
-    """Whether an error of SQLite is one of these."""
-    code = getattr(error, "sqlite_errorcode", 0)  # errors that are not SQLite's own have none
+    """Return whether an error has one of these primary or extended SQLite codes."""
+    code = getattr(error, "sqlite_errorcode", 0)  # only SQLite's own errors have a code
     return code in codes or code & _PRIMARY in codes

@@ -46,7 +46,7 @@ def set_content(connection: sqlite3.Connection, reference: str, content: str) ->
 def touch_instructions(connection: sqlite3.Connection, names: Iterable[str]) -> None:
     """Give instructions new rowids, which the index follows. names: references, or ids of deliveries."""
     for name in names:
-        if name.startswith("Y"):  # as no other delivery's does
+        if name.startswith("Y"):  # only instructions' ids begin with Y
             connection.execute(_TOUCH, (name[:REFERENCE_CHARACTERS],))
 
 

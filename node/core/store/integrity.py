@@ -121,10 +121,10 @@ def find_digest_mismatches(
 
 
 def _is_sealed(connection: sqlite3.Connection, rows: DigestedTable, number: int, content: object) -> bool:
-    """Whether an empty row lies in the file of a sealed day, which has a digest of its own."""
+    """Return whether an empty row has moved to an archived day's file, which has its own digest."""
     if content != b"":
         return False
-    try:  # a store of an earlier release has no such days
+    try:  # a store of an earlier release has no archived days
         if rows is BLOCKS:
             query, value = "SELECT 1 FROM sealed_day WHERE blocks >= ?", number
         else:
@@ -135,7 +135,7 @@ def _is_sealed(connection: sqlite3.Connection, rows: DigestedTable, number: int,
 
 
 def _is_digest(content: object, digest: object, *, is_text: bool) -> bool:
-    """Whether `digest` is that of `content`; a damaged row may hold anything."""
+    """Return whether `digest` matches `content`; a damaged row may hold any type."""
     if not isinstance(content, bytes):
         return False
     return digest == (hashlib.sha256(content).hexdigest().encode() if is_text else block_digest(content))

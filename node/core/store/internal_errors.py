@@ -64,7 +64,7 @@ def raise_error_alarm(
 
 
 def report_error(data_folder: Path, subject: str, consequence: str, error: Exception) -> None:
-    """Have the node raise the alarm for an exception, from code that cannot write to the store."""
+    """Leave a report file for the node to raise an alarm; for code that cannot write to the store."""
     report = _build_report(subject, consequence, error)
     path = data_folder / _FOLDER / f"{hashlib.sha256(report.key.encode()).hexdigest()[:16]}.json"
     try:
@@ -128,7 +128,7 @@ def describe_error(error: Exception) -> str:
 
 
 def _first_bug(error: Exception) -> Exception:
-    """Return the first bug in an exception or a group. Re-raise it if the outside has caused any part."""
+    """Return the first bug in an exception or group. Re-raise store, Yakujo and OS errors."""
     if isinstance(error, ExceptionGroup):
         bugs = [_first_bug(one) for one in error.exceptions]
         return bugs[0]

@@ -19,11 +19,11 @@ from adapters.mapping.short_references import lookup_digest
 from node.core.base.systemd import notify
 from node.core.store.seal import wal_path
 
-FIRST_VERSION = 7  # that of the first release
+FIRST_VERSION = 7  # the first release's schema version
 ROOM_BYTES = 16 * 2**20  # the allowance for small changes
 ROOM_TIMES = 3  # data goes to the log and then the file, on partly filled pages
 TELL_SECONDS = 10.0
-ROWS_AT_ONCE = 5_000  # that one statement changes
+ROWS_AT_ONCE = 5_000  # rows changed by one statement
 _REFERENCE_BYTES = 300
 _SILENT_SECONDS_MAX = 60  # the timeout extension requested from systemd
 
@@ -44,7 +44,7 @@ class Migration:
 
 
 def _bytes_of_digests(connection: sqlite3.Connection) -> int:
-    """A row and an index entry for each reference that gets one."""
+    """Estimate the space for a row and an index entry for each reference without a digest."""
     (rows,) = connection.execute("SELECT COUNT(*) FROM reference WHERE short IS NULL").fetchone()
     return int(rows) * _REFERENCE_BYTES
 
@@ -74,7 +74,7 @@ def _name_parts(connection: sqlite3.Connection) -> None:
 
 
 def _bytes_of_allocations(connection: sqlite3.Connection) -> int:
-    """A row for each submission, as if each had one fund with a name of its own."""
+    """Estimate the space for one allocation row for each submission."""
     (rows,) = connection.execute("SELECT COUNT(*) FROM said WHERE fault IS NULL").fetchone()
     return int(rows) * _REFERENCE_BYTES
 
@@ -261,7 +261,7 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
     )
 
 
-# In order: the first begins with FIRST_VERSION.
+# In order, starting from FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
     Migration(_name_parts),
@@ -274,7 +274,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_index_attestations),
     Migration(_add_set_aside),
 )
-SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of what this release writes
+SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 
 
 def estimate_migration_bytes(connection: sqlite3.Connection, version: int) -> int:
@@ -289,7 +289,7 @@ def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
     began = time.monotonic()
     log.info("the store is changed for this release", version=version, to=SCHEMA_VERSION)
     with _report_progress(path, began):
-        connection.execute("PRAGMA foreign_keys = OFF")  # else a table could not be written anew
+        connection.execute("PRAGMA foreign_keys = OFF")  # needed to rebuild a table
         connection.execute("BEGIN IMMEDIATE")
         try:
             connection.set_authorizer(_keep_transaction)

@@ -125,7 +125,7 @@ def change_request_before(connection: sqlite3.Connection, trade: str, source: st
 
 def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[FundState]:
     """Return the last state of each fund in the trade's earlier results, by account."""
-    # Beside a single MAX, SQLite gives the value of that row.
+    # With a single MAX, SQLite takes the other columns from the row that has the maximum.
     query = """SELECT fund.value, MAX(position) FROM outcome, json_each(outcome.outcome, '$.funds') AS fund
         WHERE trade = ? AND outcome.kind = 'result' AND position < ?
         GROUP BY json_extract(fund.value, '$.account') ORDER BY json_extract(fund.value, '$.account')"""

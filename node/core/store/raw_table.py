@@ -14,7 +14,7 @@ from node.core.store.store import OneStatement, fetch_all
 
 BATCH_MAX = 64
 BATCH_BYTES_MAX = 250_000
-LOOKED_THROUGH_MAX = 1_000  # of the last arrivals, for the name under which a file was sent again
+LOOKED_THROUGH_MAX = 1_000  # recent arrivals searched for the name of a resent file
 # An arrival whose bytes are lost is stored empty, so that its messages stay grouped.
 NOTHING = hashlib.sha256(b"").hexdigest()
 _ANY_ARRIVAL = 2**63 - 1
@@ -32,7 +32,7 @@ class StoredArrival:
 
 def receive_job(client: str, origin: str, received: int, digest: str, content: bytes) -> OneStatement:
     """Return the job that stores an arrival to be read. The same origin is not stored twice."""
-    # Where the bytes were lost they are filled in: what of them is on the ledger is not submitted again.
+    # Fill in lost bytes; their messages that are already on the ledger are not submitted again.
     query = """INSERT INTO raw (client, origin, received, digest, bytes, state)
         VALUES (?, ?, ?, ?, ?, 'stored') ON CONFLICT (client, origin) DO UPDATE
         SET digest = excluded.digest, bytes = excluded.bytes, state = 'stored'

@@ -65,4 +65,4 @@ class ReaderPool:
         with suppress(OSError):
             found = self._store.stat()
             return found.st_dev, found.st_ino
-        return 0, 0  # whoever opens it says why
+        return 0, 0  # opening the store reports the error

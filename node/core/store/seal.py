@@ -15,8 +15,8 @@ from adapters.durable_files import sync_folder
 from node.core.base.private_file import write_private
 from node.core.store.connections import open_raw
 
-# Reading takes about 1 s per GB on a plain cloud disk, the digest less. Up to 8 GiB a node so starts within
-# its 10 s and stops within the 90 s that systemd grants; in a larger store the seal omits the middle, the
+# Reading takes about 1 s per GB on a plain cloud disk, the digest less. Up to 8 GiB, a node still starts
+# within 10 s and stops within the 90 s that systemd grants; in a larger store the seal omits the middle, the
 # oldest data, which the nightly scrub reads.
 SEALED_BYTES_MAX = 8 * 2**30
 _HEAD_BYTES = 2**20  # the first pages hold the schema and the roots of all tables
@@ -49,7 +49,7 @@ def seal_path(store: Path) -> Path:
 def write_seal(store: Path, schema_version: int, progress: ProgressCallback = no_progress) -> None:
     """Write and sync the checksum file of a store that nobody is writing to. Raises OSError."""
     log = wal_path(store)
-    if log.exists():  # somebody still reads: the log is empty, and must not come back after a power cut
+    if log.exists():  # a reader is still open: sync the empty WAL, or a power cut could revive it
         with open_raw(store, log) as file:
             os.fsync(file.fileno())
     sync_folder(store.parent)
@@ -99,7 +99,7 @@ def wal_path(store: Path) -> Path:
 
 
 def _digest(path: Path, size: int, unread: tuple[int, int], progress: ProgressCallback) -> str:
-    """SHA-256 of a file, read as hashlib.file_digest does, which does not tell how far it is."""
+    """Return a file's SHA-256, skipping the `unread` range and reporting progress."""
     digest, done, total = hashlib.sha256(), 0, size - (unread[1] - unread[0])
     buffer = memoryview(bytearray(_READ_BYTES))
     with open_raw(path) as file:

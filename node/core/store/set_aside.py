@@ -36,11 +36,11 @@ class WorkKind(StrEnum):
 
     MESSAGE = "message"  # a client's message that could not be processed
     MATCHING = "matching"  # a submission, and all later ones of its relationship
-    ENTRY = "entry"  # another ledger entry: a note, a person's action, a custodian's answer
+    ENTRY = "entry"  # another ledger entry: a trade note, a user action, a custodian's answer
     REPLY = "reply"  # an answer that needs no ledger, such as a rejection
-    ANSWER = "answer"  # what one side is told of one outcome
+    ANSWER = "answer"  # the report of one outcome to one side
     COPY = "copy"  # copies of one submission for one side
-    THIRD_PARTY = "third party"  # what a side's third parties are told of one result
+    THIRD_PARTY = "third party"  # drop copies of one result for a side's third parties
     INSTRUCTION = "instruction"  # one side's settlement instructions for one trade or fund
 
 
@@ -54,11 +54,11 @@ _CONSEQUENCES: Final = {
 
 
 class WorkItem(NamedTuple):
-    """A unit of work, with what is needed to show it and to do it again.
+    """A unit of work, with the data needed to display and retry it.
 
     key: unique within its kind. subject: for operators, as "matching ledger entry 34". institution: the LEI
-    of the firm that waits for it. source, position: of the message and entry whose destroyed day it goes
-    with. detail: for the code that retries it; it may hold a message's contents.
+    of the waiting firm. source, position: the message and entry; the item is removed when their day is
+    destroyed. detail: for the retry; may hold a message's contents.
     """
 
     kind: WorkKind
@@ -104,12 +104,12 @@ def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) 
 
 @contextmanager
 def savepoint(connection: sqlite3.Connection) -> Iterator[None]:
-    """Roll back what the block has written if it raises. For the writer alone."""
+    """Roll back the block's writes if it raises. Only for the store's writer."""
     connection.execute("SAVEPOINT work")
     try:
         yield
     except Exception:
-        if connection.in_transaction:  # else SQLite has given up all of it
+        if connection.in_transaction:  # otherwise SQLite has already rolled back everything
             connection.execute("ROLLBACK TO work")
             connection.execute("RELEASE work")
         raise
@@ -117,12 +117,12 @@ def savepoint(connection: sqlite3.Connection) -> Iterator[None]:
 
 
 def list_failed(connection: sqlite3.Connection) -> list[FailedWork]:
-    """List all that waits to be retried, the oldest first."""
+    """List all items that await a retry, oldest first."""
     return [_parse(row) for row in fetch_all(connection, f"{_SELECT} WHERE state = 'waiting' ORDER BY rowid")]
 
 
 def list_failed_for(connection: sqlite3.Connection, institution: str) -> list[FailedWork]:
-    """List what an institution waits for, the oldest first."""
+    """List an institution's items that await a retry, oldest first."""
     query = f"{_SELECT} WHERE state = 'waiting' AND instr(institution, ?) ORDER BY rowid"
     return [_parse(row) for row in fetch_all(connection, query, institution)]
 
@@ -134,7 +134,7 @@ def list_dismissed(connection: sqlite3.Connection, kind: WorkKind) -> list[WorkI
 
 
 def list_queued(connection: sqlite3.Connection) -> list[WorkItem]:
-    """List the messages that are being read again."""
+    """List the messages queued for reprocessing."""
     return [_parse(row).item for row in fetch_all(connection, f"{_SELECT} WHERE state = 'queued'")]
 
 
@@ -145,7 +145,7 @@ def find_state(connection: sqlite3.Connection, item: WorkItem) -> tuple[str, str
 
 
 def mark_queued(connection: sqlite3.Connection, item: WorkItem) -> None:
-    """Note that a message is to be read again."""
+    """Mark a message as queued for reprocessing."""
     _set_state(connection, item, "queued")
 
 
@@ -163,13 +163,13 @@ def remove(connection: sqlite3.Connection, item: WorkItem) -> bool:
 
 def remove_destroyed(connection: sqlite3.Connection, gone: str) -> None:
     """Remove the items of a destroyed day. gone: a table of its positions and sources."""
-    which = f"source IN (SELECT source FROM {gone}) OR position IN (SELECT position FROM {gone})"  # noqa: S608 - our own words
+    which = f"source IN (SELECT source FROM {gone}) OR position IN (SELECT position FROM {gone})"  # noqa: S608 - not user input
     for (name,) in fetch_all(connection, f"DELETE FROM set_aside WHERE {which} RETURNING id"):  # noqa: S608 - as above
         clear_alarm(connection, f"{ALARM_PREFIX}{name}")
 
 
 def clear_other_alarms(connection: sqlite3.Connection) -> None:
-    """End the alarms of internal errors that belong to no item. A bug that is still there raises its anew."""
+    """Clear the internal-error alarms that belong to no item. A recurring bug raises its alarm again."""
     kept = {f"{ALARM_PREFIX}{item}" for (item,) in fetch_all(connection, "SELECT id FROM set_aside")}
     for alarm in active_alarms(connection, ALARM_PREFIX):
         if alarm.key not in kept:

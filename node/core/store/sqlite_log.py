@@ -82,7 +82,7 @@ def read_log(file: BinaryIO, page_size: int) -> WriteAheadLog | None:
     heads, known = _heads(file, step, (salts[0], salts[1]) if has_whole_head else None)
 
     def is_whole(number: int) -> bool:
-        """By the sums of the frame before, so that what follows a broken one can be judged by itself."""
+        """Verify a frame from the previous frame's stored checksum, so that damage does not cascade."""
         frame = _read(file, _HEAD.size + number * step, step)
         _, _, _, _, *before = heads[number - 1] if number else (0, 0, 0, 0, one, other)
         sums = _checksum(frame[:8], (before[0], before[1]), order)
@@ -125,7 +125,7 @@ def _read(file: BinaryIO, at: int, size: int) -> bytes:
 
 
 def _checksum(data: bytes, sums: Sums, order: str) -> Sums:
-    """SQLite's checksum of `data`, going on from `sums`; some 20 ms per MB."""
+    """Continue SQLite's WAL checksum from `sums` over `data`; about 20 ms per MB."""
     first, second = sums
     words = iter(struct.unpack(f"{order}{len(data) // 4}I", data))
     for one, other in zip(words, words, strict=True):

@@ -14,7 +14,7 @@ from node.core.store.connections import open_raw
 from node.core.store.seal import wal_path
 from node.core.store.sqlite_log import read_log
 
-PAGE_BYTES = 8_192  # of a new store: more small records that belong together lie in one
+PAGE_BYTES = 8_192  # for new stores: keeps more related small records on one page
 _PAGE_BYTES_MIN = 512
 
 _MAGIC = b"SQLite format 3\x00"
@@ -45,7 +45,7 @@ class PageReader:
         self.log_is_damaged = log is not None and log.is_damaged
         self._newer = {frame.page: frame.offset for frame in frames}
         self._in_file = os.fstat(self._file.fileno()).st_size // self.page_bytes
-        committed = max((frame.commit for frame in frames), default=0)  # a page beyond it is a damaged number
+        committed = max((frame.commit for frame in frames), default=0)  # higher page numbers are corrupt
         self.count = max([self._in_file, *(number for number in self._newer if number <= committed)])
         told = told if self.has_head and changed == told_at else 0
         self.expected = frames[-1].commit if frames else told

@@ -15,7 +15,7 @@ ROWID_MAX = 2**63 - 1
 Value = int | float | str | bytes | None
 
 _TABLE_LEAF, _TABLE_INSIDE, _INDEX_LEAF, _INDEX_INSIDE = 0x0D, 0x05, 0x0A, 0x02
-_FILE_HEAD_BYTES = 100  # of the first page, before what every page begins with
+_FILE_HEAD_BYTES = 100  # the file header, which precedes the first page's own header
 _INTEGER_BYTES = {1: 1, 2: 2, 3: 3, 4: 4, 5: 6, 6: 8}  # by serial type
 _FLOAT, _ZERO, _ONE, _BLOB, _TEXT = 7, 8, 9, 12, 13
 
@@ -166,7 +166,7 @@ def _start(number: int) -> int:
 
 
 def _cells(page: bytes, number: int) -> tuple[int, ...]:
-    """Where the cells of a page begin; what is beyond the page is left out."""
+    """Return the offsets of a page's cells, ignoring pointers that would lie beyond the page."""
     if not page:
         return ()
     start = _start(number)
@@ -196,7 +196,7 @@ def _below(pages: PageReader, at: LeafPage, kind: int | None) -> list[LeafPage]:
 
 
 def _payload(pages: PageReader, page: bytes, at: int, size: int, largest: int) -> bytes:
-    """A record that begins at `at`, and goes on on pages of its own. largest: that needs none of them."""
+    """Read the record at `at`, following overflow pages. largest: the most that fits without them."""
     usable = pages.page_bytes
     if not 0 < size <= usable * pages.count:
         raise CorruptPageError
@@ -221,7 +221,7 @@ def _payload(pages: PageReader, page: bytes, at: int, size: int, largest: int) -
 
 
 def _size(kind: int) -> int:
-    """The bytes of a value by its serial type."""
+    """Return the byte length of a value with this serial type."""
     if kind >= _BLOB:
         return (kind - _BLOB) // 2
     if kind in _INTEGER_BYTES:

@@ -74,7 +74,7 @@ class OneStatement:
     values: tuple[object, ...]
 
     def __call__(self, connection: sqlite3.Connection) -> None:
-        """Run it."""
+        """Execute the statement."""
         connection.execute(self.query, self.values)
 
 
@@ -101,7 +101,7 @@ class Store:
         self._loop = asyncio.get_running_loop()
         try:
             await asyncio.to_thread(self._open)
-        except asyncio.CancelledError:  # the thread opens it all the same
+        except asyncio.CancelledError:  # the thread still opens the store
             self._give_up()
             raise
         self._thread.start()
@@ -211,7 +211,7 @@ class Store:
             failed = self._failed(error)
             ends = [(future, None, failed) for _, future in batch]
         assert self._loop is not None
-        with suppress(RuntimeError):  # the loop may have been closed meanwhile: nobody waits any more
+        with suppress(RuntimeError):  # the loop may be closed by now, with nobody waiting
             self._loop.call_soon_threadsafe(_settle, ends)
 
     def _commit(self, batch: list[PendingJob]) -> list[JobResult]:
@@ -222,13 +222,13 @@ class Store:
             ends = [self._run(job, future, is_first=not number) for number, (job, future) in enumerate(batch)]
             self._connection.execute("COMMIT")
         except (sqlite3.Error, StoreError):
-            with suppress(sqlite3.Error):  # SQLite may have taken it back itself
+            with suppress(sqlite3.Error):  # SQLite may have rolled back already
                 self._connection.execute("ROLLBACK")
             raise
         return ends
 
     def _empty(self, batch: list[PendingJob]) -> list[JobResult]:
-        """Empty the log once, for all who wait for it."""
+        """Truncate the WAL once for all waiting jobs."""
         assert self._connection is not None
         is_empty = _empty_log(self._connection)
         return [(future, is_empty, None) for _, future in batch]
@@ -267,7 +267,7 @@ class Store:
             told = as_store_error(self._path, "written", error)
             is_ours = isinstance(error, sqlite3.OperationalError) or type(told) is not StoreError
             return told if is_ours else error
-        if isinstance(error, StopIteration):  # a future refuses it, and nobody would hear of this job's end
+        if isinstance(error, StopIteration):  # a future cannot hold it, so the caller would hang
             return RuntimeError("a job of the store raised StopIteration")
         return error
 

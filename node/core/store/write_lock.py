@@ -51,7 +51,7 @@ class WriteLock:
         fcntl.flock(self._opened(), fcntl.LOCK_UN)
 
     def _opened(self) -> int:
-        """The folder, opened once: a store can be written where no more files can be opened."""
+        """Return the folder's descriptor, cached so that writes work even at the open-file limit."""
         if self._descriptor is None:
             self._descriptor = os.open(self._folder, os.O_RDONLY | os.O_DIRECTORY)
             weakref.finalize(self, os.close, self._descriptor)

@@ -34,7 +34,7 @@ class ClientDraft:
 
     settings: dict[str, dict[str, Any]] = field(default_factory=lambda: {table: {} for table in _TABLES})
     remarks: dict[tuple[str, str], str] = field(default_factory=dict)
-    notes: list[str] = field(default_factory=list)  # what has to be done by hand
+    notes: list[str] = field(default_factory=list)  # remaining manual steps
 
     def put(self, table: str, name: str, value: Any, sure: InferenceConfidence, why: str = "") -> None:
         """Set one value, with its confidence and a short reason."""
@@ -112,7 +112,7 @@ def _put_messages(
 
 
 def _is_read(mapping: Path) -> bool:
-    """Whether there is such a mapping, and the node reads by it: some are for its own messages alone."""
+    """Return whether the mapping exists and parses inbound messages; some are outbound only."""
     return mapping.exists() and bool(load_mapping(mapping).says)
 
 
@@ -172,7 +172,7 @@ def _fault_of(comp_id: str) -> str:
 
 
 def _example(heard: Sequence[RecordedHeader], parties: LogParties) -> ClientSettings:
-    """The shipped example for the client's version and role; of the same version if there is none."""
+    """Return the shipped example client for this FIX version, preferring one with the same role."""
     begin = heard[0].begin_string
     files = sorted((shared_folder("conf") / "clients").glob("*.toml"))
     trees = (tomllib.loads(file.read_text(encoding="utf-8")) for file in files)

@@ -39,7 +39,7 @@ class FixClient:
 
     @property
     def connects(self) -> bool:
-        """Whether the client's engine connects to the node, not the other way round."""
+        """Whether the client's engine initiates the connection."""
         return self.session is None or self.session.role == "acceptor"
 
     @property

@@ -27,9 +27,9 @@ _KINDS = {
 class InferenceConfidence(StrEnum):
     """The confidence in a fact inferred from a FIX log."""
 
-    CERTAIN = "certain"  # the log says it, and nothing else
-    LIKELY = "likely"  # most of the log says it
-    GUESS = "guess"  # the log does not say it
+    CERTAIN = "certain"  # the whole log supports it
+    LIKELY = "likely"  # most of the log supports it
+    GUESS = "guess"  # the log has no evidence
 
 
 class FixConvention(OutputModel):
@@ -63,7 +63,7 @@ def infer_conventions(
 
 
 def _own_tags(kind: str, found: Evidence, dictionary: FixDictionary) -> Iterator[FixConvention]:
-    """Tags that no standard knows: their meaning has to be asked for."""
+    """Report user-defined tags, whose meaning the client must explain."""
     for place, seen in found.items():
         tag = place.rpartition("/")[2]
         if int(tag) >= USER_DEFINED_FIRST and tag not in dictionary.names:
@@ -76,7 +76,7 @@ def _own_tags(kind: str, found: Evidence, dictionary: FixDictionary) -> Iterator
 
 
 def _renamed_codes(kind: str, found: Evidence, level: DictionaryLevel) -> Iterator[FixConvention]:
-    """Codes that the standard does not have."""
+    """Report codes that are not in the FIX standard."""
     for place, seen in found.items():
         member = _member(level, place)
         if member is None or not member.codes:
@@ -151,7 +151,7 @@ def _reads(raw: bytes, codec: str) -> bool:
 
 
 def _entries(fields: Fields, tag: str) -> Iterator[Fields]:
-    """The entries of a group wherever it stands."""
+    """Yield a repeating group's entries at any depth."""
     for name, value in fields.items():
         for entry in value if isinstance(value, list) else ():
             if name == tag:
@@ -174,7 +174,7 @@ def _kind_of(value: str) -> str:
 
 
 def _examples(seen: TagValues) -> str:
-    """The most frequent values, and how many more there are."""
+    """Format the most frequent values and a count of the rest."""
     shown = [escape_unprintable(value)[:40] or "nothing" for value, _ in seen.values.most_common(_SHOWN_MAX)]
     more = len(seen.values) - len(shown)
     return ", ".join(shown) + (f" and {more} more" if more else "")

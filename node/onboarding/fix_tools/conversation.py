@@ -44,7 +44,7 @@ class _Script:
         self._other = Role.INVESTOR if deal.own.role is Role.BROKER else Role.BROKER
 
     def scenes(self) -> Iterator[ConversationScene]:
-        """Each scene is played when it is asked for."""
+        """Play the scenes lazily, yielding each in turn."""
         self._stage.logon()
         yield self._scene("Both engines log on")
         if self._other is Role.BROKER:

@@ -49,7 +49,7 @@ class _DictionaryEditor:
         self._components = {str(one.get("name")): one for one in root.iterfind("components/component")}
 
     def add(self, rule: MessageRule) -> None:
-        """Add the tags and codes of a message that the standard does not have."""
+        """Add a message's non-standard tags and codes."""
         message = self._message(rule.type)
         for tag in rule.tags:
             number = tag.place.rpartition("/")[2]
@@ -60,7 +60,7 @@ class _DictionaryEditor:
                 self._add_member(message, tag.place.split("/"))
 
     def relax(self, rule: MessageRule) -> None:
-        """Make optional what the client may leave out of a message."""
+        """Mark the fields that the client may omit as optional."""
         message = self._message(rule.type)
         needed = {tag.place for tag in rule.tags if len(tag.needed_in) == len(rule.variants)}
         for child, place in self._members(message) if message is not None else ():
@@ -68,7 +68,7 @@ class _DictionaryEditor:
                 child.set("required", "N")
 
     def drop_unused(self) -> None:
-        """Take out components and fields that no message has any more."""
+        """Remove components and fields that no message uses."""
         holders = [part for name in ("header", "trailer", "messages") for part in self._root.iterfind(name)]
         used, waiting = set[str](), holders
         while waiting:
@@ -101,7 +101,7 @@ class _DictionaryEditor:
                 ElementTree.SubElement(field, "value", enum=code, description=words)
 
     def _add_member(self, holder: Element, place: Sequence[str]) -> None:
-        """Put a field into a message or group where it is not there; its groups are."""
+        """Add a missing field to a message or group, if its enclosing groups exist."""
         for number in place[:-1]:
             found = next(
                 (one for one in self._direct(holder) if one.get("name") == self._names[number]), None
@@ -115,7 +115,7 @@ class _DictionaryEditor:
             ElementTree.SubElement(holder, "field", name=name, required="N")
 
     def _direct(self, holder: Element) -> Iterator[Element]:
-        """The fields and groups of one level, also those in components."""
+        """Yield the fields and groups of one level, expanding components."""
         for child in holder:
             if child.tag == "component":
                 yield from self._direct(self._components[str(child.get("name"))])
@@ -123,7 +123,7 @@ class _DictionaryEditor:
                 yield child
 
     def _members(self, holder: Element, outside: str = "") -> Iterator[tuple[Element, str]]:
-        """All members of a message with their places. Components count as the places of what they hold."""
+        """Yield all members of a message with their tag paths; a component's own path is empty."""
         for child in holder:
             name = str(child.get("name"))
             if child.tag == "component":

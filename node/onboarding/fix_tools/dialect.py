@@ -35,7 +35,7 @@ def draft_dialect(client: Client, refused: Sequence[TrialRejection]) -> Iterator
 
 
 def _changed(rules: RuleLevel, place: list[str], values: Sequence[str], table: str = "") -> str:
-    """The rule at a place with these codes too, in TOML; empty where no rule there has codes."""
+    """Format the rule at a path as TOML with these codes added; "" if no rule there has codes."""
     tag, *rest = place
     for rule in () if rest else rules.field:
         if tag in rule.at and rule.codes and rule.reads:
@@ -47,7 +47,7 @@ def _changed(rules: RuleLevel, place: list[str], values: Sequence[str], table: s
 
 
 def _rule(rule: FieldRule, values: Sequence[str]) -> str:
-    """The rule with all codes: a table takes the place of the one that it changes."""
+    """Format the rule with old and new codes, since an overriding table replaces the original."""
     meanings = list(dict.fromkeys(rule.codes.values()))
     codes = {**rule.codes, **{value: _meant(value, meanings) for value in values}}
     lines = [f"codes = {_table(codes)} # {', '.join(meanings)}"]
@@ -58,14 +58,14 @@ def _rule(rule: FieldRule, values: Sequence[str]) -> str:
 
 
 def _table(values: Mapping[str, str]) -> str:
-    """A table in one line."""
+    """Format an inline TOML table."""
     return (
         "{ " + ", ".join(f"{json.dumps(name)} = {json.dumps(value)}" for name, value in values.items()) + " }"
     )
 
 
 def _places(rule: FieldRule | GroupRule) -> str:
-    """The two places by which a rule is known."""
+    """Format `at` and `to`, which identify a rule."""
     one = {"at": _one(rule.at), "to": _one(rule.to)}
     return tomli_w.dumps(one)
 
@@ -75,6 +75,6 @@ def _one(places: str | tuple[str, ...]) -> str | list[str]:
 
 
 def _meant(value: str, meanings: Sequence[str]) -> str:
-    """The one meaning that begins as the code does: "B" is "buy"."""
+    """Guess the only meaning that starts with the code ("B" is "buy"); else return ASK."""
     alike = [meaning for meaning in meanings if value and meaning.startswith(value.lower())]
     return alike[0] if len(alike) == 1 else ASK

@@ -125,7 +125,7 @@ def _parties(network: Network, own: str) -> Iterator[PartyIdentifiers]:
 
 
 class _Rules:
-    """Works out the rules of each message."""
+    """Builder of each message's rules of engagement."""
 
     def __init__(
         self, client: Client, dictionary: FixDictionary, sampler: FixExampleBuilder, deal: SampleTrade
@@ -165,7 +165,7 @@ class _Rules:
             )
 
     def _purposes(self) -> dict[str, list[str]]:
-        """By the name of each mapping that writes."""
+        """Describe the purposes of each outbound mapping, by mapping name."""
         answered: dict[str, list[str]] = {}
         for native, mapping in self._client.reads.items():
             for name in dict.fromkeys((*mapping.answer, *mapping.refusal)):
@@ -182,7 +182,7 @@ class _Rules:
     def _tags(
         self, native: str, vocabulary: Vocabulary, needed: Iterable[frozenset[str]]
     ) -> Iterator[TagRule]:
-        """The tags of a message in the standard's order, without those of the session."""
+        """Yield a message's tags in standard order, without header tags."""
         found = list(needed)
         known = {place: (tag, level) for place, tag, level in self._places(self._dictionary.message(native))}
         strangers = [place for place in vocabulary if place not in known and _is_own(place)]
@@ -205,7 +205,7 @@ class _Rules:
     def _places(
         self, level: DictionaryLevel, outside: str = ""
     ) -> Iterator[tuple[str, str, DictionaryLevel]]:
-        """Every place of a message with its tag and the level that it stands in."""
+        """Yield each tag path of a message with its tag and level."""
         for tag, member in level.members.items():
             yield outside + tag, tag, level
             if member.group is not None:
@@ -213,12 +213,12 @@ class _Rules:
 
 
 def _is_own(place: str) -> bool:
-    """Whether a tag is the client's own. Another, where the version lacks it, serves other versions."""
+    """Return whether a tag is user-defined. Other unknown tags belong to other FIX versions."""
     return int(place.rpartition("/")[2]) >= USER_DEFINED_FIRST
 
 
 def _meaning(code: str, meanings: Iterable[str], standard: Mapping[str, str]) -> str:
-    """In the mapping's words, unless they are mere yes and no; else in the standard's."""
+    """Describe a code in the mapping's words, or the standard's if those are only true and false."""
     own = [one.replace("_", " ") for one in meanings if one not in ("true", "false")]
     return ", ".join(own) or standard.get(code, "").lower().replace("_", " ")
 

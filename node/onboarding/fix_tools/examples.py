@@ -23,7 +23,7 @@ from node.onboarding.fix_tools.sample_trade import SampleSubmission, SampleTrade
 from node.onboarding.fix_tools.tag_usage import find_tags_read, find_tags_written
 from node.pipeline.clients.client import Client
 
-SOURCE = "0" * 64  # what stands for the digest of an example's bytes
+SOURCE = "0" * 64  # placeholder for an example's digest
 _REPAIRS_MAX = 12
 _DECISIVE = ("cancels", "answers", "about", "agreed", "affirmed")
 _STEP = re.compile(r"(\d+)(?:\[(\d+)\])?(?:/|$)")
@@ -85,7 +85,7 @@ class FixExampleBuilder:
     def _completed(
         self, mapping: MappingFile, decoded: NativeMessage, document: Tree
     ) -> NativeMessage | None:
-        """The message with all that the node and the standard ask for; None where the node refuses it."""
+        """Add the fields that the node and the standard require; None if the node still rejects it."""
         for _ in range(_REPAIRS_MAX):
             _, problems = self.read(decoded)
             asked = problems or self.objections(decoded)
@@ -102,7 +102,7 @@ class FixExampleBuilder:
     def _repaired(
         self, mapping: MappingFile, decoded: NativeMessage, problem: Problem, document: Tree
     ) -> bool:
-        """Put what is missing where the problem says; whether there was something to put."""
+        """Add the missing field that the problem names; return whether anything was added."""
         steps = _STEP.findall(problem.field)
         if problem.rule is not Rule.REQUIRED or not steps:
             return False
@@ -142,7 +142,7 @@ def _sample(member: FieldOrGroup, usual: Sequence[str] = ()) -> Any:
 
 
 def _variants(mapping: MappingFile, kinds: Sequence[Kind]) -> Iterator[Tree]:
-    """Trees with no more in them than what makes the mapping say these kinds of messages."""
+    """Yield the minimal native trees that the mapping reads as these kinds of message."""
     for rules in product(*([says for says in mapping.says if says.kind is kind] for kind in kinds)):
         values: dict[str, dict[str, None]] = {}
         for says in rules:
@@ -167,7 +167,7 @@ def _rank(place: str) -> Callable[[str], int]:
 
 
 def _fill(rules: RuleLevel, document: Tree, native: Tree) -> None:
-    """Write what the rules would read. Rules with conditions come last, and none is made to fail."""
+    """Apply inbound rules in reverse to fill `native`. Conditional rules come last, and break no others."""
     for group in rules.group:
         if group.reads:
             entries = [_entry(group, element) for _, element in find(document, group.to_path)]
@@ -188,9 +188,9 @@ def _fill(rules: RuleLevel, document: Tree, native: Tree) -> None:
 
 
 def _with_groups(native: Tree, level: DictionaryLevel) -> Tree:
-    """The tree with a list of one entry where a path led through a group that was not there.
+    """Return the tree with each bare group entry wrapped in a list.
 
-    Tags that the version does not have are left out: a mapping may serve several versions.
+    Tags that this FIX version lacks are dropped: a mapping may serve several versions.
     """
     found = Tree()
     for tag, value in native.items():
@@ -204,7 +204,7 @@ def _with_groups(native: Tree, level: DictionaryLevel) -> Tree:
 
 
 def _put(native: Tree, path: Path, text: str) -> None:
-    """Set a text; in every entry of a group that is there already, unless the path chooses among them."""
+    """Set a value in every existing entry of a group, unless the path selects among them."""
     entries = native.get(path[0].name)
     if len(path) == 1 or path[0].chooses or not isinstance(entries, list):
         put(native, path, text)
@@ -214,7 +214,7 @@ def _put(native: Tree, path: Path, text: str) -> None:
 
 
 def _add(native: Tree, path: Path, entries: list[Tree]) -> None:
-    """Put entries into the native list. Two groups in one place say more of the same entries."""
+    """Add entries to a native list, merging them if two groups describe the same entries."""
     step = path[0]
     known = native.setdefault(step.name, [])
     if step.chooses or len(known) != len(entries):
@@ -231,7 +231,7 @@ def _entry(group: RuleLevel, element: Tree) -> Tree:
 
 
 def _fulfilled(rule: FieldRule, native: Tree) -> bool:
-    """Whether the rule's conditions hold, or nothing stood where they ask for a code, which now does."""
+    """Return whether the rule's conditions hold, after setting any codes that they need and are absent."""
     for condition in rule.conditions:
         if not condition.holds(native):
             code = rule.when[condition.place][0]

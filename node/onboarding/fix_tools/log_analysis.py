@@ -25,9 +25,9 @@ from node.onboarding.fix_tools.trial_parser import TrialParser, TrialRejection
 from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import load_current_network
 
-READ_MAX = 5_000  # messages of the client: more of them teach little, and take minutes
+READ_MAX = 5_000  # client messages analysed: more add little, and take minutes
 
-# Who stands in where there is no network to look the client up in.
+# Placeholder LEIs for when there is no network.
 _SOMEBODY = {Role.BROKER: "YAKUJOTRIALBROKER023", Role.INVESTOR: "YAKUJOTRIALFUNDS0017"}
 
 
@@ -101,7 +101,7 @@ def analyze_log(
 def _institution(
     network: Network | None, observed: Sequence[ObservedMessage], role: Role, lei: str
 ) -> Institution | None:
-    """Whom the client speaks for: who is named, or the only one of the network in that role."""
+    """Find the client's institution: by `lei`, by party ids in the log, or as the only one in its role."""
     if network is None:
         return None
     if lei and lei not in network.by_lei:
@@ -126,7 +126,7 @@ def _why(known: Institution, given: str) -> tuple[InferenceConfidence, str]:
 
 
 def _trial(draft: ClientDraft, network: Network | None, institution: str) -> TrialParser:
-    """Reading as the node does; without a network, in one that has two institutions and no master data."""
+    """Build a trial parser; without a network, use two placeholder institutions and no master data."""
     looked_up = network is not None
     network = network or build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
     return TrialParser(Client(draft.client(institution), network, None), network, master_data=looked_up)

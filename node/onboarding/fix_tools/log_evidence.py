@@ -11,7 +11,7 @@ from node.onboarding.fix_tools.recorded_log import RecordedMessage
 
 # Who sends what: an asset manager instructs and affirms, a broker reports and confirms.
 TYPES = {Role.BROKER: ("AS", "AK", "AE", "8"), Role.INVESTOR: ("J", "AU", "BH")}
-_VALUES_MAX = 1_000  # of one tag, to be remembered each by itself
+_VALUES_MAX = 1_000  # distinct values stored per tag
 _FIELDS_READ = 40  # the header, and the whole of a logon
 
 

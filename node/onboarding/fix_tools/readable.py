@@ -12,7 +12,7 @@ from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.scan import split_pairs
 from node.core.base.output_model import OutputModel
 
-_DEEPER = 6  # characters that the entries of a group stand further in
+_DEEPER = 6  # indent of a group's entries
 
 
 class ReadableField(OutputModel):
@@ -54,7 +54,7 @@ def render_fields(fields: Sequence[ReadableField], indent: int = 0) -> Iterator[
 
 
 class _LevelReader:
-    """Reads pairs into levels. A tag that no level knows stays where it was sent."""
+    """Parser of tag-value pairs into nested groups. Unknown tags stay where they were sent."""
 
     def __init__(self, pairs: list[Pair], names: dict[str, str]) -> None:
         self._pairs = pairs
@@ -63,7 +63,7 @@ class _LevelReader:
     def level(
         self, at: int, level: DictionaryLevel, outside: tuple[DictionaryLevel, ...]
     ) -> tuple[list[ReadableField], int]:
-        """The fields from `at` on that stand in `level`, and where they end. outside: what holds it."""
+        """Return the fields of `level` from index `at`, and the end index. outside: enclosing levels."""
         fields: list[ReadableField] = []
         start = self._pairs[at][0] if outside and at < len(self._pairs) else ""
         while at < len(self._pairs):

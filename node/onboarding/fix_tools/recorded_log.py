@@ -18,19 +18,19 @@ from adapters.errors import YakujoError
 from adapters.file_errors import describe_read_error
 from adapters.fix_checksum import checksum
 
-BYTES_MAX = 1 << 30  # of a file, also when it is unpacked
+BYTES_MAX = 1 << 30  # per file, also after decompression
 _SOH = b"\x01"
 _BEGIN = re.compile(rb"8=FIXT?\.\d\.\d(?:SP\d)?")
 _HEAD = re.compile(_BEGIN.pattern + rb"(?P<sign>.{1,12}?)9=\d{1,9}(?P=sign)", re.DOTALL)
 _FIELD = re.compile(rb"\s*\d{1,9}=")
-_BROKEN = re.compile(rb"\r?\n")  # a line that was too long for somebody
-_WRAPPED = re.compile(rb"[ \t]*\r?\n[ \t>]*|\r")  # the same with the margin of a mail
+_BROKEN = re.compile(rb"\r?\n")  # a break inserted into a long line
+_WRAPPED = re.compile(rb"[ \t]*\r?\n[ \t>]*|\r")  # the same, with e-mail quoting
 _CHARSETS = {b"Shift_JIS": "cp932", b"EUC-JP": "euc_jp", b"ISO-2022-JP": "iso2022_jp"}
 _GZIP, _UTF_16 = b"\x1f\x8b", {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
 
 
 class LogFileError(YakujoError):
-    """The file cannot be read, or has no FIX messages; the text says what to give instead."""
+    """A log is unreadable or has no FIX messages; the text says what to supply instead."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ def parse_fix_log(data: bytes) -> RecordedLog:
 
 
 def _plain(data: bytes, path: Path) -> bytes:
-    """The bytes of a file without packing and without the two bytes for each character of UTF-16."""
+    """Decompress gzip and convert UTF-16, where the file uses them."""
     if data.startswith(_GZIP):
         try:
             with gzip.open(BytesIO(data)) as packed:
@@ -99,7 +99,7 @@ def _plain(data: bytes, path: Path) -> bytes:
 
 
 def _encoded(text: str) -> bytes:
-    """A message as it was before an editor saved it otherwise, in the character set that it names itself."""
+    """Restore a message's original bytes, using the character set in its tag 347."""
     plain = text.encode()
     named = re.search(rb"[^\d]347=([\w-]+)", plain)
     charset = _CHARSETS.get(named[1], "utf-8") if named else "utf-8"
@@ -118,7 +118,7 @@ def _message(text: bytes) -> tuple[bytes, bool] | None:
 
 
 def _read(text: bytes) -> bytes | None:
-    """The message at the start of a text, with its own separator."""
+    """Extract the message at the start of a text, whatever separator it uses."""
     head = _HEAD.match(text)
     if head is None:
         return None
@@ -129,7 +129,7 @@ def _read(text: bytes) -> bytes | None:
 
 
 def _joined(text: bytes, sign: bytes) -> bytes:
-    """The fields with SOH between them. What is no field belongs to the one before: a text may hold a bar."""
+    """Join the fields with SOH. A piece that is no field continues the previous value, which held a "|"."""
     fields: list[bytes] = []
     for piece in text.split(sign):
         if _FIELD.match(piece) or not fields:

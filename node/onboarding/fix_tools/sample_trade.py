@@ -14,7 +14,7 @@ from typing import Any
 from canonical.message import MESSAGE, Kind, Message, Role
 from node.consortium.network.network_file import Institution, Network
 
-PRICE, LOT = Decimal("2845.5"), 10_000  # the consumption tax of a fund comes to half a yen
+PRICE, LOT = Decimal("2845.5"), 10_000  # each fund's consumption tax ends in half a yen
 FUNDS_SHOWN = 2
 _SATURDAY = 5
 _FALLBACK_ACCOUNTS = ({"code": "FUND1", "scheme": "proprietary"}, {"code": "FUND2", "scheme": "proprietary"})
@@ -153,7 +153,7 @@ WORDS = {
 
 
 def _business_day(day: datetime.date, later: int) -> datetime.date:
-    """`day`, or the next weekday, and as many weekdays later."""
+    """Return the weekday `later` weekdays after `day`; for 0, `day` or the next weekday."""
     while later or day.weekday() >= _SATURDAY:
         day += datetime.timedelta(days=1)
         later -= 1 if later and day.weekday() < _SATURDAY else 0

@@ -70,7 +70,7 @@ def _heartbeat(session: FixLinkSettings, *, by_client: bool) -> str:
 
 
 def _hours(session: FixLinkSettings) -> str:
-    """When the client can log on."""
+    """Describe when the client can log on."""
     if session.start_time is None:
         return "always open"
     closed = f", but for {', '.join(map(str, session.holidays))}" if session.holidays else ""
@@ -95,7 +95,7 @@ def _others(session: FixLinkSettings) -> Iterator[SessionFact]:
 
 
 def _shown(value: Any) -> str:
-    """A value without paths: where our files lie is nobody else's business."""
+    """Format a setting for the client, hiding our file paths."""
     if isinstance(value, Path):
         return "agreed separately"
     if isinstance(value, tuple | list):

@@ -22,7 +22,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import to_printable
 
 _SOH = b"\x01"
-_AGAIN_MAX = 24 * 3_600_000_000  # microseconds: what was queued earlier is seldom delivered again
+_AGAIN_MAX = 24 * 3_600_000_000  # microseconds: older messages are seldom redelivered
 
 
 class MessageDirection(StrEnum):
@@ -87,7 +87,7 @@ class _StoredMessage(NamedTuple):
 def _rows(
     view: StoreReader, client: FixClient, direction: MessageDirection, wanted: FixLogQuery
 ) -> Iterator[_StoredMessage]:
-    """The latest first. Read one by one: a message may be a megabyte long."""
+    """Yield stored messages newest first, one at a time: each may be a megabyte."""
     since = _microseconds(wanted.since) if wanted.since else 0
     newest_first = raw_table.newest_first if direction is MessageDirection.IN else delivery_table.newest_first
     for time, queued, waits, name, raw in newest_first(view.connection, client.settings.name):
@@ -109,7 +109,7 @@ def _is_of(message: ReadableMessage, types: tuple[str, ...]) -> bool:
 
 
 def _logged(client: FixClient, row: _StoredMessage, number: int | None) -> LoggedMessage:
-    """number: of a message that was sent; one that came says its own."""
+    """Build a log entry. number: an outbound message's MsgSeqNum; inbound ones carry their own."""
     raw = mask_passwords(row.raw)
     message = annotate_message(raw, client.codec)
     said = next((field.value for field in message.fields if field.tag == "34"), "")

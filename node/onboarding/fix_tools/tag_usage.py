@@ -87,7 +87,7 @@ def _conditions(found: Vocabulary, when: dict[str, tuple[str, ...]], outside: tu
 
 
 def _use(found: Vocabulary, path: Path, outside: tuple[str, ...]) -> TagUsage | None:
-    """The entry of a place, made where there is none; None where it is no place in the message."""
+    """Get or create the usage entry for a path; None if the path is not made of FIX tags."""
     tags = _tags(path)
     if not all(_ORDINARY.fullmatch(tag) for tag in tags):
         return None

@@ -58,7 +58,7 @@ class TradeSimulator:
         self._now = datetime.datetime.combine(deal.day, _OPENS, ZoneInfo(network.time_zone))
         self._state: dict[str, Canonical | None] = {}
         self._position = 0
-        self._said: dict[str, tuple[str, dict[str, str]]] = {}  # by source: mapping, and what answers repeat
+        self._said: dict[str, tuple[str, dict[str, str]]] = {}  # by source: mapping, and echoed fields
         self._numbers = {True: 1, False: 1}
         self.spoken: list[SimulatedMessage] = []
 

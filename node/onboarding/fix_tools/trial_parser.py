@@ -15,7 +15,7 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import Item, MessageParser, UnresolvedMessage, text_at
 from node.pipeline.inbound.multipart import locate_numbered_part
 
-_VALUES_MAX = 20  # that are told of one cause
+_VALUES_MAX = 20  # values reported per rejection cause
 _OF_MASTER_DATA = (Rule.UNKNOWN_PARTY, Rule.UNKNOWN_INSTRUMENT, Rule.UNKNOWN_ACCOUNT, Rule.NOT_ALLOWED)
 
 
@@ -44,7 +44,7 @@ class TrialParser:
         own = client.institution.role
         others = (r.investor if own is Role.BROKER else r.broker for r in network.relationships)
         self._other = next(others, client.institution.lei)
-        self._parts: dict[str, dict[int, UnresolvedMessage]] = {}  # of messages that are said by several
+        self._parts: dict[str, dict[int, UnresolvedMessage]] = {}  # fragments of multi-part messages
 
     def refused(self, messages: Iterable[RecordedHeader]) -> list[TrialRejection]:
         """List the reasons why the messages would be rejected, most frequent first."""
@@ -105,7 +105,7 @@ class TrialParser:
 
 
 def _counted(known: TrialRejection | None, one: RecordedHeader, problem: Problem) -> TrialRejection:
-    """The cause with one message more."""
+    """Return the rejection with one more message counted."""
     if known is None:
         known = TrialRejection(
             type=one.type,
@@ -123,5 +123,5 @@ def _counted(known: TrialRejection | None, one: RecordedHeader, problem: Problem
 
 
 def _unnumbered(place: str) -> str:
-    """The place in any entry of a group: "78/154" for "78[2]/154"."""
+    """Remove entry numbers from a path: "78[2]/154" becomes "78/154"."""
     return re.sub(r"\[\d+\]", "", place)

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from adapters.layout import SampleColumn
 from node.onboarding.mapping_tools.column_guess import BUY, SELL, is_cancelled
 
-_FAMILIES = (  # new, corrected, cancelled, as one system writes them
+_FAMILIES = (  # each row is one system's codes for new, corrected and cancelled
     ("新規", "訂正", "取消"),
     ("新規", "変更", "取消"),
     ("N", "R", "C"),

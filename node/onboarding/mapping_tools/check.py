@@ -19,7 +19,6 @@ FILL_IN = "FILL IN"
 ROWS = "rows"
 SUM, SIDE_OF_QUANTITY = "sum", "side_of_quantity"
 """Converters that may take a column of all rows."""
-"""The converter for what all rows of a message say together."""
 
 
 class MappingFinding(OutputModel):
@@ -91,7 +90,7 @@ def _of_layout(fault: object, known: Iterable[str]) -> MappingDiagnostic:
 
 
 def _misplaced(mapping: MappingFile, places: LayoutFields, *, reads: bool) -> Iterator[MappingDiagnostic]:
-    """Rules for native places that the layout does not have, or not there."""
+    """Report rules for native fields that the layout lacks, or has at another level."""
     above = places.outside if reads else places.outside | places.inside
     asked = [at for says in mapping.says for at in (*says.when, *says.present, *says.unless)]
     asked += [*mapping.currency.at, mapping.looks_up, mapping.looks_up_own, mapping.party_of]
@@ -102,7 +101,7 @@ def _misplaced(mapping: MappingFile, places: LayoutFields, *, reads: bool) -> It
 
 
 def _in_level(rules: RuleLevel, known: frozenset[str], inside: frozenset[str]) -> Iterator[MappingDiagnostic]:
-    """known: what the rules may name. inside: what rules in a group of rows may name."""
+    """Check one level's rules. known: fields they may name. inside: fields that row groups may name."""
     of_rows = {f"{ROWS}/{name}" for name in inside} if ROWS in known else set()
     for rule in rules.field:
         for at in (*rule.at, *rule.when, *([rule.currency] if rule.currency else ())):
@@ -142,7 +141,7 @@ def _fault(at: str, known: frozenset[str], inside: frozenset[str]) -> str:
 
 
 def _answers(mapping: MappingFile, path: Path) -> Iterator[MappingDiagnostic]:
-    """Mappings that are named for answers and are not beside the file."""
+    """Report answer, rejection and copy mappings that are missing from the file's folder."""
     for key in ("answer", "refusal", "copies"):
         for name in getattr(mapping, key):
             if not (path.parent / f"{name}.toml").is_file():
@@ -151,7 +150,7 @@ def _answers(mapping: MappingFile, path: Path) -> Iterator[MappingDiagnostic]:
 
 
 def _open(rules: RuleLevel, place: str = "") -> Iterator[MappingDiagnostic]:
-    """Rules of a draft for which no field was found."""
+    """Report a draft's rules that still have the FILL_IN placeholder."""
     for rule in rules.field:
         if FILL_IN in rule.at:
             yield MappingDiagnostic(f"name the field that has {place}{rule.to[0]}", FILL_IN, rule.to[0])

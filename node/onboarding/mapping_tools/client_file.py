@@ -8,7 +8,7 @@ from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE
 from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.onboarding.fix_tools.recorded_log import LogFileError, read_fix_log
 
-BYTES_MAX = 100_000_000  # more of a client teach nothing else
+BYTES_MAX = 100_000_000  # a larger sample adds nothing
 _BEGIN, _LOGGED = b"8=FIX", b"\x019="
 _TYPE, _BAR, _SOH = b"35=", b"|", b"\x01"
 
@@ -31,7 +31,7 @@ def read_client_file(path: Path) -> bytes:
 
 
 def _framed(fields: bytes) -> bytes:
-    """A FIX message of its fields from 35= on, with "|" between them, as people write one down."""
+    """Add header and checksum to hand-written FIX fields, which start at 35= and are separated by "|"."""
     body = b"".join(fields.splitlines()).replace(_BAR, _SOH)
     message = b"8=FIX.4.4\x019=%d\x01%b" % (len(body), body)
     return b"%b10=%03d\x01" % (message, checksum(message))

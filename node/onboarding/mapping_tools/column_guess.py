@@ -24,7 +24,7 @@ from node.onboarding.mapping_tools.hints import find_hints, strip_hints
 
 ACTION, EARLIER, CURRENCY, SECURITY = "action", "earlier", "currency", "terms/instrument"
 COUNTERPARTY = "counterparty"  # the broker or the asset manager, whichever the client is not
-"""Meanings that are no single place of the layout."""
+"""Like the four above, a column meaning that is not a single canonical field."""
 _TRADED, _SETTLEMENT = "terms/trade_date", "terms/settlement_date"
 FUND = "fund/"
 """The prefix of meanings that apply to each fund."""
@@ -35,33 +35,33 @@ _MIC_LETTERS = 4
 _SHOWN_CHARACTERS_MAX = 30
 _MIC = re.compile(r"X[A-Z]{3}")
 _NUMBER = re.compile(r"-?[0-9]+(\.[0-9]+)?|-?\.[0-9]+")
-_LETTERS_MIN, _KANJI_MIN = 3, 2  # of a part of a name that says something
-_ENDINGS = {  # as others abbreviate what a name ends in
+_LETTERS_MIN, _KANJI_MIN = 3, 2  # shortest meaningful part of a name
+_ENDINGS = {  # common abbreviations of name endings
     **dict.fromkeys(("num", "number", "nbr", "nr", "no", "id", "ref"), ("no", "id", "ref", "番号")),
     **dict.fromkeys(("cd", "code", "コード"), ("code", "コード")),
     **dict.fromkeys(("dt", "date"), ("date",)),
     **dict.fromkeys(("amt", "amount"), ("amount",)),
     "等": ("",),
 }
-_ATTRIBUTE = ".@"  # before its name, in XML
-_NAMES_OF_THINGS = ("name", "名", "名称", "description", "desc")  # which stand beside codes
+_ATTRIBUTE = ".@"  # prefix of an XML attribute's name
+_NAMES_OF_THINGS = ("name", "名", "名称", "description", "desc")  # labels that accompany codes
 _SAYS_LITTLE = (
     *("id", "code", "bic", "lei", "ref", "reference", "no", "number", "key"),
     *("value", "amount", "name"),
 )
-"""Names that say of what they are only together with the part of a message in which they stand."""
+"""Generic names, meaningful only together with their parent element's name."""
 _NAMED_WHOLLY, _NAMED_PARTLY, _PART_ALONE = 3.0, 1.0, 0.5
 _NAMED_AS_ROW_NUMBER = 2.2
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\W_A-Za-z0-9]+")
 _ACCENTS = re.compile("[\u0300-\u036f]")
 _WORDS_MAX = 12  # of a name
-_ODD_SHARE = 5  # one value in so many may be odd
-_FITTING_MIN = 3  # values that outweigh an odd one, in a column whose name says nothing
+_ODD_SHARE = 5  # one value in this many may be an outlier
+_FITTING_MIN = 3  # values needed to outweigh an outlier if the column's name is no help
 
 BUY = ("B", "BUY", "買", "買付", "買い", "買付け", "BOT", "BOUGHT", "PURCHASE", "BUYI", "KAUF", "ACHAT")
 SELL = ("S", "SELL", "売", "売付", "売り", "売付け", "SLD", "SOLD", "SALE", "SELL", "VERKAUF", "VENTE")
 _CANCELLED = ("CANC", "CXL", "CNCL", "DELETE", "BUST", "REVERS", "VOID", "STORN", "取消", "取り消", "赤")
-_ACTION_CHARACTERS_MAX = 12  # of a word that says what a record does; a remark has more
+_ACTION_CHARACTERS_MAX = 12  # longest action code; longer texts are remarks
 _SIDES = frozenset((*BUY, *SELL, "1", "2", "3"))
 
 
@@ -93,22 +93,22 @@ def is_date(text: str) -> bool:
 
 
 def is_bic(text: str) -> bool:
-    """Whether a text has the form of a BIC."""
+    """Return whether a text has the form of a BIC."""
     return _BIC.fullmatch(text) is not None
 
 
 def is_lei(text: str) -> bool:
-    """Whether a text is a LEI by its check digits."""
-    return len(text) == 20 and lei.is_valid(text)  # noqa: PLR2004 - as ISO 17442 has it
+    """Return whether a text is an LEI with valid check digits."""
+    return len(text) == 20 and lei.is_valid(text)  # noqa: PLR2004 - ISO 17442
 
 
 def is_isin(text: str) -> bool:
-    """Whether a text is an ISIN by its check digit."""
+    """Return whether a text is an ISIN with a valid check digit."""
     return isin.is_valid(text)
 
 
 def is_japan_code(text: str) -> bool:
-    """Whether a text has the form of a Japanese security code."""
+    """Return whether a text has the form of a Japanese security code."""
     return _JAPAN.fullmatch(text) is not None
 
 
@@ -118,7 +118,7 @@ def is_cancelled(text: str) -> bool:
 
 
 def _is_name(text: str) -> bool:
-    return not is_date(text) or len(text) < 8  # noqa: PLR2004 - digits of a day
+    return not is_date(text) or len(text) < 8  # noqa: PLR2004 - digits of a date
 
 
 FITS: dict[str, Callable[[str], bool]] = {
@@ -180,7 +180,7 @@ def guess_columns(columns: Sequence[SampleColumn]) -> list[ColumnGuess]:
 
 
 def _cancels_some(column: SampleColumn, taken: Collection[str]) -> bool:
-    """Whether a column with no other meaning says of some records that they take a trade back: a status."""
+    """Return whether an unassigned column is a status that marks some records as cancelled."""
     is_free = column.place not in taken and max(map(len, column.values), default=0) <= _ACTION_CHARACTERS_MAX
     return is_free and any(map(is_cancelled, column.values))
 
@@ -244,7 +244,7 @@ def _without_accents(name: str) -> str:
 
 
 def _is_never_before(column: SampleColumn, other: SampleColumn) -> bool:
-    """Whether no record has an earlier date than in another column. What has two meanings tells nothing."""
+    """Return whether no date precedes the other column's. Ambiguous dates are ignored."""
     return all(
         _day(value) >= _day(before)
         for value, before in zip(column.values, other.values, strict=False)
@@ -253,7 +253,7 @@ def _is_never_before(column: SampleColumn, other: SampleColumn) -> bool:
 
 
 def _day(text: str) -> str:
-    """A date as 2026-11-20, which sorts; empty for what is none, or has two meanings."""
+    """Return a date in sortable ISO form; "" if it is invalid or ambiguous."""
     try:
         return str(parse_typed_date(text))
     except ValueError:
@@ -270,12 +270,12 @@ def _score(column: SampleColumn, known: str) -> float:
     *_, part, own = ["", *column.place.split("/")]
     if own.startswith(_ATTRIBUTE):
         part, own = part or column.group.rpartition("/")[2], own.removeprefix(_ATTRIBUTE)
-    # the BIC of a broker: as a whole, else by the part alone
+    # such as Broker/BIC: score the whole path, else the parent alone
     if part and normalize_name(own) in _SAYS_LITTLE:
         is_for_all = any(column.values) and _all(column, lambda value: is_lei(value) or is_bic(value))
         whole = _score_of(f"{part} {own}", known)
         return max(whole + (whole > 0 and is_for_all), _score_of(part, known) - _PART_ALONE)
-    # the trade's among the dates
+    # such as Dates/Trade, meaning the trade date
     if part and normalize_name(f"{own}{part}").removesuffix("s") in known.split():
         return _NAMED_WHOLLY
     return max(_score_of(column.name, known), _score_of(own, known) if part else 0)
@@ -314,7 +314,7 @@ def _spelt_otherwise(said: str) -> set[str]:
 
 
 def _all(column: SampleColumn, fits: Callable[[str], bool]) -> bool:
-    """Whether all values could be it; a column without any could be anything."""
+    """Return whether all non-empty values fit; true for an empty column."""
     return all(fits(value) for value in set(column.values) if value)
 
 
@@ -355,7 +355,7 @@ def _first_match(
     holds: Callable[..., bool],
     chosen: tuple[str, ...] = (),
 ) -> tuple[str, ...]:
-    """The first different columns, one of each choice, for whose values in all records something holds."""
+    """Find the first distinct columns, one per choice, whose values satisfy `holds` in every record."""
     if len(chosen) == len(choices):
         rows = list(zip(*(values[place] for place in chosen), strict=True))
         return chosen if rows and all(holds(*row) for row in rows) else ()
@@ -369,9 +369,9 @@ def _first_match(
 _QUANTITY, _PRICE, _GROSS = FUND + "quantity", "block/price", FUND + "gross"
 _COMMISSION, _TAX, _NET = FUND + "commission", FUND + "consumption_tax", FUND + "net"
 _AMOUNTS = (_QUANTITY, _PRICE, _GROSS, _COMMISSION, _TAX, _NET)
-_SUMMED_MAX = 20  # columns: each is tried with each
+_SUMMED_MAX = 20  # columns: all combinations are tried
 _PARTS_MIN = Decimal(1)  # a quantity or price of 1 fits any sum
-_TAX_MAX = Decimal("0.2")  # of the commission
+_TAX_MAX = Decimal("0.2")  # as a fraction of the commission
 
 
 def _makes(quantity: Decimal, price: Decimal, gross: Decimal) -> bool:

@@ -53,13 +53,13 @@ from node.onboarding.mapping_tools.signs import SIDE, infer_sign_convention
 _FIGURES = (FUND + "commission", FUND + "consumption_tax", FUND + "net")
 _QUANTITY, _PRICE = "block/quantity", "block/price"
 _TRADED = (SECURITY, "terms/instrument/isin", SIDE, "terms/trade_date", _PRICE, "broker", "investor")
-_BROKERS_CODE = 5  # digits of the codes that the exchanges give their members
-_USUAL_MIN = 2  # values of one kind, beside which another is odd
+_BROKERS_CODE = 5  # digits in an exchange member code
+_USUAL_MIN = 2  # values of one kind needed to call another an outlier
 _NOTES_MAX = 20  # lines outside the table that a draft shows
 _TIME = "date_of_time"
 _ISO_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d[\d:.]*(?:Z|[+-]\d\d:?\d\d)?")
 _OTHER_DAY = re.compile(r"T(?!00:00(?::00(?:\.0+)?)?(?:Z|[+-])).*(?:Z|[+-]\d\d:?\d\d)$")
-"""A time with its offset, which may be of another day here; midnight stands for the day alone."""
+"""A time with an offset, whose local date may differ. Midnight is taken as a plain date."""
 
 _JOINED = {
     "continued_by": "the first row of a trade may say what holds for all of it",
@@ -117,7 +117,7 @@ class MappingDraft:
         self._required: list[str] = []
         self.unused: list[SampleColumn] = []
         self.undecided: list[str] = []
-        self.unsure: dict[str, UncertainGuess] = {}  # by the field; known once the text is written
+        self.unsure: dict[str, UncertainGuess] = {}  # by field; filled when the text is built
 
     def text(self) -> str:
         """Render the draft as a TOML file."""
@@ -158,18 +158,17 @@ class MappingDraft:
 
     @property
     def _names_funds(self) -> bool:
-        """Whether the records are about single funds: they name them, or have their net amounts."""
+        """Whether the records are per fund: they have fund accounts or net amounts."""
         return FUND + "account/code" in self._found or all(to in self._found for to in _FIGURES)
 
     def _of(self, to: str) -> SampleColumn | None:
-        """The column of a meaning, if it can be used where that is needed."""
+        """Return the column for a meaning; None if a trade-level field would vary within a trade."""
         guess = self._found.get(to)
         if guess is None or (guess.column.place in self._varying and not to.startswith(FUND)):
             return None
         return guess.column
 
     def _vary_within_trades(self) -> set[str]:
-        """The columns that differ between the records of one trade."""
         key = self._key_columns()
         if not key:
             return set()
@@ -181,7 +180,7 @@ class MappingDraft:
                 if seen.setdefault((trade, column.place), value) != value:
                     varying.add(column.place)
         if "reference" not in self._found and ACCOUNT in self._found and FUND + "quantity" in self._found:
-            varying.add(self._found[FUND + "quantity"].column.place)  # in other files, if not in this one
+            varying.add(self._found[FUND + "quantity"].column.place)  # may vary in other files
         return varying
 
     def _key_columns(self) -> list[SampleColumn]:
@@ -241,7 +240,7 @@ class MappingDraft:
         return f"currency = {format_toml(setting)}{remark}"
 
     def _says(self) -> Iterator[str]:
-        """The kinds of message, by the field that says what a record does."""
+        """Yield the [[says]] tables, which choose the message kind by the action column."""
         yield f"# Whoever sends this is {'a broker' if self.role is Role.BROKER else 'an asset manager'}."
         column = self._of(ACTION)
         when = {column.place: [*self._actions.new, *self._actions.amend]} if column else {}
@@ -265,7 +264,7 @@ class MappingDraft:
         return all(to in self._found for to in _FIGURES)
 
     def _rule(self, to: str, column: SampleColumn | None, why: str = "", **settings: Any) -> DraftRule:
-        """A rule for a column; where there is none, one that a person has to complete."""
+        """Build a rule for a column; without one, a placeholder rule to complete by hand."""
         if column is None:
             remark = "the layout needs it, and no field of the sample seems to have it"
             return DraftRule({"at": FILL_IN, "to": to, **settings}, remark)
@@ -305,7 +304,7 @@ class MappingDraft:
         for to in DATES:
             convert = _date(self._of(to), [self._of(each) for each in DATES])
             rule = self._guessed(to, convert=convert, required=True)
-            if convert == _TIME:  # whose day is that of the market
+            if convert == _TIME:  # take the date in the market's time zone
                 rule = replace(rule, settings={**rule.settings, "at": [rule.settings["at"], "@zone"]})
             yield rule
         yield self._block(_QUANTITY, "grouped_decimal")
@@ -323,12 +322,12 @@ class MappingDraft:
             yield DraftRule(settings | ({"required": True} if self._signs.says == SIDE else {}), remark)
 
     def _in_all(self, column: SampleColumn) -> str:
-        """The place of a column in all records of a trade."""
+        """Return the path that selects a column in all records of a trade."""
         group = column.group or (ROWS if self._joins else "")
         return f"{group}/{column.place}" if group else column.place
 
     def _block(self, to: str, convert: str) -> DraftRule:
-        """A figure of the whole trade: its own, or that of the only fund."""
+        """Build the rule for a block figure, from its own column or else from the funds'."""
         fund = self._found.get(FUND + "quantity")
         if to == _QUANTITY and self._of(to) is None and self.has_funds and fund:
             if fund.column.group or fund.column.place in self._varying:
@@ -451,7 +450,7 @@ def _first(at: Any) -> Any:
 
 
 def _date(column: SampleColumn | None, every: Sequence[SampleColumn | None]) -> str:
-    """The converter for the dates of a column. every: columns whose dates have one order."""
+    """Choose a date column's converter. every: columns that share one day/month order."""
     values = [value for value in column.values if value] if column else []
     if any(_OTHER_DAY.search(value) for value in values) and all(map(_ISO_TIME.fullmatch, values)):
         return _TIME

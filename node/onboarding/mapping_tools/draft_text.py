@@ -56,7 +56,7 @@ def _is_tables(value: Any) -> bool:
 
 
 def _setting(name: str, value: Any, remark: str = "") -> Iterator[str]:
-    """A setting in one line, or a line for each of its tables."""
+    """Format a setting on one line, or a long list with one item per line."""
     behind = f" # {remark}" if remark else ""
     line = f"{name} = {format_toml(value)}"
     if not isinstance(value, list) or len(line) <= _WIDTH:

@@ -28,7 +28,7 @@ from node.onboarding.mapping_tools.trial import apply_mapping, group_fragments
 
 _OF_PROJECT: Final = "tests/golden/mapping"
 _HEADER: Final = {"49": "SP1", "56": "CLIENT", "34": "2", "52": "20261120-06:31:02"}
-"""What a FIX session adds to each message. Examples need not have it."""
+"""The header fields that a FIX session adds, which examples may omit."""
 
 MESSAGE_FILE, SAID, OBJECT, WRITTEN = "message.*", "said.json", "object.json", "written.*"
 

@@ -36,7 +36,7 @@ def parse_field_list(raw: bytes) -> FieldSpecification:
 
 
 def _of_copybook(text: str) -> FieldSpecification:
-    """The elementary items, each with the kind of its record; empty for any other text."""
+    """Parse a COBOL copybook's elementary items and their record kinds; empty for any other text."""
     rows, kind = [], "detail"
     for entry in _ENTRY.finditer(text):
         if int(entry["level"]) == _RECORD_LEVEL:

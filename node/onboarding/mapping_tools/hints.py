@@ -45,7 +45,7 @@ def _dollar(sign: str, english: str, japanese: str) -> str:
     return rf"(?<![A-Za-z])(?:{sign}) ?\$|{_words(f'(?:{english}) dollars?')}|(?:{japanese})・?ドル"
 
 
-_CURRENCY_WORDS: Final = {  # of two that begin at one place, the first counts
+_CURRENCY_WORDS: Final = {  # if two match at the same position, the first wins
     "USD": _dollar(r"US|U\.S\.", r"us|u\.s\.", "米国?|US|アメリカ") + r"|\$US",
     "HKD": _dollar("HK", "hk|hong kong", "香港|HK"),
     "AUD": _dollar("AU|A", "australian", "豪州?|オーストラリア"),
@@ -106,7 +106,7 @@ _BEFORE: Final = re.compile(r"[ ,]*(?:in )?$", re.IGNORECASE)
 _UNIT_LABEL: Final = re.compile(r"(?:単位|\bunits?|\bin|\bx|×)[ :=]*$", re.IGNORECASE)
 _PER: Final = re.compile(r" ?(?:当た?り|あたり)")
 _LOTS: Final = re.compile(rf"単元(?!未満)|{_words('(?:board |round )?lots')}|(?<=[(\[])(?i:lot)(?=[)\]])")
-_NEAR: Final = 24  # characters around a multiple that may say of what it is
+_NEAR: Final = 24  # characters around a multiplier that are searched for its subject
 
 _TAX: Final = r"(?:(?:consumption|sales) )?(?:tax(?:es)?|vat|gst|jct|mwst|ust|tva)"
 _WITH_TAX: Final = re.compile(

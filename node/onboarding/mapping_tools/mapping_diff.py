@@ -83,7 +83,7 @@ def _by_reference(messages: Sequence[dict[str, Any]]) -> dict[str, Any]:
 
 
 def _settings(rules: RuleLevel, place: str = "") -> Iterator[tuple[str, Any]]:
-    """The settings of a mapping and of its rules, each rule by its places."""
+    """Yield the settings of a mapping and of each rule, named by its `at` and `to`."""
     own = rules.model_dump(mode="json", exclude_defaults=True, exclude={"field", "group", "constant"})
     yield place or "file", own
     seen = Counter[str]()

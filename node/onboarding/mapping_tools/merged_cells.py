@@ -25,7 +25,7 @@ def fill_down(columns: Sequence[SampleColumn], found: Mapping[str, ColumnGuess])
 
 def _completed(column: SampleColumn, goes_on: Sequence[bool]) -> SampleColumn:
     if any(value for value, is_below in zip(column.values, goes_on, strict=True) if is_below):
-        return column  # of single funds
+        return column  # a per-fund column, not merged cells
     values: list[str] = []
     for value, is_below in zip(column.values, goes_on, strict=True):
         values.append(values[-1] if is_below and values else value)

@@ -87,7 +87,7 @@ def message_name(path: Path) -> str:
 
 
 def _sketched(raw: bytes, rows: FieldSpecification) -> tuple[str, LayoutSketch]:
-    """The first format that knows what to make of the sample; with a list of fields, one that uses it."""
+    """Return the first format that recognises the sample (using the field list, if any), and its layout."""
     for form, row in LAYOUTS.items():
         try:
             sketch = row.sketch(raw, rows)
@@ -100,7 +100,7 @@ def _sketched(raw: bytes, rows: FieldSpecification) -> tuple[str, LayoutSketch]:
 
 
 def _answers(form: str) -> LoadedMapping:
-    """A shipped mapping of the format whose messages are answered."""
+    """Find a shipped mapping of this format that has answer mappings."""
     return next(one for one in list_shipped_mappings() if one.mapping.format == form and one.mapping.answer)
 
 
@@ -109,7 +109,7 @@ def _folder(chosen: LoadedMapping) -> str:
 
 
 def _extending(raw: bytes, known: Mapping[str, LoadedMapping]) -> NewMapping:
-    """A mapping that builds on the shipped one, with what the client has otherwise."""
+    """Build a mapping that extends the shipped one with the client's differences."""
     native, one = next(iter(known.items()))
     found = try_mappings(raw, {native: one})
     fields = [field for message in found.messages if message.message == native for field in message.fields]
@@ -129,7 +129,7 @@ def _extending(raw: bytes, known: Mapping[str, LoadedMapping]) -> NewMapping:
 
 
 def _own_codes(fields: list[MappingTrialField]) -> Iterator[str]:
-    """A rule to complete for each field with a code that the shipped mapping does not know."""
+    """Yield a commented-out rule for each field whose code the shipped mapping does not know."""
     wrong = {_unnumbered(field.native): field for field in fields if field.problem and field.canonical}
     if wrong:
         yield "# The node would reject these. A rule with the same at and to changes the shipped one:"

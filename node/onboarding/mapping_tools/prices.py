@@ -12,7 +12,7 @@ _PRICE: Final = "block/price"
 _QUANTITIES: Final = (FUND + "quantity", "block/quantity")
 _AMOUNTS: Final = (FUND + "gross", FUND + "net")
 _PERCENT: Final = (Decimal("0.005"), Decimal("0.02"))
-"""What part of quantity x price a bond's amount is: a hundredth, with interest and commission."""
+"""The range of a bond's amount / (quantity x price): about 1/100, plus interest and commission."""
 _OF_BONDS: Final = re.compile(r"[%％]|percent|face|nominal|\bpar\b|par.?amount|額面", re.IGNORECASE)
 
 

@@ -55,7 +55,7 @@ _DATE_IN_TEXT: Final = re.compile(
     r"|\d{1,2}[ -][A-Za-z]{3,9}[ -]\d{2,4}|[A-Za-z]{3,9} \d{1,2},? \d{4}"
 )
 _OTHER_DATES: Final = frozenset(OTHER_DATES.split())
-_ANY_DATE: Final = ("date", "datum")  # may be that of the report
+_ANY_DATE: Final = ("date", "datum")  # could be the report's date
 _LABEL_WORDS_MAX: Final = 3
 
 

@@ -47,7 +47,7 @@ def select_mapping(given: str, raw: bytes = b"") -> LoadedMapping:
     mapping = load_mapping(path, shared_folder("mappings"))
     found = list(pair_with_codecs(given, mapping))
     if not found:
-        # says what is wrong
+        # raises an error that explains the problem
         build_mapping_codec(mapping, FORMATS[mapping.format](kind=mapping.format), given)
     return min(found, key=lambda one: count_problems(one.decode(raw))) if raw else found[0]
 
@@ -149,7 +149,7 @@ def _fitting(raw: bytes, *, with_problems: bool) -> dict[str, LoadedMapping]:
 
 
 def _understood(mapping: MappingFile, message: NativeMessage) -> int:
-    """Whether a message says something by a mapping, and how many of its fields are there."""
+    """Score a mapping for a message: 0 if no message kind applies, else 1 plus the fields found."""
     says = any(rule.holds(message.fields) for rule in mapping.says)
     return says * (1 + sum(rule.look_up(message.fields) is not None for rule in mapping.field if rule.reads))
 
@@ -161,12 +161,12 @@ def _loaded(path: Path) -> MappingFile:
 
 @cache
 def _known_settings(kind: str) -> tuple[FormatSettings, ...]:
-    """The settings of a format: the default, then those of shipped clients, such as other versions."""
+    """Return a format's default settings, then the shipped clients' variants, such as other versions."""
     found: list[FormatSettings] = []
     for path in sorted((shared_folder("conf") / "clients").glob("*.toml")):
         try:
             client = ClientSettings.model_validate(tomllib.loads(path.read_text(encoding="utf-8")))
-        except ValidationError:  # of a later release's conf
+        except ValidationError:  # written for a later release
             continue
         if client.format.kind == kind and client.whole_format not in found:
             found.append(client.whole_format)

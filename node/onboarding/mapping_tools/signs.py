@@ -49,7 +49,7 @@ def infer_sign_convention(found: Mapping[str, SampleColumn]) -> SignConvention:
 
 
 def _costs_below_zero(found: Mapping[str, SampleColumn], sides: Sequence[str]) -> set[str]:
-    """Costs that a list of payments has with a minus. A rebate has one too: the net amounts tell."""
+    """Find cost columns that are written as negatives. Net amounts distinguish them from rebates."""
     costs = {to: parse_numbers(column) for to, column in found.items() if to.startswith(_COSTS)}
     below = {to for to, amounts in costs.items() if min(amounts, default=0) < 0}
     if not below or _GROSS not in found or _NET not in found or not set(sides) <= {_BUY, _SELL}:
@@ -63,7 +63,7 @@ def _costs_below_zero(found: Mapping[str, SampleColumn], sides: Sequence[str]) -
 
 
 def _is_inside(column: SampleColumn) -> bool:
-    """Whether a column is about single funds, where another may be about the trade."""
+    """Return whether a column is in a per-fund group."""
     return bool(column.group)
 
 
@@ -72,13 +72,13 @@ def _by_sign(quantity: SampleColumn) -> list[str]:
 
 
 def _is_signed(quantity: SampleColumn, said: Sequence[str]) -> bool:
-    """Whether what is sold has a minus, and nothing else. said: the sides, where a column has them."""
+    """Return whether exactly the sales have negative quantities. said: the side column, if any."""
     by_sign = _by_sign(quantity)
     return _SELL in by_sign and by_sign == list(said or by_sign)
 
 
 def _goes_with(amounts: Sequence[Decimal], sides: Sequence[str]) -> bool:
-    """Whether some amounts are below zero, and all of one side alike."""
+    """Return whether some amounts are negative, and the sign is consistent for each side."""
     if len(amounts) != len(sides) or min(amounts, default=0) >= 0:
         return False
     seen = {(side, amount < 0) for amount, side in zip(amounts, sides, strict=True) if amount}

@@ -42,7 +42,7 @@ from node.pipeline.clients.scale import is_scale_problem
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.inbound.multipart import locate_numbered_part
 
-_CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # who stand in for the two institutions
+_CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # placeholder LEIs
 
 
 class MappingTrialField(OutputModel):
@@ -160,7 +160,7 @@ def _place(rule: PartsRule | None, message: NativeMessage) -> tuple[object, int 
 
 
 def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> MappingTrialMessage:
-    """A message for which there is no mapping, or of which no field could be read."""
+    """Build the result for a message that has no mapping or could not be decoded."""
     problems = list(message.problems)
     if not problems:
         text = f"no mapping reads this message; there are some for {', '.join(mappings)}"
@@ -198,14 +198,14 @@ def _tried(chosen: LoadedMapping, parts: Sequence[NativeMessage], complete: Comp
 
 
 def _goes_on(rule: PartsRule | None, parts: Sequence[NativeMessage]) -> bool:
-    """Whether further parts follow that are not in the file."""
+    """Return whether the message has further parts that are not in the file."""
     return rule is not None and bool(rule.last) and all(text_at(part, rule.last) == "N" for part in parts)
 
 
 def _fields(
     chosen: LoadedMapping, parts: Sequence[NativeMessage], said: MappingResult
 ) -> Iterator[MappingTrialField]:
-    """The fields in the order of the rules, then problems that stand at none of them, then what is unused."""
+    """Yield the fields in rule order, then problems tied to no field, then unused fields."""
     says = said.kinds or tuple(rule.kind for rule in chosen.mapping.says)
     each = {rule.each for rule in chosen.mapping.says}
     wanted = frozenset(each).union(*(CLASSES[kind].model_fields for kind in says))
@@ -234,7 +234,7 @@ def _fields(
     seen = set()
     for part in parts if said.kinds else ():
         for problem in find_unused_fields(chosen.mapping, part):
-            shared = part.fields.get(problem.field.rpartition("/")[2])  # of a row: it stands above it too
+            shared = part.fields.get(problem.field.rpartition("/")[2])  # rows repeat the message's fields
             place = re.sub(r"\[\d+\]", "", problem.field)
             if problem.value and place not in seen and problem.field not in told and shared != problem.value:
                 seen.add(place)
@@ -242,7 +242,7 @@ def _fields(
 
 
 def _at(problems: Sequence[Problem], origin: ValueOrigin) -> list[Problem]:
-    """The problems that are told at the field a value came from."""
+    """Return the problems reported for a value's source field."""
     return [problem for problem in problems if (problem.field, problem.line) == (origin.field, origin.line)]
 
 
@@ -270,7 +270,7 @@ def _value_at(tree: Any, place: str) -> Any:
 
 
 def _shown(value: Any) -> str:
-    """A canonical value in one line: "2845.5 JPY"."""
+    """Format a canonical value on one line: "2845.5 JPY"."""
     if isinstance(value, Mapping):
         return " ".join(filter(None, map(_shown, value.values())))
     if isinstance(value, list | tuple):

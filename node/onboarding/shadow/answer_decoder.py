@@ -63,7 +63,7 @@ class AnswerDecoder:
         return found
 
     def _decoded(self, raw: bytes) -> tuple[NativeMessage, ...]:
-        """Files do not say what they are: the layout that fits is the right one."""
+        """Decode with the first layout that fits, since files do not name their layout."""
         first: Problem | None = None
         for codec in self._codecs:
             messages = codec.decode(raw)
@@ -77,7 +77,7 @@ class AnswerDecoder:
 
 
 def _answering(client: Client) -> Iterator[MappingFile]:
-    """The mappings that write answers and rejections."""
+    """Yield the mappings that write answers and rejections."""
     names = [client.format.last_refusal] if client.format.last_refusal else []
     for name in client.settings.reads.values():
         mapping = client.mapping(name)
@@ -86,7 +86,7 @@ def _answering(client: Client) -> Iterator[MappingFile]:
 
 
 def _copying(client: Client) -> Iterator[MappingFile]:
-    """The mappings that write copies of what the other side says, and what third parties hear."""
+    """Yield the mappings that write copies of counterparty messages, and third parties' drop copies."""
     for name in dict.fromkeys((*client.settings.copies.values(), client.settings.result)):
         if name:
             mapping = client.mapping(name)

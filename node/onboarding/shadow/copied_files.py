@@ -45,7 +45,7 @@ def read_copies(
         if done or not is_one_message(raw):
             return _logged(raw, client, done)
     raw = read_complete(path, file)
-    name = "log" if uses_fix(client) else f"{path.name}:{file.changed_ns}"  # a log may have it, too
+    name = "log" if uses_fix(client) else f"{path.name}:{file.changed_ns}"  # a log may repeat it
     named = ((f"{name}:{_digest(raw)}", raw),)
     sent, answered = (named, ()) if is_sent else ((), named)
     return CopiedMessages(sent, answered, done=file.size, size=file.size)
@@ -71,8 +71,8 @@ def _read_bytes(raw: bytes) -> int:
 
 
 def _is_answer(one: RecordedHeader, own: str) -> bool:
-    """Whether a message went to the client: some logs have it before its header is written."""
-    targets = one.target, one.value("128")  # the second where a hub passes on a copy
+    """Return whether a message went to the client. Some logs record it before its header is set."""
+    targets = one.target, one.value("128")  # DeliverToCompID, if a hub forwards a copy
     return not is_sent_by(one, own) and (not own or own in targets or not one.target)
 
 

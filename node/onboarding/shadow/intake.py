@@ -29,7 +29,7 @@ from node.onboarding.shadow.old_answers import ImportedFile, OldAnswerStore
 from node.pipeline.clients.client import Client
 from node.pipeline.inbound.client_changes import ClientServices
 
-TOGETHER = 64  # messages that wait for the disk at once
+TOGETHER = 64  # messages written to disk concurrently
 PAUSE_SECONDS = 1.0
 
 File = tuple[Path, FileIdentity]
@@ -54,12 +54,12 @@ class ShadowIntake:
                 for name, client in dict(self._serving.clients).items():
                     if time.monotonic() >= next_look.get(name, 0.0):
                         next_look[name] = time.monotonic() + await copies.poll(client)
-                await self._store.write(delivery_table.mark_all_delivered)  # nobody waits for its answers
+                await self._store.write(delivery_table.mark_all_delivered)  # a shadow delivers nothing
                 await asyncio.sleep(PAUSE_SECONDS)
 
 
 class _Copies:
-    """The folders of all clients."""
+    """Importer of the files in all clients' copy folders."""
 
     def __init__(self, record: OldAnswerStore, receive: Receive, take_in_sections: TakeInSections) -> None:
         self._record = record
@@ -112,7 +112,7 @@ class _Copies:
                 if not await self._take_in_sections(large):
                     return False
         except OSError:
-            return False  # reading it whole tells why
+            return False  # the whole-file read will report the error
         taken = {str(path): ImportedFile(file, file.size)}
         await asyncio.to_thread(self._record.save, client.name, taken, ())
         self._taken[client.name] |= taken
@@ -130,13 +130,13 @@ class _Copies:
             try:
                 found.append((path, file, read_copies(path, file, client.settings, done, is_sent=is_sent)))
             except FileChangingError:
-                continue  # it is looked at again
+                continue  # retried at the next poll
             except OSError as error:
                 self._note(str(path), client.name, error)
         return found
 
     def _note(self, path: str, client: str, error: OSError) -> None:
-        """Log what holds a file up, once for as long as it stays the same."""
+        """Log why a file cannot be read, once until the reason changes."""
         reason = error.strerror or str(error)
         if self._faults.get(path) != reason:
             self._faults[path] = reason
@@ -178,6 +178,6 @@ def _files(folder: Path) -> Iterator[File]:
             try:
                 status = path.lstat()
             except OSError:
-                continue  # it has gone
+                continue  # deleted meanwhile
             if stat.S_ISREG(status.st_mode) and status.st_size and not name.startswith("."):
                 yield path, FileIdentity(status.st_ino, status.st_size, status.st_mtime_ns)

@@ -10,7 +10,7 @@ from typing import Any
 from adapters.format import Fields, Value
 from node.onboarding.shadow.written_fields import Names, OutboundField, OutboundFields
 
-_SMALL = Decimal("0.01")  # a difference by rounding is no larger part of a figure
+_SMALL = Decimal("0.01")  # largest relative difference that counts as rounding
 
 
 class DifferenceCause(StrEnum):

@@ -66,12 +66,12 @@ def _copied(client: ClientSettings, folder: Path) -> ClientSettings:
         answered_folder=folder / "copies" / client.name / "answered",
         comp_id=get_comp_id(client),
     )
-    alone = {"xsd_folder": None, "backup": False}  # the format has the first; there is no other SP
+    alone = {"xsd_folder": None, "backup": False}  # whole_format has the XSD folder; there is no backup SP
     return client.model_copy(update={"format": client.whole_format, "link": link, **alone})
 
 
 def _network(node: NodeSettings) -> Network:
-    """The network with the rules that hold today; as it was founded, where the node has not run yet."""
+    """Return the network with today's rules, or the founding network if the node has never run."""
     if not (node.data_folder / STORE_FILE).exists():
         return load_network(node.network_file)
     with open_reader(node) as view:
@@ -85,7 +85,7 @@ def _network(node: NodeSettings) -> Network:
             for one in now.relationships
         )
         chosen = [one.contract for one in register.contracts.all if one.contract]
-        contract = chosen[-1].partition(":")[0] if now.markets else now.contract  # the first may know none
+        contract = chosen[-1].partition(":")[0] if now.markets else now.contract  # the first may lack markets
         return copy_network(now, relationships=relationships, contract=contract)
 
 

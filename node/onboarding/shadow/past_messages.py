@@ -95,12 +95,12 @@ def _sections(path: Path, client: Client) -> Iterator[bytes]:
 
 
 def _unpacked(takes: Callable[[str], bool]) -> Callable[[str], bool]:
-    """Takes what is packed by the name that it had before."""
+    """Extend a file name filter to compressed files, judged by their original name."""
     return lambda name: takes(name) or (name.endswith(_PACKED) and takes(name.removesuffix(_PACKED)))
 
 
 def _contents(path: Path) -> bytes:
-    """A file's bytes, unpacked where it was packed for an archive."""
+    """Read a file, decompressing it if it is gzipped."""
     if path.suffix != _PACKED:
         return path.read_bytes()
     try:
@@ -116,7 +116,7 @@ def is_one_message(raw: bytes) -> bool:
 
 
 def _logged(path: Path, name: str, raw: bytes, client: ClientSettings, sender: str) -> Iterator[PastMessage]:
-    """The client's business messages in a log; of a file that is none, the whole, if its name is taken."""
+    """Yield the client's business messages in a FIX log; any other file whole, if its name is accepted."""
     try:
         recording = read_fix_log(path)
     except LogFileError:

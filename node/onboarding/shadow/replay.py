@@ -121,7 +121,7 @@ def with_candidate(client: ClientSettings, path: Path) -> ClientSettings:
     known = client.format.resolve_message_type(mapping.message, client.reads)
     if known in client.reads:
         return client.model_copy(update={"reads": {**client.reads, known: name}})
-    # Files of another layout take the place of the one that there is; else it is a further message.
+    # A client's only mapping is replaced; if it has several, the new one is added.
     others = client.reads if len(client.reads) > 1 else {}
     return client.model_copy(update={"reads": {**others, mapping.message: name}})
 
@@ -171,7 +171,7 @@ class _Changes:
         self._changes: dict[str, CandidateChange] = {}
 
     def add(self, before: Iterable[ParsedPastMessage], after: Iterable[ParsedPastMessage]) -> None:
-        """Compare what one file says."""
+        """Compare one file's messages as parsed before and after the change."""
         old, new = index_by_reference(before), index_by_reference(after)
         nothing = ParsedPastMessage("", "")
         for key in dict.fromkeys((*old, *new)):
@@ -213,7 +213,7 @@ class _Changes:
 
 
 def _differing(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tuple[str, str]]:
-    """The fields in which two messages differ, without the numbers of entries; the first values of each."""
+    """Return the differing fields, by path without entry numbers, each with its first pair of values."""
     found: dict[str, tuple[str, str]] = {}
     for place in dict.fromkeys((*old, *new)):
         values = old.get(place, ""), new.get(place, "")

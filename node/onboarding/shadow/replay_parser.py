@@ -17,7 +17,7 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import NO_REFERENCE, DirectReply
 from node.pipeline.clients.message_parser import ParsedSubmission
 
-_VALUES_MAX = 1_000  # of one cause
+_VALUES_MAX = 1_000  # values stored per rejection cause
 
 
 class ReplayRejection(OutputModel):
@@ -83,7 +83,7 @@ class PastMessageParser:
 
 
 def _leaves(messages: Iterable[Message]) -> dict[str, str]:
-    """Every value of some messages by its place, "confirmation/funds[0]/net/value"."""
+    """Flatten messages to values by path, such as "confirmation/funds[0]/net/value"."""
     found: dict[str, str] = {}
     for message in messages:
         _add_leaves(found, message.kind.value, message.model_dump(mode="json", exclude_none=True))
@@ -110,7 +110,7 @@ class RejectionCounter:
         self._values: defaultdict[tuple[str, str], dict[str, None]] = defaultdict(dict)
 
     def add(self, reading: ParsedPastMessage) -> None:
-        """Count one message; it may have several causes."""
+        """Count one message under each of its rejection causes."""
         problems = {
             (strip_entry_numbers(problem.field), problem.rule.value): problem for problem in reading.problems
         }

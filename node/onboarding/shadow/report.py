@@ -22,7 +22,7 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import StoreReader
 
-WAITING_DAYS = 7  # for how long an answer waits for that of the other system
+WAITING_DAYS = 7  # how long to wait for the other system's matching answer
 _DAY = 86_400_000_000  # in microseconds
 
 TimedAnswer = tuple[int, System, bytes]
@@ -80,7 +80,7 @@ class _Waiting:
 
 
 def _compare(told: AnswerDecoder, every: Iterable[TimedAnswer], findings: ShadowFindings) -> None:
-    """Compare all that a client was told, day by day."""
+    """Compare both systems' answers to a client, day by day."""
     waiting: dict[System, dict[AnswerSubject, _Waiting]] = {"new": {}, "old": {}}
     for day, today in groupby(every, key=lambda one: one[0] // _DAY):
         for _, system, raw in today:

@@ -20,11 +20,11 @@ Names = tuple[str, ...]
 # Each system has its own ids, times and words for the same thing.
 _OWN = frozenset(("id", "outcome", "trade", "text", "text_ja", "summary", "summary_ja", "working"))
 _WORDS = frozenset(("text", "text_ja", "summary", "summary_ja"))
-_ECHO = "@echo/"  # what the client has said itself, repeated
+_ECHO = "@echo/"  # fields echoed from the client's message
 _REFERENCES = ("to[0]/reference", "reference")
 _FUNDS = ("funds[0]/account/code", "funds[0]/reference")
 _ORDERED = ("date_day_first", "date_month_first")
-# What writes figures. People and old systems write them with commas and further zeros.
+# Converters for numbers, which people and old systems write with commas and extra zeros.
 _FIGURES = {
     *("decimal", "integer", "percent", "money", "price", "grouped_decimal", "grouped_money", "grouped_price"),
     *("percent_money", "percent_price", "total", "gross", "gross_above_zero", "size"),
@@ -55,7 +55,7 @@ class OutboundField:
 
     @cached_property
     def _codes(self) -> dict[str, str]:
-        """Native to canonical; where several are written alike, the first: mappings begin with the usual."""
+        """Native to canonical codes. On a clash the first wins: mappings list the usual one first."""
         found: dict[str, str] = {}
         for rule in self.rules:
             for canonical, native in rule.native_codes.items():
@@ -143,7 +143,7 @@ class OutboundFields:
         names = native
         for step in parse_path(at):
             names = (*names, step.name)
-            for test in step.tests:  # what chooses the entry is written with it
+            for test in step.tests:  # the field that selects the entry is written too
                 self._fields.setdefault((*names, *test.names), OutboundField())
         written = self._fields.setdefault(names, OutboundField())
         if place and place not in written.places:

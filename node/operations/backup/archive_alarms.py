@@ -31,7 +31,7 @@ async def watch_archive_files(settings: NodeSettings, store: Store, *, minute: f
     """Keep an alarm raised while an archived day's file is missing or damaged, until cancelled."""
     await store.write(partial(save_archive_folder, settings=settings))
     files, gently = _ArchiveChecker(settings), ThrottledRunner()
-    told: str | None = ""  # unlike any result, so that the first look always writes
+    told: str | None = ""  # unlike any result, so that the first check always writes
     while True:
         found = await gently.run(partial(files.look, gently.pause))
         if found != told:
@@ -72,7 +72,7 @@ class _ArchiveChecker:
         return CodedText("alarm_old_file", reason=fault) if fault else None
 
     def _learn(self) -> None:
-        """Take from the nightly scrub which files it has found damaged."""
+        """Load the damaged files from the latest nightly scrub report."""
         report = read_report(self._settings.data_folder)
         if report is not None and report.began != self._scrubbed:
             self._scrubbed = report.began

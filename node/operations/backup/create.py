@@ -23,7 +23,7 @@ from node.pipeline.replica.replica import read_ledger_head
 PIECE_BYTES = 1 << 20
 COPY, LOCK = "backup-copy.db", "backup-lock"
 FOLDERS = ("clients", "keys", "mappings", "people")
-OF_MQTT = ("*.json", "broker/*.password")  # what has arrived, and the passwords of clients
+OF_MQTT = ("*.json", "broker/*.password")  # records of arrivals, and client passwords
 _STORE = PurePosixPath("data", STORE_FILE)
 
 Progress = Callable[[int, int], None]
@@ -79,7 +79,7 @@ def take_backup(
 
     keep: how many backups to retain. Raises VaultError, StoreError.
     """
-    began, folder = time.monotonic(), Path(normpath(folder))  # what lies in it is found by its path
+    began, folder = time.monotonic(), Path(normpath(folder))  # paths are compared with it
     if not settings.data_folder.exists():
         raise VaultError(f"{folder} has no store yet: start the node once with `yakujo run`")
     with _alone(settings.data_folder / LOCK):
@@ -169,7 +169,7 @@ def _copied(store: Path, copy: Path) -> tuple[int, int, str]:
 
 
 def _files(settings: NodeSettings, folder: Path) -> Iterator[tuple[PurePosixPath, Path]]:
-    """The node's other files, by their places in its folder."""
+    """Yield the node's files other than the store, each with its path in the backup."""
     for path in sorted(folder.glob("*.toml")):
         yield PurePosixPath(path.name), path
     trees = {PurePosixPath(name): folder / name for name in FOLDERS}

@@ -44,8 +44,8 @@ from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE, Store, fetch_all, read_store
 from node.operations.backup.background_work import ThrottledRunner
 
-DRAFT = "old-day.db"  # in the data folder: the file while it is being made
-ROWS_AT_ONCE = 500  # that one transaction of the node empties
+DRAFT = "old-day.db"  # in the data folder: the file being built
+ROWS_AT_ONCE = 500  # rows emptied per transaction
 BYTES_AT_ONCE = 2**21
 _TIMES = {"raw": "received", "delivery": "queued", BLOCKS: "time"}
 _COPIED_BYTES = 2**20
@@ -91,7 +91,7 @@ async def archive_next_day(
         row = await gently.run(partial(_write_next_day, settings, wanted.folder, zone, oldest, gently.pause))
         if row is None:
             return None
-        insert = f"INSERT INTO sealed_day VALUES ({', '.join('?' * len(row))})"  # noqa: S608 - places alone
+        insert = f"INSERT INTO sealed_day VALUES ({', '.join('?' * len(row))})"  # noqa: S608 - placeholders
         await store.write(lambda connection: connection.execute(insert, row).rowcount)
         begun = await gently.run(partial(_find_unfinished, path, wanted.folder))
         assert begun is not None, "it has just been recorded"
@@ -198,13 +198,13 @@ def _time_after(connection: sqlite3.Connection, kind: str, after: int) -> int | 
 
 
 def _last_before(connection: sqlite3.Connection, kind: str, after: int, ends: int) -> int:
-    """The last number before the first row of another day."""
+    """Return the last row number after `after` that precedes the time `ends`."""
     number = NUMBERS[kind]
     query = f"SELECT {number} FROM main.{kind} WHERE {number} > ? AND {_TIMES[kind]} >= ?"  # noqa: S608 - constants
     row = connection.execute(f"{query} ORDER BY {number} LIMIT 1", (after, ends)).fetchone()
     if row is not None:
         return int(row[0]) - 1
-    (last,) = connection.execute(f"SELECT MAX({number}) FROM main.{kind}").fetchone()  # noqa: S608 - as above
+    (last,) = connection.execute(f"SELECT MAX({number}) FROM main.{kind}").fetchone()  # noqa: S608 - constants
     return int(last or 0)
 
 
@@ -214,7 +214,7 @@ def _size_after(connection: sqlite3.Connection, sequence: int) -> int:
 
 
 def _numbers(connection: sqlite3.Connection, kind: str, after: int, upto: int) -> list[int]:
-    """The next rows that may go."""
+    """Return the numbers of the next rows that may be archived."""
     number = NUMBERS[kind]
     query = f"SELECT {number} FROM main.{kind} WHERE {number} > ? AND {number} <= ? AND {_MAY_GO[kind]}"  # noqa: S608 - constants
     return [
@@ -230,7 +230,7 @@ def _content(connection: sqlite3.Connection, kind: str, number: int) -> bytes:
 
 
 def _key(messages_key: bytes, kind: str, number: int) -> bytes:
-    """The key of one message."""
+    """Derive the key of one message."""
     return hmac.digest(messages_key, box_name(kind, number).encode(), hashlib.sha256)
 
 
@@ -241,13 +241,13 @@ def _write(
     keys: tuple[bytes, bytes],
     pause: Callable[[], None],
 ) -> None:
-    """Make the file of a day, in the data folder."""
+    """Write a day's draft file in the data folder."""
     draft.unlink(missing_ok=True)
     draft.touch(mode=0o600)
     key, messages_key = keys
     with closing(connect(draft)) as file:
         file.execute("PRAGMA journal_mode = OFF")
-        file.execute("PRAGMA synchronous = OFF")  # it is synced where it will lie
+        file.execute("PRAGMA synchronous = OFF")  # the final copy is synced
         file.execute("BEGIN")
         for kind in KINDS:
             file.execute(f"CREATE TABLE {kind} (number INTEGER PRIMARY KEY, box BLOB NOT NULL) STRICT")
@@ -289,7 +289,7 @@ def _published(draft: Path, folder: Path, name: str, pause: Callable[[], None]) 
 
 
 def _copied(draft: Path, path: Path, pause: Callable[[], None]) -> bytes:
-    """Copy a file, and have it on disk; its digest."""
+    """Copy a file, sync it to disk, and return its digest."""
     written = hashlib.sha256()
     target_file = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     with draft.open("rb") as source, os.fdopen(target_file, "wb") as target:
@@ -299,7 +299,7 @@ def _copied(draft: Path, path: Path, pause: Callable[[], None]) -> bytes:
             pause()
         target.flush()
         os.fsync(target.fileno())
-        os.posix_fadvise(target.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # it is to be read from the disk
+        os.posix_fadvise(target.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # verify from disk, not cache
     sync_folder(path.parent)
     return written.digest()
 

@@ -17,7 +17,7 @@ from node.core.store.alarms import clear_alarm, raise_alarm
 from node.core.store.store import Store
 from node.operations.backup.day_archiving import ArchiveFolderMissingError, archive_next_day
 
-NIGHT_SECONDS_MAX = 14_400  # after [old_days] at: the day's work must not begin beside it
+NIGHT_SECONDS_MAX = 14_400  # counted from [old_days] at; archiving must not overlap the working day
 ALARM = "old days"
 _MINUTE = 60.0
 

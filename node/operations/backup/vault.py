@@ -30,7 +30,7 @@ from node.core.base.output_model import OutputModel
 from node.core.base.private_file import make_private_folder, write_private
 
 VAULT_FILE, PIECES, BACKUPS = "vault.json", "pieces", "backups"
-KEYS_KEPT = "backup-keys"  # in the data folder: with them the node adds to its vaults
+KEYS_KEPT = "backup-keys"  # in the data folder: the keys with which the node writes to its vaults
 _INFO = b"yakujo backup 1 "
 
 

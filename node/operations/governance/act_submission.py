@@ -162,7 +162,7 @@ def _check_rules(register: NetworkState, act: GovernanceAct, position: int) -> N
 
 
 def _remedy(register: NetworkState, act: GovernanceAct) -> str:
-    """What to do about a card or a statement that does not count."""
+    """Return advice on fixing a rejected member card or statement; empty if there is none."""
     if isinstance(act, AdmitMember):
         return _remedy_of_card(register, act.member)
     if (
@@ -178,7 +178,7 @@ def _remedy(register: NetworkState, act: GovernanceAct) -> str:
 
 
 def _remedy_of_card(register: NetworkState, member: Member) -> str:
-    """A member that has another key, and a former one that comes back, need a new key."""
+    """Return advice for a member whose card has another key, or a former one that reuses a key."""
     used = register.past_keys(member.sp)
     if register.is_member(member.sp):
         return "" if member.signing_key == used[-1] else ". To replace its key, use `yakujo replace-key`"
@@ -198,9 +198,9 @@ def _check_member(view: StoreReader, register: NetworkState) -> None:
 
 
 def _queue(settings: NodeSettings, entries: Sequence[Entry]) -> None:
-    """Bring entries into the outbox, in one transaction that is on disk when this returns."""
+    """Add entries to the outbox in one durable transaction."""
     folder = settings.data_folder
-    for _ in range(ATTEMPTS):  # the node may start or end meanwhile
+    for _ in range(ATTEMPTS):  # the node may start or stop meanwhile
         queue = _queue_beside if is_running(folder) else _queue_alone
         if queue(folder, entries):
             return
@@ -208,7 +208,7 @@ def _queue(settings: NodeSettings, entries: Sequence[Entry]) -> None:
 
 
 def _queue_beside(folder: Path, entries: Sequence[Entry]) -> bool:
-    """Write beside the running node; False where it has just closed its store, which must stay as it is."""
+    """Queue entries while the node runs; False if it has just sealed its store."""
     path = folder / STORE_FILE
     with WriteLock(folder, BUSY_SECONDS):
         if seal_path(path).exists():
@@ -221,7 +221,7 @@ def _queue_beside(folder: Path, entries: Sequence[Entry]) -> bool:
 
 
 def _queue_alone(folder: Path, entries: Sequence[Entry]) -> bool:
-    """Write in the place of a node that does not run; False where it has just been started."""
+    """Queue entries while the node is stopped; False if it has just started."""
     path = folder / STORE_FILE
     with ExitStack() as stack:
         try:
@@ -252,7 +252,7 @@ def _transaction(connection: sqlite3.Connection) -> Iterator[None]:
 
 
 def _awaited(settings: NodeSettings, landed: Callable[[], Found | None], wait_seconds: float) -> Found | None:
-    """What `landed` finds, asked until it finds something; None where that takes too long."""
+    """Poll `landed` until it returns a value; None on timeout or if the node is not running."""
     deadline = time.monotonic() + wait_seconds
     while (found := landed()) is None:
         if time.monotonic() >= deadline or not is_running(settings.data_folder):

@@ -90,7 +90,7 @@ def _of_securities(securities: Sequence[Security]) -> Iterator[str]:
 
 
 def _meant(code: str) -> str:
-    """A Japanese code, also where vendors write it as 7203.T; empty for none."""
+    """Parse a Japanese security code, also in vendor form (7203.T); empty if invalid."""
     try:
         found = str(CONVERTERS["security_code"].decode(code.strip(), RuleOptions()))
         return found if Instrument(japan_code=found).japan_code == found else ""
@@ -99,7 +99,7 @@ def _meant(code: str) -> str:
 
 
 def _repeated(place: str, entries: Iterable[Sequence[str | None]]) -> Iterator[str]:
-    """A fault for each code that an entry shares with an earlier one, or has itself twice."""
+    """Yield an error for each entry that repeats a code, its own or an earlier entry's."""
     seen: dict[str, int] = {}
     for number, codes in enumerate(entries, start=1):
         for code in filter(None, codes):

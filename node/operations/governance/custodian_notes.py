@@ -101,7 +101,7 @@ def _told(view: StoreReader, lei: str) -> Iterator[tuple[datetime.date, Handover
     ):
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
-        # Nodes of earlier releases would pass over a note with the quantity's type.
+        # Nodes of earlier releases would ignore a note that has a quantity type.
         instruction = replace(SettlementInstruction.model_validate_json(text), quantity_type=None, claim=None)
         yield (
             entry.day,

@@ -51,7 +51,7 @@ def document_entries(
                 "the document that the statement names is not on the ledger, or this SP cannot read it: "
                 "give the document with --document"
             )
-        return []  # only the two sides can tell whether it is there
+        return []  # only the two sides can check that it is on the ledger
     if not is_served:
         raise DocumentSubmissionError(
             f"{view.settings.sp} acts for neither side, so it may not read the document. Ask an SP of one "
@@ -64,7 +64,7 @@ def document_entries(
 
 
 def _check_is_named(act: DocumentAgreement, document: PrivateDocument) -> None:
-    """Raise DocumentSubmissionError where a document is not the one that an act names, or not of it."""
+    """Raise DocumentSubmissionError unless the document is the act's and has the agreed rules."""
     if document.id.hex() != act.document:
         raise DocumentSubmissionError(
             "this is not the document that the statement names: give that one with --document"

@@ -151,7 +151,7 @@ def user_action_grants(
     register = load_network_state(view.connection, view.network)
     by_day = dict[datetime.date, list[bytes]]()
     for one in iter_user_actions(view.connection, lei, first=first, last=last):
-        if one.day is not None:  # others are on their way to the ledger, and to all SPs of today
+        if one.day is not None:  # pending ones will reach all current SPs anyway
             by_day.setdefault(one.day, []).append(canonical_bytes(one.deed))
     found = list[KeyEntry | SealedEntry]()
     for day, done in by_day.items():

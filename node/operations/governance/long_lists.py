@@ -39,7 +39,7 @@ def build_list_act(model: type[ListAct], given: Mapping[str, Any], name: str, pl
 
 
 def _renumbered(text: str, name: str, first: int) -> str:
-    """What is wrong in a part of a list, with places in the whole list."""
+    """Shift the indexes in an error text from one part of a list to the whole list."""
     return re.sub(rf"\b{name}\[(\d+)\]", lambda found: f"{name}[{int(found[1]) + first}]", text)
 
 

@@ -114,7 +114,7 @@ def _validate_codes(place: str, act: Checked) -> Checked:
 def _of_list(
     path: Path, model: type[ListAct], given: Mapping[str, Any], name: str, found: MasterList
 ) -> ListAct:
-    """The act of what a list says. name: of its tables in the act. Raises SetupError."""
+    """Build the act for a master list. name: the act's field for its rows. Raises SetupError."""
     try:
         return _validate_codes("", build_list_act(model, {**given, name: found.tables}, name))
     except SetupError as error:
@@ -123,14 +123,14 @@ def _of_list(
 
 
 def _refuse_misspelt(path: Path, tree: Mapping[str, Any], known: Sequence[str]) -> None:
-    """Raise SetupError where a name is nearly one of those that a file must have."""
+    """Raise SetupError if a key looks like a misspelling of a known one."""
     for name in tree:
         if meant := find_close_match(name, known):
             raise SetupError(f"{path}: there is no {name} here: do you mean {meant[0]}?")
 
 
 def _market(path: Path, tree: dict[str, Any], since: datetime.date | None, today: datetime.date) -> SetMarket:
-    """A market, for trades from a week on if nobody says since when: the members need time to vote."""
+    """Build a market act. By default it applies in a week, so that members have time to vote."""
     market = tree["market"]
     if isinstance(market, dict):
         named = {"from_trade_date": since} if since is not None else {}
@@ -157,7 +157,7 @@ def load_own_changes(
     act = _own_change(path, identity, number)
     parts: tuple[DeclareCodes | DeclareFunds, ...] = (act,)
     if isinstance(act, DeclareFunds):
-        last = act.model_copy(update={"number": number + FILE_MAX})  # no part has a longer one
+        last = act.model_copy(update={"number": number + FILE_MAX})  # the longest possible number
         parts = split_act(last, f"{path}: ")
     numbered = (part.model_copy(update={"number": number + at}) for at, part in enumerate(parts))
     return tuple(add_signature(identity, network, part) for part in numbered)
@@ -176,7 +176,7 @@ def _own_change(path: Path, identity: InstitutionIdentity, number: int) -> Decla
     if has_funds and has_names:
         raise SetupError(f"{path} has names and funds: write two files, and state each with its own number")
     if has_funds:
-        if isinstance(tree.get("funds"), dict):  # one fund, below [funds] in the place of [[funds]]
+        if isinstance(tree.get("funds"), dict):  # one fund, written as [funds] instead of [[funds]]
             tree["funds"] = [tree["funds"]]
         for fund in tree.get("funds", []):
             if isinstance(fund, dict):
@@ -226,7 +226,7 @@ def sign_relationship(
 
 
 def _alone(tree: dict[str, Any]) -> dict[str, Any]:
-    """One of [[calendars]], as a draft has it, is the [calendar] that is voted on; so is one market."""
+    """Turn a draft's single [[calendars]] or [[markets]] entry into [calendar] or [market]."""
     match tree:
         case {"calendars": [calendar], **others}:
             return {**others, "calendar": calendar}

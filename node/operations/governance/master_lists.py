@@ -49,7 +49,7 @@ def _security(cells: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _fund(row: ListRow) -> dict[str, Any]:
-    """A fund: `alias` has what brokers call it, the other columns its codes of a scheme."""
+    """Convert a row to a fund. `alias` holds brokers' codes for it; other columns are schemes."""
     schemes = {"alias": AccountScheme.PROPRIETARY.value, **{name: name for name in _SCHEMES}}
     aliases = [
         {"code": code.strip(), "scheme": scheme}

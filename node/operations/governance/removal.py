@@ -40,7 +40,7 @@ def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]
 
 
 def _remedy(left: int, network: Network) -> str:
-    """What ends that. A new stream needs as many servers as replicas, and of two none can be spared."""
+    """Return the advice. A new stream needs one server per replica, and two servers have no spare."""
     if left == network.replicas == 1 or left >= max(BOTH + 1, network.replicas):
         return "That ends when you have rebuilt its stream: see `yakujo rebuild`."
     return "Admit another member first: see `yakujo admit`."

@@ -43,7 +43,7 @@ from node.core.keys.identity import InstitutionIdentity, sign_statement
 from node.core.rules.document import RulesDocument
 
 SIGNATURE_BYTES = 88  # as base64
-FILE_BYTES_MAX = 16 * 1024 * 1024  # of statements: a list of 20,000 funds takes a quarter of it
+FILE_BYTES_MAX = 16 * 1024 * 1024  # per statements file; 20,000 funds take a quarter of this
 
 Signed = TypeVar("Signed", bound=InstitutionStatement)
 Made = TypeVar("Made", bound=Canonical)
@@ -131,7 +131,7 @@ def build_document(
 
 
 def write_opening(path: Path, document: PrivateDocument) -> None:
-    """Write a document with its key, for this user alone. Raises SetupError where there is a file already."""
+    """Write a document and its key to an owner-only file. Raises SetupError if the file exists."""
     if path.exists():
         raise SetupError(f"{path} exists and is not overwritten: name another file with --output")
     write_private(path, DocumentDisclosure.of(document).to_bytes())
@@ -169,7 +169,7 @@ def sign_withdrawal(
 
 
 def write_statements(path: Path, statements: Sequence[InstitutionAct]) -> None:
-    """Write statements, each in a line of its own. Raises SetupError where there is a file already."""
+    """Write statements to a file, one per line. Raises SetupError if the file exists."""
     raw = b"".join(encode_act(statement) + b"\n" for statement in statements)
     try:
         with path.open("xb") as file:
@@ -202,7 +202,7 @@ def _statement(path: Path, line: bytes) -> InstitutionAct:
 
 
 def _is_act(line: bytes) -> bool:
-    """Whether a line is meant as one, be it of another release."""
+    """Check whether a line looks like an act, of this or another release."""
     try:
         return "act" in json.loads(line)
     except (ValueError, TypeError):
@@ -228,7 +228,7 @@ def validate_act(model: type[Made], given: Mapping[str, Any], place: str = "") -
 
 
 def check_act_size(act: Canonical, place: str = "") -> None:
-    """Raise SetupError where an act is larger than an entry of the ledger may be. place: "FILE: "."""
+    """Raise SetupError if an act is too large for a ledger entry. place: a prefix such as "FILE: "."""
     if (size := act_size(act)) > ACT_BYTES_MAX:
         text = f"this takes {size:,} bytes on the ledger, and the limit is {ACT_BYTES_MAX:,}"
         raise SetupError(f"{place}{text}: split it into {size // ACT_BYTES_MAX + 1} parts")

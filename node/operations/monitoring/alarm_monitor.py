@@ -96,10 +96,7 @@ class AlarmMonitor:
 
 
 def _keep(connection: sqlite3.Connection, kind: str, found: Mapping[str, CodedText]) -> None:
-    """Raise what is new and end what is over.
-
-    What goes on keeps the words that it was told in, but for the deadline of open trades: that passes.
-    """
+    """Raise new alarms and clear resolved ones. Only `unmatched` texts change, as deadlines pass."""
     for alarm in active_alarms(connection, f"{kind}/"):
         if alarm.key not in found:
             clear_alarm(connection, alarm.key)

@@ -49,7 +49,7 @@ def find_expiring_certificates(settings: NodeSettings) -> dict[str, CodedText]:
                 "alarm_certificate_expiring", section=section, day=ends.date(), file=file
             )
     route_file = server_folder(settings) / ROUTE_FILE
-    if route_file.exists():  # renewed long before, by a node that can
+    if route_file.exists():  # normally renewed well before expiry
         last = read_certificate_expiry(route_file)
         if last is None:
             found["certificate/routes"] = CodedText("alarm_route_certificate_unreadable")

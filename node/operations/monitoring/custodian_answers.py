@@ -9,7 +9,7 @@ from adapters.messages import CodedText
 from node.consortium.setup.settings import ClientSettings
 from node.core.store.store import fetch_all
 
-HOURS_TOLD: Final = 24  # since the last one
+HOURS_TOLD: Final = 24  # alarm duration after the last rejected answer
 _IN_VAIN = """
     SELECT DISTINCT client FROM refused WHERE at >= ? AND client IN (SELECT value FROM json_each(?))
 """

@@ -15,7 +15,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.replica.entry_applier import EntryHandlers
 
-DAYS_BACK = 7  # for so long an alarm stays while its trades are open
+DAYS_BACK = 7  # the longest that an alarm stays while its trades are open
 _DAY = datetime.timedelta(days=1)
 
 
@@ -38,13 +38,13 @@ def _near(
     now: datetime.datetime,
     before: datetime.timedelta,
 ) -> Iterator[tuple[str, CodedText]]:
-    """What was told stays until nothing of it is open; what is new has its deadline ahead."""
+    """Yield active alarms that still have open trades, and new ones for upcoming deadlines."""
     register, position = handlers.register, count_entries(connection)
     found: list[tuple[datetime.date, str, str]] = []
     for day, broker, investor in _open_days(connection, contract, now.date() - DAYS_BACK * _DAY):
         if is_alarm_active(connection, _about(broker, investor, day)):
             found.append((day, broker, investor))
-    yesterday = now.date() - _DAY  # in markets west of here it may still go on
+    yesterday = now.date() - _DAY  # still the current day in markets further west
     for due in handlers.submissions.reminders(connection, contract, position, yesterday, now + before):
         broker, investor = due.broker.lei or "", due.investor.lei or ""
         clock = clock_for_market(register.now, due.market, due.trade_date)
@@ -68,7 +68,7 @@ def _deadlines(
     day: datetime.date,
     position: int,
 ) -> list[tuple[datetime.datetime, str]]:
-    """When both sides are reminded, in each market in which they have traded on a day; and in words."""
+    """Return a pair's deadlines for a day, in each market traded, with their display texts."""
     key = traded_key((relationship(*sides), day))
     row = connection.execute("SELECT value FROM state WHERE key = ?", (key,)).fetchone()
     names = TradedIn.model_validate_json(row[0]).markets if row is not None else ("",)
@@ -82,7 +82,7 @@ def _deadlines(
 
 
 def _deadline(times: Sequence[tuple[datetime.datetime, str]], now: datetime.datetime) -> str:
-    """The next deadline of a trade date, or that the last one has passed."""
+    """Describe the next deadline of a trade date, or say that the last one has passed."""
     ahead = [told for at, told in times if at > now]
     if ahead:
         return CodedText("deadline_ahead", time=ahead[0])

@@ -62,7 +62,7 @@ def _alarms(status: NodeStatus) -> Iterator[Sample]:
 
 
 def _unmatched(status: NodeStatus) -> Iterator[Sample]:
-    """By the two institutions that the alarms are about."""
+    """Count the `unmatched` alarms per broker and investor."""
     about = [alarm.about.split("/") for alarm in status.alarms if alarm_kind(alarm.about) == "unmatched"]
     pairs = Counter((broker, investor) for _, broker, investor, *_ in about)
     return (({"broker": broker, "investor": investor}, days) for (broker, investor), days in pairs.items())
@@ -94,7 +94,7 @@ def _of_expiry(status: NodeStatus) -> Iterator[Sample]:
 
 
 def _seconds(at: datetime | date | None) -> float | None:
-    """Since 1970. A day counts from its beginning, UTC."""
+    """Convert to Unix time; a date counts from midnight UTC."""
     if at is None:
         return None
     moment = at if isinstance(at, datetime) else datetime.combine(at, time(), UTC)

@@ -11,7 +11,7 @@ from node.core.base.output_model import OutputModel
 from node.operations.monitoring.current_alarms import alarm_kind
 from node.reporting.inspection.status import StatusAlarm
 
-WAITING_MAX = 1_000  # for one receiver; beyond that the oldest are left out
+WAITING_MAX = 1_000  # per receiver; beyond that the oldest are dropped
 
 State = Literal["raised", "over", "test"]
 WORDS: dict[State, str] = {"raised": "alarm", "over": "over", "test": "test"}

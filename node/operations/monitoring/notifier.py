@@ -69,7 +69,7 @@ class AlarmNotifier:
             except (YakujoError, OSError, sqlite3.Error) as error:
                 log.warning("whether there are alarms cannot be told", reason=str(error))
             else:
-                if status.pid == os.getpid():  # before its first heartbeat, a node knows only how it was
+                if status.pid == os.getpid():  # before its first heartbeat, the status is the previous run's
                     await self._change(partial(self._noted, status=status))
             await asyncio.sleep(self._look_seconds)
 
@@ -77,7 +77,7 @@ class AlarmNotifier:
         return queue_notices(book, list_current_alarms(status), self._receivers, self._sp, datetime.now(UTC))
 
     async def _send(self, name: str, send: Send) -> None:
-        """One notice after the other, in their order."""
+        """Send one receiver's notices in order, retrying with backoff."""
         pause = self._pause
         while True:
             waiting = self._book.waiting.get(name, ())
@@ -96,7 +96,7 @@ class AlarmNotifier:
                 await self._change(partial(mark_delivered, receiver=name, notice=waiting[0]))
 
     async def _change(self, change: Callable[[NoticeQueue], NoticeQueue]) -> None:
-        """Write it before anybody acts on it. Where the disk is full, the node remembers it until it ends."""
+        """Save a change to the queue before it takes effect; if that fails, keep it in memory only."""
         async with self._turn:
             book = change(self._book)
             if book != self._book:

@@ -140,6 +140,6 @@ def _answer(code: int, text: bytes | str) -> str:
 
 
 def _line(text: str) -> str:
-    """What others say, as one line that can be shown."""
+    """Reduce a receiver's response to one short printable line."""
     shown = "".join(letter if letter.isprintable() else " " for letter in text)
     return " ".join(shown.split())[:ANSWER_CHARACTERS_MAX]

@@ -1,4 +1,4 @@
-"""Clients that have sent nothing today, although by this time they always had on the last days."""
+"""Alarms for clients that have sent nothing today, later than they usually start."""
 
 import datetime
 import sqlite3
@@ -15,7 +15,7 @@ from node.consortium.network_state.market_rules import TradingClock, clock_for_m
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.store import STORE_FILE, fetch_all, read_store
 
-DAYS = 5  # on which anybody sent something
+DAYS = 5  # past days with traffic to compare with
 DAYS_BACK = 14
 MESSAGES_MAX = 50_000  # scanned per past day; clients that first sent later are not watched
 _SATURDAY = 5
@@ -75,7 +75,7 @@ class _SendingHistory:
         names: set[str],
         today: datetime.date,
     ) -> Iterator[tuple[str, datetime.datetime]]:
-        """Those of these clients that have sent nothing today, and by when they always had."""
+        """Yield the clients in `names` that have sent nothing today, each with its usual deadline."""
         usual = dict(_usual(self._last_days(connection, network, clock, today)))
         spoke = self._spoke_today(connection, clock, today) if usual else frozenset[str]()
         for name, at in usual.items():
@@ -85,7 +85,7 @@ class _SendingHistory:
     def _last_days(
         self, connection: sqlite3.Connection, network: Network, clock: TradingClock, today: datetime.date
     ) -> list[FirstMessageTimes]:
-        """The last days of the market on which anybody sent something, if there are enough."""
+        """Return the market's last DAYS business days with traffic; empty if there are fewer."""
         before, self._past, days = self._past, {}, []
         for back in range(1, DAYS_BACK + 1):
             day = today - datetime.timedelta(days=back)
@@ -99,7 +99,7 @@ class _SendingHistory:
     def _spoke_today(
         self, connection: sqlite3.Connection, clock: TradingClock, today: datetime.date
     ) -> frozenset[str]:
-        """Who has sent something: only what has come since the last look is looked at."""
+        """Return the clients that have sent something today, scanning only new arrivals."""
         if today != self._today:
             self._today, self._spoke = today, set()
             self._looked_at = _first_id(connection, today, clock) - 1
@@ -121,7 +121,7 @@ def _told(clock: TradingClock, silent: dict[str, datetime.datetime]) -> dict[str
 
 
 def _traded(connection: sqlite3.Connection, since: datetime.date) -> dict[str, set[str]]:
-    """The markets in which each institution has traded since a day."""
+    """Return the markets in which each institution has traded since a day."""
     found = defaultdict[str, set[str]](set)
     upto = TRADED_BEGIN[:-1] + chr(ord(TRADED_BEGIN[-1]) + 1)
     for key, value in fetch_all(connection, _TRADED, TRADED_BEGIN, upto, since.isoformat()):
@@ -148,7 +148,7 @@ def _first(connection: sqlite3.Connection, day: datetime.date, clock: TradingClo
 
 
 def _first_id(connection: sqlite3.Connection, day: datetime.date, clock: TradingClock) -> int:
-    """Where what was received from a day on begins: messages are numbered as they come."""
+    """Find the first raw message id from `day` on, by bisection: ids follow arrival order."""
     at = to_microseconds(clock.moment(day, datetime.time()))
     low, high = 0, connection.execute("SELECT COALESCE(MAX(id), 0) + 1 FROM raw").fetchone()[0]
     while low < high:
@@ -164,7 +164,7 @@ def _first_id(connection: sqlite3.Connection, day: datetime.date, clock: Trading
 
 
 def _is_business_day(network: Network, clock: TradingClock, day: datetime.date) -> bool:
-    """As far as the calendar of a market knows, or any of the network's calendars."""
+    """Check the market's calendar, or all calendars if there is no market; by default, weekdays."""
     own = clock.market.calendar if clock.market is not None else None
     calendars = [calendar for calendar in network.calendars if own in (None, calendar.name)]
     known = [calendar.is_open(day) for calendar in calendars if calendar.covers(day)]

@@ -15,7 +15,7 @@ from node.core.store.alarms import is_alarm_active
 from node.core.store.store import read_setting
 from node.pipeline.replica.checkpoints import signed_size
 
-_FIRST_ENTRY = cbor.encode([0, 0, 1])  # a question that each node answers: node.pipeline.replica.divergence
+_FIRST_ENTRY = cbor.encode([0, 0, 1])  # a query that every node answers: node.pipeline.replica.divergence
 
 
 async def find_unreachable_members(ledger: Ledger, own: str, members: Iterable[str]) -> frozenset[str]:
@@ -34,7 +34,7 @@ async def find_unreachable_members(ledger: Ledger, own: str, members: Iterable[s
 
 
 class _Silence(NamedTuple):
-    """size: what the member has yet to sign. since: when this node noticed; shown: the same, for people."""
+    """size: the ledger size that the member has yet to sign. since, shown: when this was noticed."""
 
     size: int
     since: float

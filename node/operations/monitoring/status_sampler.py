@@ -9,9 +9,9 @@ from node.reporting.inspection.status import NodeStatus, read_node_status
 from node.reporting.inspection.store_reader import open_reader
 
 AGE_SECONDS_MIN = 2.0
-TIMES_ITS_COST = 10  # a large store takes long to be counted: then it is counted less often
+TIMES_ITS_COST = 10  # a store that is slow to count is sampled less often
 PATIENCE_SECONDS = 2.0  # then use the cached status; Prometheus waits ten seconds
-STEPS_BETWEEN_LOOKS = 20_000  # of SQLite's machine: about a millisecond
+STEPS_BETWEEN_LOOKS = 20_000  # SQLite steps: about a millisecond
 
 
 class StatusSampler:
@@ -50,7 +50,7 @@ class StatusSampler:
         self._until = ended + max(AGE_SECONDS_MIN, TIMES_ITS_COST * (ended - began))
 
     def _looked(self, task: asyncio.Task[None]) -> None:
-        """An error is told to those who wait for it; the next one to ask has it looked at again."""
+        """Clear the finished task. Current waiters get its error; the next caller samples again."""
         self._looking = None
         if not task.cancelled():
             task.exception()

@@ -21,7 +21,7 @@ from node.reporting.inspection.status import NodeStatus
 if TYPE_CHECKING:
     from opentelemetry.sdk.metrics import export
 
-USUAL_PATH = "/v1/metrics"  # where a collector takes metrics, if the address names no other place
+USUAL_PATH = "/v1/metrics"  # used if the collector's URL has no path
 
 log = structlog.get_logger(__name__)
 
@@ -42,7 +42,7 @@ class TelemetryExporter:
 
     def take(self, status: NodeStatus) -> bool:
         """Send the metrics, blocking, and return whether the collector accepted them."""
-        from opentelemetry.sdk.metrics import export  # noqa: PLC0415 - optional: it is there, as the exporter is
+        from opentelemetry.sdk.metrics import export  # noqa: PLC0415 - installed with the exporter
         from opentelemetry.sdk.resources import Resource  # noqa: PLC0415 - as above
         from opentelemetry.sdk.util.instrumentation import InstrumentationScope  # noqa: PLC0415 - as above
 
@@ -97,11 +97,11 @@ def _headers(wanted: TelemetrySettings) -> dict[str, str]:
 
 
 def _converted(metric: Metric, status: NodeStatus, now: int) -> "export.Metric":
-    """A metric as the library has it, under the same name and with the same labels."""
+    """Convert a metric to OpenTelemetry's type, with the same name and labels."""
     from opentelemetry.sdk.metrics import export  # noqa: PLC0415 - optional, as above
 
     points = [
-        export.NumberDataPoint(labels, 0, now, value)  # 0: it is not known since when a counter counts
+        export.NumberDataPoint(labels, 0, now, value)  # 0: the start time is unknown
         for labels, value in metric.of(status)
         if value is not None
     ]

@@ -61,7 +61,7 @@ def find_attestations(
 def stored_secret(
     connection: sqlite3.Connection, network: bytes, ring: KeyRing, key_id: bytes
 ) -> DaySecret | None:
-    """The day secret of a key id; None where the store has none, or these keys do not open it."""
+    """Return the day secret for a key id; None if it is not stored or these keys cannot decrypt it."""
     for (raw,) in fetch_all(connection, "SELECT entry FROM day_key WHERE key_id = ?", key_id):
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
@@ -77,7 +77,7 @@ def stored_secret(
 def _attests(
     raw: bytes, at: AttestationLocation, secret: DaySecret, register: NetworkState, position: int
 ) -> bool:
-    if raw[1:2] != bytes([EntryKind.ATTESTATION]):  # most are something else, and need not be taken apart
+    if raw[1:2] != bytes([EntryKind.ATTESTATION]):  # skip other kinds without decoding
         return False
     try:
         entry = decode_entry(raw)

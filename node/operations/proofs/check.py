@@ -122,7 +122,7 @@ def _check_network(proof: Proof, network: Network) -> None:
 
 
 def _checkpoint(proof: Proof, network: Network) -> tuple[Checkpoint, tuple[NoteSignature, ...]]:
-    """The checkpoint, under whose root the entry is, and its cosignatures."""
+    """Verify that the entry is under the proof's checkpoint, and return that with its cosignatures."""
     try:
         checkpoint, lines = parse_checkpoint(proof.checkpoint)
         leaf = entry_leaf(proof.sp, proof.number, proof.index, proof.entry)
@@ -147,7 +147,7 @@ def _checkpoint(proof: Proof, network: Network) -> tuple[Checkpoint, tuple[NoteS
 
 
 def _key_of(checkpoint: Checkpoint, line: NoteSignature, keys: Sequence[MemberKey]) -> MemberKey:
-    """The key of the proof that a cosignature names."""
+    """Find the proof's key that a cosignature names."""
     for key in keys:
         named = member_key(checkpoint.origin, key.sp, Ed25519PublicKey.from_public_bytes(key.public))
         if (named.name, named.id) == (line.name, line.key_id):
@@ -171,7 +171,7 @@ def _cosigner(checkpoint: Checkpoint, line: NoteSignature, key: MemberKey, known
 
 
 def _author(proof: Proof, known: TrustedKeys) -> tuple[datetime | None, tuple[MemberKey, ...]]:
-    """When the SP says that it made the block, and the key by which it does; nothing without a header."""
+    """Verify the block header and return its claimed time and signing key; nothing without a header."""
     if not proof.header:
         return None, ()
     keys = [Ed25519PublicKey.from_public_bytes(key.public) for key in proof.keys if key.sp == proof.sp]
@@ -210,7 +210,7 @@ def join_names(names: Sequence[str]) -> str:
 
 
 def _kind(raw: bytes) -> str:
-    """What an entry is, in a word; a number where it is of a later version."""
+    """Return the name of an entry's kind, or its number if it is from a later version."""
     try:
         match decode_entry(raw), cbor.decode(raw):
             case UnknownEntry(number), _:

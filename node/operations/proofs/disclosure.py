@@ -110,7 +110,7 @@ def attach_content(verdict: ProofVerdict, said: dict[str, Any]) -> DisclosedVerd
 
 @dataclass(frozen=True, slots=True)
 class _OneMessage:
-    """What is asked of a day secret to open an entry, for one entry alone."""
+    """A stand-in for a day secret that can decrypt only one entry."""
 
     network: bytes
     key_id: bytes

@@ -38,7 +38,7 @@ from node.operations.proofs.check import ProofVerdict, verify
 from node.operations.proofs.proof import MemberKey, Proof, ProofFault, ProofInvalidError
 from node.reporting.inspection.trade_trace import TraceNotFoundError
 
-SIZES_MAX = 1_000  # how many checkpoints behind an entry are looked at: some minutes of traffic
+SIZES_MAX = 1_000  # checkpoints examined after an entry: a few minutes of traffic
 TRIED_MAX = 5
 
 _SIZES = (
@@ -133,7 +133,7 @@ def _proof(
 
 
 def _sizes(connection: sqlite3.Connection, register: NetworkState, position: int) -> list[int]:
-    """The sizes of signed checkpoints over a position, best first: by how many members, then the smallest."""
+    """List the sizes of checkpoints covering a position: fewest missing signers, then smallest, first."""
     found: list[tuple[int, int]] = []
     for size, names in fetch_all(connection, _SIZES, position, SIZES_MAX):
         members = register.at(size).signing_keys
@@ -145,7 +145,7 @@ def _sizes(connection: sqlite3.Connection, register: NetworkState, position: int
 
 
 def _notes(connection: sqlite3.Connection, size: int) -> Iterator[bytes]:
-    """What the members have signed of a size, all in the same words."""
+    """Yield the members' agreeing checkpoint notes for a tree size."""
     query = "SELECT position FROM checkpoint WHERE size = ? AND agrees = 1 ORDER BY position"
     for (position,) in fetch_all(connection, query, size):
         entry = decode_entry(stored_entry(connection, position).entry)
@@ -154,7 +154,7 @@ def _notes(connection: sqlite3.Connection, size: int) -> Iterator[bytes]:
 
 
 def _blocks_with_votes(connection: sqlite3.Connection, size: int) -> list[bytes]:
-    """The blocks before a size in which members have voted on who is one, in order."""
+    """Return the blocks with membership votes before a tree size, in order."""
     positions = [position for (position,) in fetch_all(connection, _VOTES, size)]
     return list(dict.fromkeys(stored_entry(connection, position).block for position in positions))
 
@@ -185,7 +185,7 @@ def attach_keys(proof: Proof, keys: Mapping[str, Iterable[Ed25519PublicKey]]) ->
 def _signer(
     checkpoint: Checkpoint, line: NoteSignature, keys: Mapping[str, Iterable[Ed25519PublicKey]]
 ) -> MemberKey | None:
-    """The key that a cosignature names, if it is among `keys`."""
+    """Find the key in `keys` that a cosignature names, or None."""
     sp = cosigner(checkpoint, line)
     for key in keys.get(sp, ()):
         if member_key(checkpoint.origin, sp, key).id == line.key_id:

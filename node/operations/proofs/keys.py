@@ -30,7 +30,7 @@ from node.operations.proofs.proof import ProofFault, ProofInvalidError
 
 MembershipAct = AdmitMember | RemoveMember | ReplaceMemberKey | SetQuorum | WithdrawVote
 """The acts that determine membership: votes on members, keys and quorums, and their withdrawal."""
-_ANY_DAY = datetime.date.min  # it does not matter to a vote
+_ANY_DAY = datetime.date.min  # votes do not depend on the day
 
 
 class NonMemberKeyError(ValueError):
@@ -63,7 +63,7 @@ def derive_trusted_keys(
 
 
 def _told(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset[bytes]]:
-    """The keys that the reader names, by SP."""
+    """Validate the verifier keys that the user supplied, and group them by SP."""
     prefix = network_origin(network.name, network.id) + "/"
     told: dict[str, frozenset[bytes]] = {}
     for key in vkeys:
@@ -79,7 +79,7 @@ def _told(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset
 
 
 def _vote(register: NetworkState, number: int, raw: bytes) -> None:
-    """Count the votes in one block. What does not count on the ledger does not count here."""
+    """Apply one block's votes, ignoring those that the ledger rejects too."""
     try:
         block = open_block(raw, register.signing_keys, register.id)
     except BlockInvalidError as error:

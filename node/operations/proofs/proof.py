@@ -32,12 +32,12 @@ _NOT_A_PROOF = "this is not a proof, or it was altered: "
 class ProofFault(StrEnum):
     """The reason why a proof is invalid."""
 
-    FORM = "form"  # not a proof, or not in its one byte form
+    FORM = "form"  # not a proof, or not canonically encoded
     NETWORK = "network"  # of another network
-    ROOT = "root"  # the entry is not where it should be under this root
+    ROOT = "root"  # the Merkle path does not lead to the root
     SIGNATURE = "signature"  # a cosignature is not by the key that it names
     HEADER = "header"  # the signed header is not that of the entry's block
-    ACTS = "acts"  # a block with votes is not by a member of its time
+    ACTS = "acts"  # a block with votes is not signed by a member at that time
     MEMBERS = "members"  # too few members whose keys are known have signed
 
 

@@ -54,7 +54,7 @@ def find_subjects(view: StoreReader, asked: str, ring: KeyRing | None) -> list[P
 
 
 def _words(view: StoreReader, prefix: str) -> list[ProofSubject]:
-    """What members or institutions have said for a decision, each where it stands."""
+    """List the votes and statements for a proposal, with their ledger positions."""
     try:
         found = find_proposal(load_network_state(view.connection, view.network), prefix)
     except ActSubmissionError as error:
@@ -73,7 +73,7 @@ def _attested(view: StoreReader, ring: KeyRing | None, result: Result) -> dict[i
 
 
 def _said(view: StoreReader, position: int) -> str | None:
-    """What was said at a position; None where this node has read nothing there."""
+    """Describe the submission at a position; None if this node has decrypted none there."""
     for _, sender, _, fault, text, *_ in decrypted_table.rows_at(view.connection, position):
         if fault is not None:
             return f"a submission that does not count: {fault}"

@@ -64,7 +64,7 @@ def read_archive(connection: sqlite3.Connection) -> ArchiveSummary:
 
 
 def _read_blocks(connection: sqlite3.Connection, tree: sqlite3.Connection) -> tuple[int, int, str]:
-    """The last sequence, how many entries count, and the digest over all blocks. Fills `tree`."""
+    """Verify the blocks and fill `tree`. Return the last sequence, entry count and overall digest."""
     whole, sequence, size, leaves = hashlib.sha256(), 0, 0, list[bytes]()
     query = "SELECT sequence, block, digest, first, entries, fault FROM archive ORDER BY sequence"
     with closing(connection.execute(query)) as rows:
@@ -84,7 +84,7 @@ def _read_blocks(connection: sqlite3.Connection, tree: sqlite3.Connection) -> tu
 
 
 def _leaves(sequence: int, raw: bytes, entries: int) -> list[bytes]:
-    """The leaves of a block that counts."""
+    """Return the Merkle leaves of a valid block."""
     try:
         block = parse_archived_block(raw)
     except BlockInvalidError as error:
@@ -174,7 +174,7 @@ def check_archive_is_prefix(own: ArchiveSummary, proposed: Generation, *, at_onc
 
 
 def _is_prefix(own: ArchiveSummary, proposed: Generation, *, at_once: bool) -> bool:
-    """Whether the tree of the statement begins with this archive's, as far as that can be told."""
+    """Check whether this archive's tree is a prefix of the statement's, as far as can be verified."""
     said = proposed.statement
     if own.size == 0 or own.size >= said.size:
         return own.size == 0 or (own.size, own.root) == (said.size, said.root)

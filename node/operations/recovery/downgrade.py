@@ -46,7 +46,7 @@ def downgrade(data_folder: Path) -> Path:
     """
     with lock_data_folder(data_folder), WriteLock(data_folder):
         store, new = data_folder / STORE_FILE, data_folder / NEW_FILE
-        read_store(store).close()  # whole, and of this release
+        read_store(store).close()  # check that it is intact and current
         new.unlink(missing_ok=True)
         try:
             _write(new, store)
@@ -61,7 +61,7 @@ def downgrade(data_folder: Path) -> Path:
 
 
 def _write(new: Path, store: Path) -> None:
-    """Copy the tables, each as the first release had it; also what lies in the files of sealed days."""
+    """Copy the tables in the first release's schema, including the content of archived days."""
     with closing(read_store(store)) as reading:
         new.touch(mode=0o600)
         with closing(connect(new, "rwc")) as connection:
@@ -79,6 +79,6 @@ def _write(new: Path, store: Path) -> None:
         reading.execute("DELETE FROM older.flight")
         reading.execute(f"INSERT INTO older.flight {FIRST}")
         reading.execute("DELETE FROM older.setting WHERE name <> ?", (NETWORK,))
-        reading.execute("DELETE FROM older.outbox WHERE kind = 'standing'")  # others say it too
+        reading.execute("DELETE FROM older.outbox WHERE kind = 'standing'")  # others publish it too
         reading.execute(_DEALT_WITH)
         reading.execute("COMMIT")

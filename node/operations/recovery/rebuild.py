@@ -66,7 +66,7 @@ from node.operations.recovery.generation import (
 )
 from node.pipeline.publishing.publisher import RESTORING
 
-ENDS_SHOWN = 32  # of the last blocks: archives that differ by a few can be compared
+ENDS_SHOWN = 32  # last blocks covered, so that archives a few blocks apart can be compared
 SERVER_STOP_SECONDS = 20.0
 
 
@@ -160,7 +160,7 @@ def sign_generation(
         check_may_sign(read_ballot(settings.network_file), proposed.statement)
         try:
             check_archive_is_prefix(node.archive, proposed, at_once=True)
-        except LongerArchiveError:  # it will propose, and then for a later generation than the one refused
+        except LongerArchiveError:  # this node's own proposal must use a later generation
             write_ballot(settings.network_file, proposed.statement, refused=True)
             raise
         if node.archive.sequence == 0 or read_setting(node.connection, RESTORING) is not None:

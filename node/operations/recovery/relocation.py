@@ -115,7 +115,7 @@ async def _request(settings: NodeSettings, subject: str, body: dict[str, Any]) -
 
 
 def _access(settings: NodeSettings) -> tuple[list[str], str, str]:
-    """Servers, user and password of this node's own connection."""
+    """Return the servers, user and password of this node's ledger connection."""
     chosen = settings.ledger
     if isinstance(chosen, EmbeddedLedger):
         password = settings.data_folder / "nats" / "client.password"

@@ -42,10 +42,10 @@ class StoreRestoreReport(OutputModel):
 
 
 def restore_store(data_folder: Path) -> StoreRestoreReport:
-    """Put a new store in the place of the one in `data_folder`, which may be damaged, or absent altogether.
+    """Replace the damaged or missing store in `data_folder` with a new one.
 
-    Raises SettingsError while the node runs, StoreVersionError for a whole store of a newer release, and
-    StoreError or OSError where the new store cannot be written; the old one is as it was then.
+    Raises SettingsError while the node runs, StoreVersionError for an intact store of a newer release, and
+    StoreError or OSError if the new store cannot be written; the old one is then unchanged.
     """
     data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with lock_data_folder(data_folder), WriteLock(data_folder):
@@ -64,13 +64,13 @@ def restore_store(data_folder: Path) -> StoreRestoreReport:
 
 
 def _is_complete(new: Path) -> bool:
-    """Whether a new store was made and sealed, and only not yet put in its place."""
+    """Check whether a new store is already built and sealed, and only needs moving into place."""
     seal = read_seal(new)
     return seal is not None and new.exists() and find_seal_mismatch(seal, new) is None
 
 
 def _refuse_other_release(path: Path) -> None:
-    """Raise StoreVersionError for a store that is not damaged: a newer release can go on with it."""
+    """Raise StoreVersionError for an intact store of a newer release, which can still use it."""
     try:
         read_store(path).close()
     except StoreOutdatedError:

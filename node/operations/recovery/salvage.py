@@ -89,7 +89,7 @@ class SalvageReport(OutputModel):
 
     @property
     def is_whole(self) -> bool:
-        """Whether nothing was lost."""
+        """Whether the salvage lost nothing."""
         lacking = any(t.broken or t.lost_rows or t.may_lack_newest or t.gaps for t in self.tables)
         return not (lacking or self.altered or self.parts_dropped or self.submissions_without_raw)
 
@@ -129,10 +129,10 @@ class TableScan:
 
 
 def salvage(damaged: Path, fresh: sqlite3.Connection) -> SalvageReport:
-    """Copy what can be read of the store `damaged` into the empty store `fresh`.
+    """Copy the readable rows of the store `damaged` into the empty store `fresh`.
 
-    fresh: without a transaction under way. Its foreign keys are not enforced meanwhile: one side of a pair
-    may be all that is left. Raises OSError, sqlite3.Error.
+    fresh: must have no open transaction. Its foreign keys are off meanwhile, because a referenced row may be
+    lost. Raises OSError, sqlite3.Error.
     """
     fresh.execute("PRAGMA foreign_keys = OFF")
     with PageReader(damaged) as pages:
@@ -175,7 +175,7 @@ def read_table_shape(fresh: sqlite3.Connection, table: str) -> TableShape:
 
 
 def _of_tree(pages: PageReader, fresh: sqlite3.Connection, shape: TableShape, roots: TableRoots) -> TableScan:
-    """Keep the rows to which a table's tree leads. If its root is in doubt, any row may lie elsewhere."""
+    """Copy the rows reachable from a table's root. If the root is in doubt, any row may be elsewhere."""
     root = roots.find_table(shape.table, shape.fits)
     found = TableScan(shape, holes=[] if root.is_certain else [LostRange(-ROWID_MAX - 1, ROWID_MAX)])
     with _keeping(fresh, shape) as keep:
@@ -261,7 +261,7 @@ def _lost_by_index(
 
 
 def _settings(pages: PageReader, fresh: sqlite3.Connection, roots: TableRoots) -> tuple[str, ...]:
-    """Keep the settings that are the node's own; the others follow from the ledger."""
+    """Copy the node's own settings; the others are derived from the ledger."""
     kept = []
     root = roots.find_table("setting", read_table_shape(fresh, "setting").fits).page
     for at in iter_leaves(pages, root) if root else ():

@@ -91,7 +91,7 @@ async def prepare_stream(stream: RefillableStream, store: Path, generation: Gene
         if generation is not None:
             await _carry_over(stream, archive, at, generation.statement)
         if at.sequence > 0:
-            # A server that has just been given its stream may be slow to answer: to ask again costs nothing.
+            # A server with a new stream may respond slowly, and retrying is harmless.
             attempts = AsyncRetrying(
                 stop=stop_after_delay(ASK_AGAIN_SECONDS),
                 wait=wait_fixed(LOOK_SECONDS),
@@ -124,7 +124,7 @@ async def _carry_over(
             "finds damage"
         )
     if at.sequence > statement.sequence:
-        return  # it has gone on in this generation already: all this was done then
+        return  # the node has already run in this generation, so the refill is done
     if is_whole:
         await _check_archive(archive, statement)
     await _until_filled(stream, archive if is_whole else None, statement)
@@ -143,7 +143,7 @@ async def _check_archive(archive: sqlite3.Connection, statement: GenerationState
 async def _until_filled(
     stream: RefillableStream, archive: sqlite3.Connection | None, statement: GenerationStatement
 ) -> None:
-    """Fill the stream from `archive`, or wait for others to do so where there is none."""
+    """Fill the stream from `archive`; without one, wait for other nodes to fill it."""
     watch = _FillProgress(stream, statement)
     while (reached := await watch.head()) < statement.sequence:
         if archive is None or not await _appended(stream, _window(archive, reached, statement.sequence)):
@@ -151,7 +151,7 @@ async def _until_filled(
 
 
 def _window(archive: sqlite3.Connection, after: int, last: int) -> Iterator[tuple[int, bytes]]:
-    """The next blocks to append, with their sequences: at least one."""
+    """Yield the next blocks to append, at least one, with their sequences."""
     query = (
         "SELECT sequence, block FROM archive WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?"
     )
@@ -200,7 +200,7 @@ async def _check_blocks(
 
 
 async def _check_end(stream: RefillableStream, archive: sqlite3.Connection, at: LedgerHead) -> None:
-    """Raise where the stream does not have this node's last block where this node has it."""
+    """Raise unless the stream has this node's last block at the same sequence."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + REWIND_SECONDS
     while (last := await stream.head()) < at.sequence:
@@ -236,7 +236,7 @@ class _FillProgress:
         self._moved = self._told = asyncio.get_running_loop().time()
 
     async def head(self) -> int:
-        """The last sequence. Raises LedgerUnavailableError where nothing has come for STALL_SECONDS."""
+        """Return the last sequence. Raises LedgerUnavailableError after STALL_SECONDS with no new block."""
         while True:
             try:
                 reached = await self._stream.head()

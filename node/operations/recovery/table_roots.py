@@ -23,7 +23,7 @@ _SCHEMA_ROOT = 1
 
 @dataclass(frozen=True, slots=True)
 class TableRoot:
-    """Where to read a table. page: None if none was found. is_certain: no rows can lie outside its tree."""
+    """A table's root. page: None if not found. is_certain: no rows can lie outside its tree."""
 
     page: int | None
     is_certain: bool

@@ -16,7 +16,7 @@ _DONE: Final = {
 """By the name of an act."""
 
 
-def build_action_origin(  # noqa: PLR0917 - what an act is known by
+def build_action_origin(  # noqa: PLR0917 - together these identify the action
     trade: str, position: int, offer: str, time: int, asked: str, act: str, person: str
 ) -> str:
     """Build the origin string of a user action. time: earlier rejections. asked: identifies repeats."""

@@ -21,7 +21,7 @@ from canonical.rules.rounding import Mode
 from canonical.trade import Side
 from node.pipeline.clients.scale import StatedAmount, describe_scale_error
 
-BLOCK_NET = "@block_net"  # mappings put it beside the block, for this alone
+BLOCK_NET = "@block_net"  # set by mappings for this module only
 _NEAR = (0, 1, -1)  # units by which the rounding of the tax moves the commission
 _ROUNDED_PER_FUND = 2  # gross amount and tax, each by less than the smallest unit of its currency
 
@@ -52,7 +52,7 @@ def apply_block_net(document: Tree, whole: Tree, given: Sequence[Tree], rules: R
     funds, terms = document["funds"], document.get("terms", {})
     is_sound = terms.get("side") in list(Side) and isinstance(terms.get("trade_date"), date)
     if not is_sound or not all(map(_has_value, funds)):
-        return ()  # what is missing is told alone
+        return ()  # the missing field is reported separately
     nets = total([fund["net"]["amount"] for fund in funds])
     rounding = Decimal(_ROUNDED_PER_FUND * len(funds)).scaleb(-MINOR_UNITS.get(whole["currency"], 0))
     beyond = EXACT.subtract(EXACT.subtract(whole["amount"], nets), _lost_in_price(document))
@@ -71,14 +71,13 @@ def apply_block_net(document: Tree, whole: Tree, given: Sequence[Tree], rules: R
 
 
 def _has_charges(fund: Tree) -> bool:
-    """Whether the client has stated any."""
     return bool(fund.get("fees")) or any(
         fund.get(name, {}).get("amount") for name in ("commission", "consumption_tax")
     )
 
 
 def _commission_in(charges: Decimal, currency: str, day: date, rules: Rules) -> Tree:
-    """The commission and its tax, where all charges of a trade are these two; empty where they cannot be."""
+    """Split total charges into commission and its tax; empty if no split adds up."""
     decimals, rate = MINOR_UNITS.get(currency, 0), tax_rate_on(rules.consumption_tax.rates, day) or Decimal(0)
     near = rounded(charges / (1 + rate), decimals, Mode.DOWN)
     for units in _NEAR:
@@ -98,7 +97,7 @@ def _has_value(fund: Tree) -> bool:
 
 
 def _lost_in_price(document: Tree) -> Decimal:
-    """How far the block's own gross amount is from quantity times price, which may be rounded."""
+    """Return the block's gross amount minus the funds' quantity x price, which may be rounded."""
     gross = document.get("block", {}).get("gross")
     if gross is None:
         return Decimal(0)

@@ -107,7 +107,7 @@ class CanonicalClient(Client):
         """Validate a JSON submission, and return its messages and problems."""
         own = Party(lei=self.institution.lei)
         messages, problems, document = parse_submission(_text(parts), self.institution.role.value, own)
-        said = document.get("messages", [document])  # one may come without its list
+        said = document.get("messages", [document])  # a single message needs no list
         first = said[0] if isinstance(said, list) and said and isinstance(said[0], dict) else {}
         return MappingResult(
             messages=messages,

@@ -54,7 +54,7 @@ _IN_EARNEST = (
     "has made can have it"
 )
 _PROVIDER = "this is your service provider: name the other side by its BIC, among the parties of the trade"
-ID_CHARACTERS = 32  # of the digest of what is copied: the copy's id
+ID_CHARACTERS = 32  # a copy's id is this much of its content's digest
 
 
 class Client:
@@ -73,7 +73,7 @@ class Client:
         self._zone = ZoneInfo(network.time_zone)
         self._mappings: dict[str, MappingFile] = {}
         self._load(provider_bic)
-        # What its institution's own people send is written as copies are, by mappings of its own.
+        # Messages from the institution's staff are written like copies, with separate mappings.
         own = settings.model_copy(update={"copies": settings.staff, "staff": {}})
         self.for_staff = type(self)(own, network, provider_bic) if settings.staff else None
         if settings.drop_copy and self.sends_trades and self.institution.role is not Role.INVESTOR:
@@ -90,7 +90,7 @@ class Client:
         return self.mapping(name).custodian
 
     def _load(self, provider_bic: str | None) -> None:
-        """Load what its format needs. Raises SettingsError, MappingError."""
+        """Load the client's mappings. Raises SettingsError, MappingError."""
         settings = self.settings
         if self.format.names_bics and not (provider_bic and self.institution.bic):
             text = "headers need provider_bic in node.toml, and the institution's BIC in the network"
@@ -118,7 +118,7 @@ class Client:
         self._reader = self._codec(next(iter((*self.reads.values(), *self._told))))
 
     def _check_answers(self) -> None:
-        """Load now what answers will need: a missing file must show at the start, not at the first answer."""
+        """Load all answer mappings and codecs, so that a missing file fails at startup."""
         names = [self.format.last_refusal] if self.format.last_refusal else []
         for mapping in self.reads.values():
             names += [*mapping.answer, *mapping.refusal]
@@ -152,7 +152,7 @@ class Client:
         return {self._folder / f"{name}.toml": mapping for name, mapping in self._mappings.items()}
 
     def mapping_name(self, native: str) -> str | None:
-        """The name of the mapping that reads a native type; None where the client may not send it."""
+        """Return the name of the mapping for a native type; None if the client may not send it."""
         return self.settings.reads.get(self.format.resolve_message_type(native, self.settings.reads))
 
     def is_information(self, name: str, decoded: NativeMessage) -> bool:
@@ -160,7 +160,7 @@ class Client:
         return self.mapping(name).is_information(decoded.fields)
 
     def is_fill(self, name: str, decoded: NativeMessage) -> bool:
-        """Whether a message tells of one fill of an order, which is no block trade yet."""
+        """Return whether a message reports one fill of an order, which is not yet a block trade."""
         return self.mapping(name).is_fill(decoded.fields)
 
     def needs_store(self, name: str, decoded: NativeMessage) -> bool:
@@ -186,7 +186,7 @@ class Client:
         rule = self.mapping(name).parts
         return rule is not None and not rule.head_lacks and not rule.last
 
-    def restates(self, name: str) -> bool:  # noqa: ARG002 - for those that do
+    def restates(self, name: str) -> bool:  # noqa: ARG002 - used by subclasses
         """Return whether a repeated reference replaces the earlier message, as it does in uploads."""
         return False
 
@@ -285,11 +285,11 @@ class Client:
         return name, self.echo(name, NativeMessage(native, found[native].fields))
 
     def _kinds(self, native: str) -> int:
-        """How many kinds of message a native one may say."""
+        """Count the kinds of canonical message that a native type can map to."""
         return len({says.kind for says in self.mapping(self.settings.reads[native]).says})
 
     def _unread(self, submission: Submission) -> dict[str, NativeMessage]:
-        """The heads of native messages that say what was submitted, by their types."""
+        """Reconstruct the native message heads for a submission, by native type."""
         first = submission.messages[0]
         parties = (first.broker.lei, first.investor.lei)
         other = next((lei for lei in parties if lei and lei != submission.sender), "")
@@ -309,7 +309,7 @@ class Client:
         return self._written(names, answer, {"@echo": dict(echo), "@message": echo.get("@message")})
 
     def _answering(self, name: str, *, refused: bool) -> Sequence[str]:
-        """The mappings that write answers to what the mapping `name` read."""
+        """Return the mappings that write answers to messages read by mapping `name`."""
         last = self.format.last_refusal
         names = (last,) if refused and last else ()
         if not name:
@@ -384,7 +384,7 @@ class Client:
         is_in_one = not self.mapping(writers[0]).each
         if is_in_one and (by.replaces is not None or len(gone) < len(every)):
             return []
-        # A replacement has parts of its own that go by its name.
+        # A replacement's own parts already use its reference.
         name = by.reference if by.replaces is None else f"{by.reference} for {earlier.reference}"
         told = earlier.model_copy(update={"reference": name, "replaces": earlier.reference})
         beside: dict[str, Any] = {COPY: digest(by)[:ID_CHARACTERS], "@echo": {}, TAKEN_BACK: "Y"}
@@ -411,7 +411,7 @@ class Client:
         return written
 
     def _writers(self, name: str) -> Sequence[str]:
-        """The mappings that write copies where a client's file names this one."""
+        """Return the mappings that write copies when the client's settings name mapping `name`."""
         return self.mapping(name).copies or (name,)
 
     def copy_with_differences(self, message: Confirmation, differences: Sequence[Difference]) -> list[bytes]:
@@ -426,9 +426,9 @@ class Client:
         extra: Mapping[str, Any],
         chosen: Sequence[int] | None = None,
     ) -> list[bytes]:
-        """What goes out: all messages together, or each alone, as the format has it.
+        """Encode a value as native messages, together or one by one as the format requires.
 
-        chosen: of a message that is written for each fund, the numbers of those that are meant, from 0.
+        chosen: for a message written once per fund, the indexes (from 0) to keep.
         """
         beside = {"@now": datetime.now(self._zone), "@client": self._beside, **extra}
         messages: list[NativeMessage] = []
@@ -447,10 +447,7 @@ class Client:
         return [codec.encode(messages)]
 
     def _codec(self, mapping: MappingFile) -> Format:
-        """The codec for what `mapping` reads or writes, one for each native message.
-
-        Raises MappingError where a layout, a data dictionary or a schema cannot be used.
-        """
+        """Return a mapping's cached codec. Raises MappingError for a bad layout, dictionary or schema."""
         message = mapping.message
         if message not in self._codecs:
             try:
@@ -472,7 +469,7 @@ def dump_accounts(message: Message) -> list[Any]:
 
 
 def _echoed(mapping: MappingFile, decoded: NativeMessage) -> dict[str, str]:
-    """The texts that answers repeat, by the last name of the place of each."""
+    """Return the values that answers echo, keyed by the last name in each field's path."""
     found = {name: get(decoded.fields) for name, get in mapping.echo_getters}
     return {name: text for name, text in found.items() if isinstance(text, str)}
 
@@ -494,7 +491,7 @@ def clear_mapping_cache() -> None:
 
 
 def _is_of_funds_alone(message: Message) -> bool:
-    """Whether a broker confirms a fund by itself, or takes it back, and says nothing of the block."""
+    """Return whether a message is a cancellation, or confirms one fund without a block."""
     if isinstance(message, Cancellation):
         return True
     return isinstance(message, Confirmation) and message.block is None and len(message.funds) == 1

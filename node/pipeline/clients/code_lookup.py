@@ -29,7 +29,7 @@ _UNKNOWN_SECURITY = "not a security of this network: check the code, or have the
 _UNKNOWN_ACCOUNT = "not a fund account of this investor: check the code, or have the fund added"
 _BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
 _ORDINARY = 4  # characters of the code of ordinary shares
-_COMMON = ("broker", "investor", "terms")  # of messages that one raw message says
+_COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one raw message
 
 
 Named = TypeVar("Named", bound=Canonical)
@@ -78,14 +78,14 @@ class MasterDataIndex:
         if isinstance(message, Affirmation) and message.account is not None:
             changes["account"] = self._account(
                 message.account, "", investor, []
-            )  # matching knows what it has
+            )  # matching checks the account
         if problems:
             return message, tuple(problems)
         resolved: Message = message.model_copy(update=changes)
         return resolved, ()
 
     def _common(self, message: Message, problems: list[Problem]) -> dict[str, Any]:
-        """What messages of one raw message have in common: the parties, and the terms where there are any."""
+        """Resolve the parties and terms, which all messages from one raw message share."""
         changes: dict[str, Any] = {
             "broker": self._party(message.broker, Role.BROKER, problems),
             "investor": self._party(message.investor, Role.INVESTOR, problems),
@@ -103,12 +103,12 @@ class MasterDataIndex:
 
     def fund(self, investor: str, said: FundAccount) -> FundAccount | None:
         """Return the ledger's account for an investor's fund code or alias; None if it is unknown."""
-        if said.code != said.code.strip():  # an old system has filled its field with blanks
+        if said.code != said.code.strip():  # legacy systems pad the field with blanks
             said = said.model_copy(update={"code": said.code.strip()})
         account = self._accounts.get((investor, said.scheme, said.code))
-        if account is None and said.scheme is AccountScheme.PROPRIETARY:  # as where none is named
+        if account is None and said.scheme is AccountScheme.PROPRIETARY:  # retry without a scheme
             account = self._by_bare_account.get((investor, said.code))
-        if account is None and said.code.isdecimal():  # a spreadsheet has made a number of the code
+        if account is None and said.code.isdecimal():  # a spreadsheet turned the code into a number
             account = self._by_short_account.get((investor, said.code.lstrip("0")))
         if account is None and said.scheme is AccountScheme.PROPRIETARY:
             account = self._by_plain_account.get((investor, _plain(said.code)))
@@ -135,7 +135,7 @@ class MasterDataIndex:
         return self._in_market(rules, document.get("terms", {})) if rules and self._network.markets else rules
 
     def _in_market(self, rules: Rules, terms: dict[str, Any]) -> Rules:
-        """Rules in the market to which the security belongs on the trade date."""
+        """Adjust rules to the market that the security belongs to on the trade date."""
         instrument, day = try_validate(Instrument, terms.get("instrument")), terms.get("trade_date")
         if instrument is None or not isinstance(day, date):
             return rules
@@ -177,7 +177,7 @@ class MasterDataIndex:
         return self._parties[found[0].lei]
 
     def _other_issuer(self, party: Party) -> str:
-        """What is wrong with a local code that is known of another issuer alone; else nothing."""
+        """Return an error text if a local code is known only under another issuer; else ""."""
         assert party.local is not None
         issuers = sorted({known.issuer for known in self._by_code if known.code == party.local.code})
         if not issuers:
@@ -188,7 +188,7 @@ class MasterDataIndex:
         )
 
     def _named(self, party: Party) -> Iterator[tuple[str, str, Institution | None]]:
-        """Each identifier of a party: its name, its code, and whom it means."""
+        """Yield (field, code, institution or None) for each identifier of a party."""
         if party.lei is not None:
             yield "lei", party.lei, self._network.by_lei.get(party.lei)
         if party.bic is not None:
@@ -198,7 +198,7 @@ class MasterDataIndex:
             yield "local", party.local.code, self._by_code.get(party.local) or self._by_plain_code.get(key)
 
     def _firm(self, bic: str) -> Institution | None:
-        """Whose BIC it is. A branch that is no institution of its own belongs to the firm's head office."""
+        """Find an institution by BIC. A branch that is not enrolled resolves to its head office."""
         return self._by_bic.get(_without_xxx(bic)) or self._by_bic.get(bic[:_BIC_OF_FIRM])
 
     def _check_relationship(self, parties: dict[str, Any], problems: list[Problem]) -> None:
@@ -225,7 +225,7 @@ class MasterDataIndex:
         return _instrument_of(first.isin, self._japan_codes[first.isin])
 
     def _share(self, code: str) -> Security | None:
-        """What a Japanese code means. Ordinary shares may have a 0 behind their four characters, or none."""
+        """Find a security by Japanese code. Four-character codes may have a trailing 0."""
         other = code.removesuffix("0") if len(code) > _ORDINARY else f"{code}0"
         return self._by_japan_code.get(code) or self._by_japan_code.get(other)
 
@@ -239,7 +239,7 @@ class MasterDataIndex:
     def _account(
         self, said: FundAccount, place: str, investor: str | None, problems: list[Problem]
     ) -> FundAccount:
-        """The account that the ledger uses for `said`, or `said` itself where the investor has none such."""
+        """Resolve an account to its ledger form; if unknown, add a problem and return it as is."""
         account = self.fund(investor or "", said)
         if account is None and investor is not None:
             other = self._by_bare_account.get((investor, said.code))
@@ -255,29 +255,24 @@ class MasterDataIndex:
 
 
 def _taken_over(message: Message, said: Message, resolved: Message) -> dict[str, Any]:
-    """The resolved parts that `message` shares with one that was resolved before; nothing if not all."""
+    """Reuse the resolved parties and terms of an earlier message if all are shared; else empty."""
     names = [name for name in _COMMON if hasattr(message, name)]
     is_shared = all(getattr(message, name) is getattr(said, name, None) for name in names)
     return {name: getattr(resolved, name) for name in names} if is_shared else {}
 
 
 def _party_of(institution: Institution) -> Party:
-    """An institution as the ledger names it."""
     local = institution.codes[0] if institution.codes else None
     return Party(lei=institution.lei, bic=institution.bic, local=local)
 
 
-@lru_cache(maxsize=4096)  # a market's: to make one anew checks its codes again
+@lru_cache(maxsize=4096)  # about one market; building one revalidates its codes
 def _instrument_of(isin: str, japan_code: str | None) -> Instrument:
-    """A security as the ledger names it."""
     return Instrument(isin=isin, japan_code=japan_code)
 
 
 def _japan_code_of(security: Security) -> str | None:
-    """The Japanese code of a security, also where the master data has it as vendors write it, 7203.T.
-
-    None where it has something else there: the security is known by its ISIN.
-    """
+    """Return a security's Japanese code, accepting vendor forms (7203.T); None if it is invalid."""
     said = normalize("NFKC", security.japan_code or "").strip()
     try:
         code = CONVERTERS["security_code"].decode(said, RuleOptions())
@@ -287,7 +282,7 @@ def _japan_code_of(security: Security) -> str | None:
 
 
 def _of_one_fund(named: list[tuple[str, str, FundAccount]]) -> dict[tuple[str, str], FundAccount]:
-    """The funds by investor and code, without codes that several funds have."""
+    """Index funds by investor and code, omitting codes that several funds share."""
     funds: dict[tuple[str, str], set[FundAccount]] = {}
     for investor, code, fund in named:
         funds.setdefault((investor, code), set()).add(fund)
@@ -295,10 +290,7 @@ def _of_one_fund(named: list[tuple[str, str, FundAccount]]) -> dict[tuple[str, s
 
 
 def _plain(code: str) -> str:
-    """A code without spaces around it, and without differences of width and letter case.
-
-    Whoever copies codes from a spreadsheet into the master data, or into a message, hardly sees these.
-    """
+    """Normalize spaces, character width and case, which are easy to miss in a pasted code."""
     return code if code.isdecimal() and code.isascii() else normalize("NFKC", code).strip().casefold()
 
 

@@ -31,18 +31,18 @@ from node.pipeline.clients.several_firms import check_single_counterparty
 from node.pipeline.clients.several_orders import add_order_links
 
 _ZERO = Decimal(0)
-# Where a charge is no sum of money: "unit", "rate" (the client writes 0.01 for 1 %), "percent" (it writes 1).
-# Mappings put it beside the charge, for this alone.
+# For a charge that is no amount: "unit", "rate" (the client writes 0.01 for 1 %), "percent" (it writes 1).
+# Mappings set this next to the charge, for this module only.
 COMMISSION_BY, BY = "@commission_by", "@by"
 _UNIT, _RATE, _PERCENT_RATE = "unit", "rate", "percent"
-PRICE_BY, PERCENT = "@price_by", "percent"  # of a whole message: its prices are in percent of the face amount
-# Who stands on the side of the investor, and who on the other one.
+PRICE_BY, PERCENT = "@price_by", "percent"  # all prices in the message are in percent of face amount
+# The parties that the message names on the investor's side and on the opposite side.
 OWN_SIDE, OTHER_SIDE = "@own_side", "@other_side"
-SECOND_ACCOUNT = "@account"  # beside a fund's account: another code of it
-SETTLES_AFTER = "@settles_after"  # beside the dates: business days from trade to settlement, or one of these
-REGULAR = "regular"  # as the rules have it
-AGREED = "agreed"  # for this trade alone
-SIDE = "@side"  # beside the side: what a quantity's sign says
+SECOND_ACCOUNT = "@account"  # a second code for a fund's account
+SETTLES_AFTER = "@settles_after"  # business days from trade to settlement, or REGULAR or AGREED
+REGULAR = "regular"  # the cycle in the matching rules
+AGREED = "agreed"  # negotiated for this trade
+SIDE = "@side"  # the side implied by a quantity's sign
 _SPLITS = ("allocations", "funds")
 
 
@@ -53,7 +53,7 @@ class DefaultsFiller:
         self._directory = directory
 
     def __call__(self, document: Tree) -> Sequence[Problem]:
-        """Add what is missing and follows. Gives charges that cannot be meant, at their canonical places."""
+        """Fill in derivable values; return problems for implausible charges, at canonical paths."""
         add_order_links(document)
         if document.pop(PRICE_BY, "") == PERCENT:
             _price_per_unit(document)
@@ -63,7 +63,7 @@ class DefaultsFiller:
         for number, fund in enumerate(document.get("funds", ())):
             if not _is_whole(fund) and (found := list(_beyond_the_trade(f"funds/{number}", fund))):
                 problems += found
-                fund.pop("gross", None)  # what is worked out from the charge cannot add up to it
+                fund.pop("gross", None)  # a net amount derived from this charge would not match it
         whole, funds = document.pop(BLOCK_NET, None), document.get("funds", ())
         open_funds = [{**fund} for fund in funds if "net" not in fund] if whole else []
         self._complete(document)
@@ -88,7 +88,7 @@ class DefaultsFiller:
             _calculate(fund, terms, rules)
 
     def _settle(self, terms: Tree, rules: Rules) -> None:
-        """The date as agreed. Of a wrong trade date that alone is told: any later one does."""
+        """Derive the settlement date. A bad trade date gives date.max, to avoid a second error."""
         calendar = calendar_named(self._directory.calendars, rules.settlement.calendar)
         if calendar is not None:
             day = terms.get("trade_date")
@@ -100,7 +100,7 @@ class DefaultsFiller:
 
 
 def _price_per_unit(document: Tree) -> None:
-    """Prices in percent as those of one unit of the face amount."""
+    """Convert prices in percent to prices per unit of face amount."""
     parts = (document.get("block", {}), *document.get("allocations", ()), *document.get("funds", ()))
     for part in parts:
         price = part.get("price")
@@ -109,14 +109,14 @@ def _price_per_unit(document: Tree) -> None:
 
 
 def _presume_price(document: Tree) -> None:
-    """A price for accounts whose block has none: that is told of the block alone."""
+    """Give funds a placeholder price, so that a missing price is reported only for the block."""
     for fund in document.get("funds", ()):
         if "commission" in fund:
             fund.setdefault("price", {"value": Decimal(1), "currency": fund["commission"]["currency"]})
 
 
 def _beyond_the_trade(place: str, fund: Tree) -> Iterator[Problem]:
-    """Charges as a rate or per unit that come to the whole value of the trade: their unit is another."""
+    """Yield problems for rate or per-unit charges so large that their unit must be wrong."""
     price = fund.get("price")
     unit = price.get("value") if isinstance(price, dict) else None
     charges = [(f"{place}/commission", fund.get("commission"), fund.get(COMMISSION_BY))]
@@ -142,14 +142,14 @@ def _why_beyond(how: str, amount: Decimal) -> str:
 
 
 def _is_whole(fund: Tree) -> bool:
-    """Whether there is nothing to work out: as of most funds."""
+    """Return whether a fund's amounts are complete, so that nothing needs calculating."""
     return "net" in fund and COMMISSION_BY not in fund and not any(BY in fee for fee in fund.get("fees", ()))
 
 
 def _calculate(fund: Tree, terms: Tree, rules: Rules) -> None:
-    """What charges come to that are given per unit or as a rate, the tax on commission, and the net amount.
+    """Calculate per-unit and rate charges, the tax on commission, and the net amount.
 
-    Who gives the net amount has no tax but the one that it gives.
+    No tax is added if the sender states the net amount.
     """
     by, fees = fund.pop(COMMISSION_BY, ""), fund.get("fees", ())
     bys = [fee.pop(BY, "") for fee in fees]
@@ -160,7 +160,7 @@ def _calculate(fund: Tree, terms: Tree, rules: Rules) -> None:
         or side not in list(Side)
         or not isinstance(terms.get("trade_date"), date)
     ):
-        fund.setdefault("net", fund.get("commission"))  # what it follows from is missing, and told alone
+        fund.setdefault("net", fund.get("commission"))  # placeholder: only the missing input is reported
         return
     currency = price["currency"]
     decimals = MINOR_UNITS.get(currency, 0)
@@ -195,13 +195,13 @@ class ConsistencyChecker:
         self._complete = DefaultsFiller(directory)
 
     def __call__(self, document: Tree) -> Sequence[Problem]:
-        """Add what is missing and follows. Each problem's field is the canonical place of the note."""
+        """Fill in derivable values; each problem's field is the canonical path of its mapping note."""
         problems = [*check_single_counterparty(document, self._directory), *self._sides(document)]
         problems += [*self._accounts(document), *self._settlement(document)]
         return [*problems, *self._complete(document)]
 
     def _sides(self, document: Tree) -> Iterator[Problem]:
-        """A broker where the investor stands, or the investor on the other side."""
+        """Yield problems for a broker on the investor's side, or the investor on the opposite side."""
         investor = document.get("investor", {}).get("lei")
         places = [("", document)]
         places += [(f"allocations/{n}/", part) for n, part in enumerate(document.get("allocations", ()))]
@@ -226,7 +226,7 @@ class ConsistencyChecker:
         return self._directory.institution(party) if party is not None else None
 
     def _accounts(self, document: Tree) -> Iterator[Problem]:
-        """Of two codes of a fund the one that is known counts; both must mean the same."""
+        """Use whichever of a fund's two codes is known; yield a problem if they name different funds."""
         investor = document.get("investor", {}).get("lei", "")
         for name in _SPLITS:
             for number, part in enumerate(document.get(name, ())):
@@ -246,7 +246,7 @@ class ConsistencyChecker:
                     yield _problem(f"{name}/{number}/{SECOND_ACCOUNT}", path, text)
 
     def _settlement(self, document: Tree) -> Iterator[Problem]:
-        """The date that a code stands for, by the calendar of the two sides."""
+        """Derive the settlement date from a settlement code and the relationship's calendar."""
         terms = document.get("terms", {})
         after, traded = terms.get(SETTLES_AFTER), terms.get("trade_date")
         if after is None or not isinstance(traded, date) or "settlement_date" in terms:
@@ -267,7 +267,7 @@ class ConsistencyChecker:
 
 
 def _is_own(account: Tree) -> bool:
-    """Whether a code is the sender's own, which may number something else than funds."""
+    """Return whether an account code is proprietary, and so may identify something other than a fund."""
     return bool(account["scheme"] == AccountScheme.PROPRIETARY)
 
 

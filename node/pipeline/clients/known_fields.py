@@ -57,7 +57,7 @@ _LATER = {"account_name": None, "cash_agent": None, "cash_account": None}
 
 
 def _without_details(message: Message) -> Message:
-    """`message` without what matching/4 has brought."""
+    """Remove the fields that matching/4 introduced."""
     terms = getattr(message, "terms", None)
     if terms is not None:
         message = message.model_copy(update={"terms": terms.model_copy(update={"transaction_type": None})})
@@ -78,7 +78,7 @@ def _earlier(settlement: Settlement | None) -> Settlement | None:
 
 
 def _as_at_first(message: Message) -> Message:
-    """`message` without what matching/3 has brought."""
+    """Remove the fields that matching/3 introduced."""
     terms = getattr(message, "terms", None)
     if terms is not None:
         message = message.model_copy(update={"terms": terms.model_copy(update={"matching_model": None})})

@@ -64,7 +64,7 @@ class UnresolvedMessage:
     source: str
 
 
-@dataclass(frozen=True)  # with slots it would take long to travel from the reader
+@dataclass(frozen=True)  # slots would slow the transfer from the parse worker
 class ParsedSubmission:
     """A valid submission, ready for the outbox. plaintext: canonical bytes. digests: of its messages."""
 
@@ -189,7 +189,7 @@ class MessageParser:
         name = client.mapping_name(decoded.message) or client.mapping_name(
             decoded.message.replace("sese.026", "sese.025")
         )
-        # Without fields there is nothing to be read field by field.
+        # A message without fields cannot be mapped.
         if name is None or (decoded.problems and not decoded.fields):
             return [self._unread(client, decoded, source)]
         if (item := _not_read_alone(client, name, decoded, source)) is not None:
@@ -250,7 +250,7 @@ class MessageParser:
         given: Mapping[str, str],
         head: NativeMessage | None = None,
     ) -> MappingResult:
-        """Read a message, complete it and check it against itself."""
+        """Map a message, fill in its defaults and check its consistency."""
         said = client.read(name, parts, given, self._complete, head)
         locate = partial(client.locate_problems, name, parts, given)
         return check_consistency(find_mapping(client, name), parts, said, locate)
@@ -263,7 +263,7 @@ class MessageParser:
         given: Mapping[str, str],
         said: MappingResult,
     ) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
-        """The messages in the ledger's words, or all problems, at the client's own fields."""
+        """Resolve codes to their ledger form; problems are located at the client's native fields."""
         if said.problems:
             unknown = client.locate_problems(
                 name, parts, given, self._directory.find_unknown_codes(said.document)
@@ -281,7 +281,7 @@ class MessageParser:
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
 
     def _resolved(self, said: MappingResult) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
-        """The messages in the ledger's words; problems at their canonical places."""
+        """Resolve codes to their ledger form; problems keep their canonical paths."""
         messages: list[Message] = []
         problems: dict[Problem, None] = {}
         before: tuple[Message, Message] | None = None
@@ -319,12 +319,12 @@ class MessageParser:
         return self._unread(client, NativeMessage("", {}, problems), source)
 
     def _unread(self, client: Client, decoded: NativeMessage, source: str) -> DirectReply:
-        """A message that no mapping of the client reads: of another type, or not to be read at all."""
+        """Reject a message that is undecodable or of a type that the client has no mapping for."""
         reads = client.settings.reads
         text = f"you have not agreed on messages of this type: send one of {', '.join(reads)}"
         if not reads:
             text = "you get copies here, and can send nothing: ask the service provider if that is wrong"
-        value = decoded.message[:64].encode("utf-8", "replace").decode()  # it may hold bytes that are no text
+        value = decoded.message[:64].encode("utf-8", "replace").decode()  # it may hold undecodable bytes
         unknown = Problem(field="message", value=value, rule=Rule.UNSUPPORTED, text=text)
         is_other = bool(value) and all(found.rule is Rule.UNSUPPORTED for found in decoded.problems)
         found = tuple(map(with_minor_unit_advice, decoded.problems))
@@ -341,7 +341,7 @@ def find_mapping(client: Client, name: str) -> MappingFile | None:
 
 
 def _not_read_alone(client: Client, name: str, decoded: NativeMessage, source: str) -> Item | None:
-    """What a message is that says nothing for the ledger, or not by itself; None for all others."""
+    """Build the item for a message that is not a self-contained submission; else return None."""
     if client.is_custodian(name):
         return _from_custodian(client, name, decoded, source)
     if client.is_information(name, decoded):
@@ -352,7 +352,7 @@ def _not_read_alone(client: Client, name: str, decoded: NativeMessage, source: s
 
 
 def _from_custodian(client: Client, name: str, decoded: NativeMessage, source: str) -> Item:
-    """A custodian's answer, or its refusal."""
+    """Parse a custodian's response, or reject it."""
     read = read_custodian(client.mapping(name), decoded, client.given(None, source))
     echo: dict[str, str] = {}
     if read.answer is not None:
@@ -368,7 +368,7 @@ def reject_custodian_response(client: Client, item: ParsedCustodianResponse, pro
 
 
 def _unknown_parties(messages: Sequence[Message], own: Institution) -> Iterator[Problem]:
-    """What is said for others, or about several relationships at once: it cannot be sealed for its sides."""
+    """Yield problems for messages sent for another institution, or spanning several relationships."""
     for message in messages:
         party: Party = getattr(message, own.role.value)
         if party.lei != own.lei:

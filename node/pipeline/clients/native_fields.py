@@ -17,7 +17,7 @@ def find_native_field(mapping: MappingFile, place: str) -> str:
 
 
 def _is_in(rule: FieldRule, place: str) -> bool:
-    """Whether a rule reads a canonical place or a part of it."""
+    """Return whether a rule maps a native field to a canonical path or below it."""
     return f"{strip_selectors(rule.to[0])}/".startswith(f"{place}/") and not rule.at[0].startswith("@")
 
 

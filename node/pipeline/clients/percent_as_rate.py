@@ -9,7 +9,7 @@ from adapters.mapping.paths import Tree
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import EXACT
 
-_TIMES_TOO_MUCH = 10  # more than any rounding, and less than the hundred that it is
+_TIMES_TOO_MUCH = 10  # above any rounding error, below the actual factor of 100
 
 
 def check_commission_rate(fund: Tree) -> str:

@@ -22,13 +22,13 @@ class Permission(Enum):
     `AccessRights.hears` limits what it sees of a trade.
     """
 
-    OWN = auto()  # what it has sent, and what it was told
+    OWN = auto()  # its own messages and deliveries
     TRADES = auto()  # the institution's trades
-    INSTITUTION = auto()  # how its day stands, its rules, statistics and scorecards
-    ACT = auto()  # to speak for the institution on the page
-    APPROVE = auto()  # what a colleague wants to say there
-    NODE = auto()  # how the node, its clients and links are, without figures of trades
-    CASH = auto()  # what its funds pay and receive; for a third party what both sides agree on
+    INSTITUTION = auto()  # the institution's daily status, rules, statistics and scorecards
+    ACT = auto()  # act for the institution on the web page
+    APPROVE = auto()  # approve a colleague's action
+    NODE = auto()  # status of the node, its clients and links, without trade figures
+    CASH = auto()  # its funds' cash flows; for a third party, only those of agreed trades
 
 
 _READING = frozenset({Permission.OWN, Permission.TRADES, Permission.INSTITUTION, Permission.CASH})
@@ -95,7 +95,7 @@ def get_access_rights(reader: Client | StaffMember) -> AccessRights:
 
 
 def _of_staff(person: StaffMember) -> AccessRights:
-    """What the institution or the client may read, as far as the roles go."""
+    """Return the rights of a user's institution or client, limited by the user's roles."""
     whole = _of_client(person.client) if person.client else AccessRights("", person.institution, _READING)
     allowed = set[Permission]()
     if whole.institution and person.roles - {PageRole.OPERATE}:
@@ -111,7 +111,7 @@ def _of_staff(person: StaffMember) -> AccessRights:
 _SPEAKING = {PageRole.ACT: Permission.ACT, PageRole.APPROVE: Permission.APPROVE}
 
 
-@lru_cache(maxsize=1024)  # asked for each answer, and the same as long as the client is
+@lru_cache(maxsize=1024)  # called for every answer; constant for a client
 def _of_client(client: Client) -> AccessRights:
     settings, own = client.settings, client.institution
     if not settings.drop_copy:
@@ -123,6 +123,6 @@ def _of_client(client: Client) -> AccessRights:
         results=bool(settings.result),
         funds=frozenset(settings.funds),
     )
-    # who hears no amount sees no sum
+    # cash totals require copies that contain amounts
     cash = {Permission.CASH} if hears.copies & _FIGURES else set[Permission]()
     return AccessRights(client.name, own.lei, frozenset({Permission.OWN, Permission.TRADES, *cash}), hears)

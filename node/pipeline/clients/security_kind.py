@@ -137,7 +137,7 @@ def _stated_in(mapping: MappingFile, fields: Tree, messages: Sequence[Message]) 
 
 
 def _is_face_amount(format_kind: str, fields: Tree) -> bool | None:
-    """Tell from a standard's fields whether the quantity is a face amount; None where they do not say."""
+    """Return whether the quantity is a face amount; None if the standard's fields do not say."""
     if format_kind == _FIX:
         return _fix_kind(fields)[1]
     if format_kind == _MT:
@@ -204,7 +204,7 @@ def reads_percent(level: RuleLevel, native: Tree) -> bool:
 
 _PercentRules = tuple[tuple[FieldRule, ...], tuple[GroupRule, ...]]
 _LEVELS_MAX: Final = 4096
-# levels cannot be hashed; an entry keeps its id taken
+# Keyed by id, as levels are unhashable. Each entry holds its level, so the id is not reused.
 _by_level: dict[int, tuple[RuleLevel, _PercentRules]] = {}
 
 

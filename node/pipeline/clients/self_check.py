@@ -52,7 +52,7 @@ def check_consistency(
 
 
 def _with_unit_cause(problem: Problem, document: Tree) -> Problem:
-    """Name the change of unit, if there is one, in a net amount that its gross amount does not add up to."""
+    """Reword a net amount mismatch as a unit error, if that explains it."""
     place = _NET_OF_FUND.fullmatch(problem.path) if problem.rule is Rule.SUM else None
     side = document.get("terms", {}).get("side")
     if place is None or side not in list(Side):

@@ -9,8 +9,8 @@ from canonical.identifiers import Party
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
 
-FIRMS = "@firms"  # mappings put every BIC and LEI here that names the other side, for this alone
-_OF_ONE_GROUP = 4  # characters at the start of a BIC
+FIRMS = "@firms"  # every BIC and LEI given for the counterparty; set by mappings for this check
+_OF_ONE_GROUP = 4  # leading BIC characters that identify a firm
 
 
 def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Iterator[Problem]:
@@ -27,7 +27,7 @@ def check_single_counterparty(document: Tree, directory: MasterDataIndex) -> Ite
 
 
 def _may_be_one(one: str, other: str, directory: MasterDataIndex) -> bool:
-    """Whether two codes may name the same firm. A BIC is a firm's all over the world."""
+    """Return whether two codes may name the same firm. A firm's BIC prefix is the same worldwide."""
     parties = [
         try_validate(Party, CONVERTERS["party"].decode(code, RuleOptions(issuer="FIX")))
         for code in (one, other)

@@ -11,9 +11,9 @@ from pydantic import TypeAdapter, ValidationError
 from adapters.mapping.paths import Tree
 from canonical.identifiers import LinkKind, Reference
 
-ORDERS = "@orders"  # mappings put all client orders beside the first one, for this alone
+ORDERS = "@orders"  # all client order references; set by mappings for this module only
 _NO_ORDER = ("MANUAL", "NONE", "")
-_ORDERS_MAX = 14  # a message holds 20 links, and names other things too
+_ORDERS_MAX = 14  # a message holds 20 links, not all of them orders
 _REFERENCE: TypeAdapter[str] = TypeAdapter(Reference)
 
 
@@ -22,14 +22,14 @@ def add_order_links(document: Tree) -> None:
     said = list(dict.fromkeys(_references(document.pop(ORDERS, None) or ())))
     links = document.get("links", [])
     if all(any(link.get("value") == value for link in links) for value in said):
-        return  # as of most: the mapping has read the first one
+        return  # the usual case: the mapping has read the first order
     kept = said if len(said) <= _ORDERS_MAX else sorted(said)[:_ORDERS_MAX]
     others = [link for link in links if link.get("kind") != LinkKind.CLIENT_ORDER]
     document["links"] = [*({"kind": LinkKind.CLIENT_ORDER, "value": value} for value in kept), *others]
 
 
 def _references(said: Iterable[str]) -> Iterator[str]:
-    """Those that are sound. What is wrong with the first one is told where that is read."""
+    """Yield the valid order references. An invalid first one is reported by its mapping rule."""
     for text in said:
         try:
             value = _REFERENCE.validate_python(text)

@@ -27,8 +27,8 @@ from node.pipeline.clients.security_kind import KIND
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadMapping, unpack_upload
 from node.pipeline.clients.upload_defaults import with_upload_defaults
 
-SHEETS_MAX = 50  # mappings of lists that are kept in mind
-_STAFF = "staff of "  # no client's file can have a name with spaces
+SHEETS_MAX = 50  # cached upload mappings
+_STAFF = "staff of "  # cannot clash: client names have no spaces
 
 
 def staff_name(institution: str) -> str:

@@ -71,7 +71,7 @@ def check_funds_held(
 
 
 def _accounts_meant(connection: sqlite3.Connection, message: Affirmation) -> Iterator[str]:
-    """The codes of the accounts that an affirmation is about; none where no message has the name."""
+    """Yield the account codes that an affirmation covers; none if its confirmation is unknown."""
     for name, part in ((message.answers, None), whole_reference(message.answers)):
         for messages in find_submissions(connection, name, message.broker.lei or "", message):
             for said in messages:
@@ -105,5 +105,5 @@ def _with_mark(client: Client, message: Message) -> Message:
     for name in ("reference", "replaces"):
         reference = said[name]
         if reference is not None and len(reference) + len(mark) <= _REFERENCE_CHARACTERS_MAX:
-            said[name] = reference + mark  # a longer one is as good as unique
+            said[name] = reference + mark  # a longer one is practically unique
     return TrustBankAffirmation(**said)

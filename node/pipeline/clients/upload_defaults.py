@@ -11,7 +11,7 @@ from adapters.mapping.paths import Tree
 from canonical.amounts import total
 from canonical.problems import Problem
 
-NAME_CHARACTERS = 16  # SWIFT MT has room for no more
+NAME_CHARACTERS = 16  # the SWIFT MT limit
 _TELLING = ("broker", "investor", "terms", "block")
 
 

@@ -69,7 +69,7 @@ def find_adviser(
 
 
 def _giving_reasons(connection: sqlite3.Connection, result: Result) -> Adviser | None:
-    """What tells why a side has refused a change of an agreed trade; None where it has not said why."""
+    """Return an adviser that adds a side's reasons for rejecting a change; None if it gave none."""
     said = (
         message
         for one in decrypted_table.submissions_at(connection, result.position)
@@ -89,7 +89,7 @@ def _with_words(words: str, answer: Answer) -> Answer:
 
 
 def _with_agreed(names: str, answer: Answer) -> Answer:
-    """The receipt of what is new by its form, and says again what its author has agreed as `names`."""
+    """Warn in a receipt that a new message repeats the agreed trades `names`."""
     words, words_ja = render_both("advice_same_order", references=names)
     return answer.model_copy(
         update={"text": words, "text_ja": words_ja, "summary": words, "summary_ja": words_ja}
@@ -97,7 +97,7 @@ def _with_agreed(names: str, answer: Answer) -> Answer:
 
 
 def _of_nothing(instead: str, answer: Answer) -> Answer:
-    """The rejection of what corrects or cancels a message that is not in force, with what to do instead."""
+    """Add advice to the rejection of a correction or cancellation of a message not in force."""
     problems = tuple(
         problem.model_copy(update={"text": problem.text + instead}) if _is_of_nothing(problem) else problem
         for problem in answer.problems
@@ -108,7 +108,7 @@ def _of_nothing(instead: str, answer: Answer) -> Answer:
 def _advising_late(
     connection: sqlite3.Connection, working: Working, outcome: Rejection, problem: Problem
 ) -> Adviser | None:
-    """What a word hears on what the other side has said and what is in force no more; None of all else."""
+    """Return an adviser for a response to a counterparty message no longer in force; else None."""
     if newer := _newer(connection, working, outcome, problem):
         return partial(_answered_late, f"the other side has replaced this message by {newer}: answer that")
     author = Role.BROKER if outcome.sources[0].author is Role.INVESTOR else Role.INVESTOR
@@ -123,7 +123,7 @@ def _advising_late(
 
 
 def _answered_late(text: str, answer: Answer) -> Answer:
-    """The rejection of a word on what ended meanwhile: both may cross on their way."""
+    """Reword the rejection of a response that crossed with a replacement or cancellation."""
     problems = tuple(
         problem.model_copy(update={"text": text}) if problem.field == "answers" else problem
         for problem in answer.problems
@@ -132,7 +132,7 @@ def _answered_late(text: str, answer: Answer) -> Answer:
 
 
 def _newer(connection: sqlite3.Connection, working: Working, outcome: Rejection, problem: Problem) -> str:
-    """What the other side has in the place of the message that was answered; empty without any."""
+    """Return the reference of the message that replaced the answered one; empty if none did."""
     author = Role.BROKER if outcome.sources[0].author is Role.INVESTOR else Role.INVESTOR
     sides, whole = (outcome.broker, outcome.investor), whole_reference(problem.value)[0]
     for reference in dict.fromkeys((problem.value, whole)):
@@ -143,7 +143,7 @@ def _newer(connection: sqlite3.Connection, working: Working, outcome: Rejection,
 
 
 def _instead(connection: sqlite3.Connection, working: Working, outcome: Rejection, problem: Problem) -> str:
-    """What to do where a message that is not in force was to be corrected or cancelled."""
+    """Return advice for a client that corrects or cancels a message that is not in force."""
     author, sides = outcome.sources[0].author, (outcome.broker, outcome.investor)
     for stated in iter_messages_in_force(working, author, sides, problem.value):
         if newer := find_replacement(connection, stated, sides, problem.value):
@@ -160,7 +160,7 @@ def _is_of_nothing(problem: Problem) -> bool:
 
 
 def _half_of(working: Working, outcome: AnyOutcome) -> Half | None:
-    """What a message has begun, or what is told to wait for the other side; None for all else."""
+    """Return the trade side that a receipt's message opened, or that a result alleges; else None."""
     if isinstance(outcome, Receipt):
         first, between = outcome.sources[0], relationship(outcome.broker, outcome.investor)
         record = message_of(working.view, between, first.author, first.kind, first.reference)

@@ -129,6 +129,6 @@ def _check(one: InstitutionSignature, statement: bytes, sp: str, delegation: Del
 
 
 def _statement(said: Attestation, secret: DaySecret, sp: str) -> bytes:
-    """What is signed: bound to network, relationship and day by the key id, and to the SP."""
+    """Build the bytes to sign, bound to the SP and (by key id) to network, relationship and day."""
     unsigned = canonical_bytes(said.model_copy(update={"signatures": ()}))
     return b"yakujo attestation 1\n" + secret.network + secret.key_id + sp.encode() + b"\n" + unsigned

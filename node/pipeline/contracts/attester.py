@@ -31,7 +31,7 @@ class Attester:
         for (key_id, contract), items in alike.items():
             secret = self._secrets.by_id(key_id)
             keys = self._keys_for(secret) if secret is not None else {}
-            if secret is not None and keys:  # its day was destroyed, or the delegation revoked meanwhile
+            if secret is not None and keys:  # else the day was destroyed or the delegation revoked
                 queue_attestation(
                     connection, build_attestation(contract, items, secret, self._sp, keys), key_id
                 )
@@ -39,7 +39,7 @@ class Attester:
         return bool(rows)
 
     def _keys_for(self, secret: DaySecret) -> dict[str, Ed25519PrivateKey]:
-        """What this node signs with for the sides that it acts for now."""
+        """Return the signing keys of the parties that this node currently serves."""
         served = self._register.served_by(self._sp)
         return {
             lei: self._signing[lei]

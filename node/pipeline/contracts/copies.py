@@ -53,7 +53,7 @@ def is_change_request(decision: Decision) -> bool:
 
 
 def _said(connection: sqlite3.Connection, like: Message, raw: str) -> tuple[Message, ...]:
-    """What a raw message has said in the relationship of another."""
+    """Return the messages from a raw message that have the same parties as `like`."""
     sides = like.broker.lei, like.investor.lei
     found = (message for one in decrypted_table.submissions_of(connection, raw) for message in one.messages)
     return tuple(message for message in found if (message.broker.lei, message.investor.lei) == sides)

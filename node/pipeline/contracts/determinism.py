@@ -16,9 +16,9 @@ from pathlib import Path
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
 JUDGED = "be3405869e25c58b915e027bee86acd10115ad6acb8e2fa80e72e2967f044f12"
-"""The digest of the pure layer's sources that the tests have judged: it changes with each of them."""
+"""The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
-# All that the pure layer may import beside itself: no clock, chance, socket, thread, file or environment.
+# The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
 PURE_IMPORTS = """
     __future__ abc bisect collections contextlib dataclasses datetime decimal enum fractions functools
     hashlib itertools json math operator re string types typing unicodedata annotated_types canonical pydantic
@@ -59,7 +59,7 @@ class DeterminismViolation:
 
 
 Found = Iterator[tuple[int, str]]
-"""Lines, and what stands there."""
+"""Violations, as line number and description."""
 
 
 def are_sources_checked(package: Path = PACKAGE) -> bool:
@@ -188,12 +188,12 @@ CONTRACT_RULES: tuple[Rule, ...] = (
 
 @lru_cache(maxsize=1)
 def _nodes(tree: ast.Module) -> list[ast.AST]:
-    """All nodes of the module that is being judged: each rule goes through them."""
+    """List the AST nodes of a module, for all rules to share."""
     return list(ast.walk(tree))
 
 
 def _called(call: ast.Call) -> str | None:
-    """The function of the module, or the method of the same object, that is called."""
+    """Return the name called by `name()` or `self.name()`; else None."""
     match call.func:
         case ast.Name(id=name) | ast.Attribute(value=ast.Name(id="self"), attr=name):
             return name
@@ -225,7 +225,7 @@ def _is_set(node: ast.AST) -> bool:
 
 
 def _iterated(node: ast.AST) -> list[ast.expr]:
-    """What the node goes through in its own order; into a set or a sorted list the order does not matter."""
+    """Return the expressions that a node iterates in an order-dependent way."""
     match node:
         case ast.For(iter=each):
             return [each]

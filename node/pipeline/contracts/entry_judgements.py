@@ -42,7 +42,7 @@ from node.core.store import decided_table, decrypted_table, outcome_table
 from node.pipeline.contracts.attestation import ITEMS_MAX, Digest
 from node.pipeline.contracts.records import load_record
 
-BYTES_MAX = 250_000  # of what is said in one entry
+BYTES_MAX = 250_000  # of the judgements in one entry
 _REFUSED = (
     "refused when it came; why in full is not known here any more, because the institution has had the day "
     "destroyed on which that rests"
@@ -94,7 +94,7 @@ def encode_judgements(stood: Iterable[EntryJudgement]) -> Iterator[bytes]:
         if said and (size + more > BYTES_MAX or len(said) == ITEMS_MAX):
             yield canonical_bytes(EntryJudgements(entries=tuple(said)))
             said, size = [], 0
-        if more <= BYTES_MAX:  # else nobody can be told: its trades are unknown
+        if more <= BYTES_MAX:  # else too large to publish: its trades are unknown
             said.append(one)
             size += more
     yield canonical_bytes(EntryJudgements(entries=tuple(said)))
@@ -129,7 +129,7 @@ def collect_judgements(
 
 
 def _names_of(view: View, name: str) -> Iterator[str]:
-    """What leads to all that was said of a half: its trade's ids, and the sources of its messages."""
+    """Yield the trade ids and message sources under which a trade side's history is stored."""
     yield name
     half, gone = view(half_key(name)), view(mentions_key(name))
     keys = [*(mentioned(half) if isinstance(half, Half) else ())]
@@ -146,7 +146,7 @@ def _names_of(view: View, name: str) -> Iterator[str]:
 
 
 def _stands_since(connection: sqlite3.Connection, half: Half, positions: Collection[int]) -> int:
-    """Since which of some entries a half stands as it does: the last that agreed on it, or that it said."""
+    """Return the latest of `positions` at which a side was agreed or stated; else its opening."""
     found = outcome_table.agreeing_positions(connection, half.id, half.other, half.statements[-1].source.raw)
     return next((position for position in found if position in positions), half.opened)
 
@@ -180,7 +180,7 @@ def find_contradictions(connection: sqlite3.Connection, said: EntryJudgements) -
 
 
 def _is_otherwise(connection: sqlite3.Connection, left: LoneSide) -> bool:
-    """Whether a side stands alone here, and not as somebody says."""
+    """Return whether a side is unpaired here and its agreed state differs from `left`."""
     half = load_record(connection, half_key(left.half))
     return isinstance(half, Half) and half.other is None and half.agreed != left.agreed
 
@@ -189,7 +189,7 @@ def apply_judgement(decision: Decision, entry: Entry, contract: str, stood: Entr
     """Correct a decision made without a destroyed day to agree with the entry's published judgement."""
     first = next(iter(decision.outcomes), None)
     answered = first if isinstance(first, Receipt | Rejection) else None
-    if isinstance(first, Rejection) and first.to is None:  # by nobody's word is that accepted
+    if isinstance(first, Rejection) and first.to is None:  # no judgement can override this
         return decision
     if stood.refused:
         return Decision({}, (_refused(answered, stood.refused),) if answered is not None else ())
@@ -242,7 +242,6 @@ def add_lone_sides(
 
 
 def _terms(submission: Submission) -> Terms | None:
-    """The terms that a submission itself names."""
     named = (getattr(message, "terms", None) for message in submission.messages)
     return next((terms for terms in named if terms is not None), None)
 
@@ -263,6 +262,6 @@ def _refused(first: Receipt | Rejection, rules: Iterable[Rule]) -> Rejection:
 
 
 def _shared(first: Receipt | Rejection) -> dict[str, Any]:
-    """What a receipt and a rejection of the same message say alike."""
+    """Return the fields common to a receipt and a rejection of the same message."""
     names = ("position", "contract", "broker", "investor", "to", "sources", "trade_date")
     return {name: getattr(first, name) for name in names}

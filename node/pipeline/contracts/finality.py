@@ -32,7 +32,7 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.instructor import SettlementInstructor
 
 OPEN, PROVISIONAL, FINAL, DISPUTED = "open", "provisional", "final", "disputed"
-UNKNOWN = "unknown"  # it rests on a destroyed day; where a trade was opened, so is how that stands
+UNKNOWN = "unknown"  # depends on a destroyed day; a trade that the entry opened is unknown too
 
 
 class DaySecretLookup(Protocol):
@@ -70,7 +70,7 @@ class FinalityTracker:
     ) -> None:
         """institutions: those whose keys this node has."""
         self._sp = sp
-        self._released = 0  # without word from the ledger
+        self._released = 0  # releases made without a ledger attestation
         self._register = register
         self._secrets = secrets
         self._deliveries = deliveries
@@ -123,7 +123,7 @@ class FinalityTracker:
         sides = " ".join(one.institution for one in said.signatures)
         for item in said.items:
             attested = decided_table.attestations(connection, item.position)
-            if all(sp != other for other, *_ in attested):  # its first word counts
+            if all(sp != other for other, *_ in attested):  # an SP's first attestation counts
                 row = (sp, item.digest, said.contract, sides)
                 decided_table.insert_attestation(connection, item.position, row, position)
                 attested = sorted([*attested, row])
@@ -162,13 +162,12 @@ class FinalityTracker:
             if secret.day < day:
                 continue
             self._deliveries.queue_held_back(connection, lei, secret.key_id)
-            # All of them: a result tells of those funds alone whose status has changed.
+            # All results are needed: each lists only the funds whose status changed.
             for outcome, is_provisional in outcome_table.released_with_key(connection, secret.key_id):
                 finality = Finality.PROVISIONAL if is_provisional else Finality.FINAL
                 self._answering.queue(connection, secret, [outcome], finality)
 
     def _is_attested_here(self, secret: DaySecret) -> bool:
-        """Whether this node attests for a side of a relationship."""
         return not self._institutions.isdisjoint(
             {secret.broker, secret.investor} & self._register.served_by(self._sp)
         )
@@ -179,7 +178,7 @@ class FinalityTracker:
         return any(self._register.delegation(lei, self._sp, position) for lei in sides)
 
     def _check_subject(self, connection: sqlite3.Connection, position: int, secret: DaySecret) -> None:
-        """An attestation speaks of entries before it that were sealed with its own secret."""
+        """Raise unless the attested position is an earlier entry encrypted with the same secret."""
         is_known = decrypted_table.key_at(connection, position) == secret.key_id
         if not is_known and not is_deferred(connection, position, secret.key_id):
             raise AttestationInvalidError(f"attests position {position}, which is not of its secret")
@@ -194,21 +193,20 @@ class FinalityTracker:
         *,
         is_own: bool = False,
     ) -> None:
-        """Compare what is attested at a position with what this node came to, and act on it.
+        """Compare the attestations for a position with this node's decision, and update finality.
 
-        said: each SP's digest, contract and sides. decided: what this node came to, where that is known:
-        digest, finality, contract, and whether it is still to be attested.
-        is_own: whether it has just done so.
+        said: each SP's digest, contract and sides. decided: this node's digest, finality, contract and
+        whether attestation is due, if known. is_own: whether this node has just attested.
         """
         row = decided or decided_table.find(connection, position)
         if row is None:
             return
         digest, finality, own, due = row
-        if due and is_own:  # of another store: it was attested before this one was made
+        if due and is_own:  # attested before this store was rebuilt
             decided_table.mark_attested(connection, (position,))
         unequal = [(sp, contract) for sp, other, contract, _ in said if other != digest]
         if unequal and self._secrets.has_gaps(secret.broker, secret.investor):
-            if finality in (OPEN, PROVISIONAL):  # it rests on a destroyed day that others could read
+            if finality in (OPEN, PROVISIONAL):  # depends on a destroyed day that others could read
                 decided_table.mark_unknown(connection, position)
             return
         if unequal:
@@ -245,9 +243,6 @@ class FinalityTracker:
 
 
 def _speaks_of_lost(connection: sqlite3.Connection, decision: Decision, position: int) -> bool:
-    """Whether a decision is about a trade of which this node cannot tell how it stands.
-
-    position: of the entry: what that opens, it tells of.
-    """
+    """Return whether a decision touches a trade of unknown state not opened at `position`."""
     opened = {record.opened for record in decision.changes.values() if isinstance(record, Half)} - {position}
     return any(decided_table.key_at(connection, one, UNKNOWN) is not None for one in opened)

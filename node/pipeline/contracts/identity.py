@@ -68,7 +68,7 @@ def list_version_sources(names: Iterable[str], package: Path) -> list[Path]:
         if path not in found:
             found.add(path)
             names = set(imported_names(path.read_text(encoding="utf-8"))) - named
-            named |= names  # most modules import the same few: each is looked for once
+            named |= names  # most modules import the same few: resolve each once
             waiting += _files_of(names, package)
     return sorted(found)
 

@@ -29,7 +29,7 @@ def find_replacement(
 
 
 def _replaced(connection: sqlite3.Connection, source: Source, sides: tuple[str, str]) -> Iterator[str]:
-    """The references of the messages whose place one has taken, the latest first."""
+    """Yield the chain of references that a message replaces, latest first."""
     sender, name, known = sides[source.author is Role.INVESTOR], source.reference, set[str]()
     while name and name not in known:
         known.add(name)

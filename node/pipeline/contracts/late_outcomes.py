@@ -30,7 +30,7 @@ def trim_superseded(connection: sqlite3.Connection, view: View, outcome: AnyOutc
     if not (funds or outcome.cancellations or outcome.requests or is_refusal):
         return None
     if outcome.status in (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED) or is_refusal:
-        return outcome  # it answers messages that no later result speaks of
+        return outcome  # no later result covers its messages
     names = ("status", "block", "funds_matched", "funds_total", "waiting")
     return outcome.model_copy(
         update={"funds": funds, **{name: getattr(standing[-1], name) for name in names}}
@@ -46,7 +46,7 @@ def find_latest_final(connection: sqlite3.Connection, view: View, result: Result
 def _later_results(
     connection: sqlite3.Connection, view: View, result: Result, *, provisional: bool
 ) -> list[Result]:
-    """List the later results of a trade, also under the id that it got when its halves were paired."""
+    """List a trade's later results, including those under the id it got when paired."""
     half = view(half_key(result.trade))
     other = half.other if isinstance(half, Half) else None
     return outcome_table.released_results(
@@ -55,5 +55,5 @@ def _later_results(
 
 
 def _tells_status(result: Result) -> bool:
-    """Return whether a result tells how block and funds stand, and not only of a request."""
+    """Return whether a result reports block and fund status, not just a request."""
     return not result.requests and result.change is None

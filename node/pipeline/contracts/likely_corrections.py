@@ -25,7 +25,7 @@ from canonical.contracts.facade import (
 from canonical.contracts.state import Working
 from canonical.identifiers import LinkKind, Reference
 
-LOOKED_AT_MAX = 50  # an order may be done in many parts
+LOOKED_AT_MAX = 50  # an order may be executed as many trades
 _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
 
 
@@ -67,7 +67,7 @@ def _figures(working: Working, half: Half) -> frozenset[tuple[str, Figures]]:
 
 
 def _of_order(working: Working, half: Half, standings: tuple[Standing, ...]) -> Iterator[Half]:
-    """The halves of its side about the same order that stand so. Other parts of it are read as well."""
+    """Yield the same party's trade sides for the same order that are in one of `standings`."""
     links = [link for link in links_of(half) if link.partition("/")[0] in _ORDERS]
     lists = filter(None, (working.get(key, Index) for key in link_keys(half, links)))
     cards = ((half_of(text), card_in(text)) for index in lists for text in index.cards)

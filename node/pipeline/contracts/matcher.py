@@ -101,7 +101,7 @@ class SubmissionMatcher:
 
     def parse_if_valid(self, opened: DecryptedEntry) -> Submission | None:
         """Return an entry's submission if it is valid, without matching it."""
-        with suppress(Exception):  # `decide` has met it too, and its alarm is raised
+        with suppress(Exception):  # `decide` hits the same error and raises the alarm
             read = self._read(opened)
             return read.submission if read is not None and self._fault(opened, read) is None else None
         return None
@@ -113,14 +113,14 @@ class SubmissionMatcher:
             return None
 
     def _fault(self, opened: DecryptedEntry, read: ReadSubmission | None) -> str | None:
-        """Why a submission does not count: every node that can open it judges alike."""
+        """Return why a submission is invalid, or None. All nodes that can decrypt it agree."""
         if read is None:
             return _NO_SUBMISSION
         submission, secret, contract = read.submission, opened.secret, opened.contract.id
         if (not is_known_to_all(contract) and any(map(needs_newer_release, submission.messages))) or any(
             has_unsupported_fields(message, contract) for message in submission.messages
         ):
-            return _NO_SUBMISSION  # to nodes of earlier releases, which judge by this version too
+            return _NO_SUBMISSION  # as on earlier releases that run this matching version
         delegation = self._register.delegation(submission.sender, opened.sp, opened.position)
         if delegation is None or not delegation.is_valid_on(secret.day):
             return f"{opened.sp} may not speak for its sender"
@@ -130,7 +130,7 @@ class SubmissionMatcher:
         return None
 
     def _entry(self, opened: DecryptedEntry, read: ReadSubmission) -> tuple[Entry, RulesOn]:
-        """A submission in its place, and the rules that hold there."""
+        """Build the matching input for a submission, with the rules in force at its position."""
         position, secret = opened.position, opened.secret
         now = self._register.at(position)
         entry = Entry(position, read.submission, opened.time, now.calendars, read.digests, now.markets)
@@ -152,7 +152,7 @@ class SubmissionMatcher:
 def _mended(
     view: View, decision: Decision, entry: Entry, contract: MatchingVersion, stood: EntryJudgement
 ) -> Decision:
-    """What a contract has come to, as it was where a day could be read that is destroyed since."""
+    """Adjust a decision to the judgement recorded before a day that it depends on was destroyed."""
     outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
     if (
         decision_digest(contract.id, SerializedDecision(outcomes, serialize_attested(decision.changes)))

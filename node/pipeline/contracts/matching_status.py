@@ -77,6 +77,6 @@ def list_version_warnings(register: NetworkState, size: int) -> Iterator[CodedTe
     """Yield warnings about scheduled or proposed matching versions that this node lacks."""
     later = any(chosen.since > size for chosen in register.contracts.all)
     if later or any(isinstance(proposal.act, ActivateContract) for proposal in register.proposals.open):
-        installed = installed_contracts()  # else nobody need read the sources
+        installed = installed_contracts()  # reads the sources, so only on demand
         yield from warn_of_scheduled_versions(register.contracts, installed, size)
         yield from warn_of_proposed_versions(register.proposals, installed)

@@ -28,7 +28,7 @@ from node.pipeline.settlement.instructor import SettlementInstructor
 
 
 class _Recipient(NamedTuple):
-    """One side of a relationship. secret: of the day of the message that is answered."""
+    """One party to a relationship. secret: the day secret of the answered message."""
 
     role: Role
     lei: str
@@ -70,7 +70,7 @@ class OutcomeReporter:
                 if self._deliveries.serves(to.lei) and (isinstance(outcome, Result) or outcome.to is to.role):
                     answer = partial(self._answer, connection, alone, outcome, to, finality, is_new=is_new)
                     self._deliveries.attempt(connection, partial(_answer_item, outcome, to, finality), answer)
-                # What was agreed before this SP acted for an institution, others have passed on.
+                # Trades agreed before this SP served the institution were passed on by other SPs.
                 is_final = isinstance(outcome, Result) and finality is Finality.FINAL
                 if is_final and self._register.delegation(to.lei, self._sp, outcome.position):
                     assert isinstance(outcome, Result), "it is final"

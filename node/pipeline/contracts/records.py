@@ -11,10 +11,10 @@ from canonical.base import Canonical
 from canonical.contracts import RECORDS, is_list
 from canonical.result import AnyOutcome
 
-RECENT_MAX = 6_000  # and as many older ones; some 3 KiB each, 60 for a hundred funds; asked for minutes later
-# Of a record's text. What is longer is read anew, which is little beside what is done with so many funds.
+RECENT_MAX = 6_000  # plus as many older ones; about 3 KiB each, 60 for 100 funds; reused minutes later
+# Longer records are not cached: rereading one is cheap compared with matching so many funds.
 HELD_CHARACTERS_MAX = 16_384
-RESULTS_MAX = 1_000  # entries whose results are held ready: nodes mostly confirm them within a second
+RESULTS_MAX = 1_000  # entries whose results are cached: nodes mostly confirm them within a second
 
 ONE_RECORD: Final = "SELECT class, value FROM state WHERE key = ?"
 _PUT = (
@@ -30,7 +30,7 @@ class MatchStateCache:
         self._recent: dict[str, Canonical | None] = {}
         self._older: dict[str, Canonical | None] = {}
         self._changed: dict[str, Canonical | None] = {}
-        self._written: dict[str, Canonical | None] = {}  # last: a judge's may not be in the store yet
+        self._written: dict[str, Canonical | None] = {}  # last written; may not be stored yet
         self._texts: dict[str, str | None] = {}
         self._results: dict[int, Sequence[AnyOutcome]] = {}
 
@@ -99,7 +99,7 @@ class MatchStateCache:
             held.clear()
 
     def _let_go(self) -> None:
-        """Of the records that are held ready, those that nobody has asked for while as many others came."""
+        """Evict the older generation of cached records when the recent one is full."""
         if len(self._recent) >= RECENT_MAX:
             self._older, self._recent = self._recent, {}
 
@@ -110,7 +110,7 @@ def serialize_attested(changes: Mapping[str, Canonical | None]) -> dict[str, str
 
 
 def _text(record: Canonical | None) -> str | None:
-    """As model_dump_json, without asking for all that it may be told: it is called very often."""
+    """Serialize like model_dump_json, without its option handling: this is a hot path."""
     if record is None:
         return None
     return record.__pydantic_serializer__.to_json(record, exclude_none=True).decode()

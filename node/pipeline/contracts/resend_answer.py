@@ -60,7 +60,7 @@ def build_resend_answer(
 
 
 def _not_in_force(connection: sqlite3.Connection, view: View, rejection: Rejection) -> Answer:
-    """The answer to what its author has replaced or taken back: it says nothing of the trade any more."""
+    """Build the answer to a resent message that its author has since replaced or cancelled."""
     first, sides = rejection.sources[0], (rejection.broker, rejection.investor)
     stated = iter_messages_in_force(Working(view), first.author, sides, first.reference)
     found = (find_replacement(connection, sources, sides, first.reference) for sources in stated)
@@ -74,9 +74,9 @@ def _not_in_force(connection: sqlite3.Connection, view: View, rejection: Rejecti
 
 
 def _is_answered_again(connection: sqlite3.Connection, view: View, rejection: Rejection) -> bool:
-    """Whether a side repeats a word that has counted, on what is not in force since.
+    """Return whether a side repeats an accepted response to a message no longer in force.
 
-    In FIX such words have no reference of their own by which they would be known again.
+    In FIX, such responses have no reference of their own to recognize them by.
     """
     source = rejection.sources[0]
     if source.kind not in CONSENTS:
@@ -103,7 +103,7 @@ def _is_repetition(rejection: Rejection) -> bool:
 
 
 def _received(rejection: Rejection) -> Answer:
-    """Nothing was said about it but that it had come."""
+    """Build an answer that only acknowledges receipt."""
     return Answer(
         id=f"{rejection.id}-0",
         outcome=rejection.id,
@@ -116,7 +116,7 @@ def _received(rejection: Rejection) -> Answer:
 def _last_told(
     connection: sqlite3.Connection, view: View, record: MessageRecord, network: str
 ) -> Answer | None:
-    """The last answer to a message that was released."""
+    """Return the last released answer to a message."""
     for stored, finality in outcome_table.released_naming(
         connection, _trade(view, record.half), record.source.raw
     ):
@@ -129,7 +129,7 @@ def _last_told(
 
 
 def _consent_since(view: View, record: MessageRecord) -> MessageRecord | None:
-    """The consent that stands in the place of a message whose author was asked for a change."""
+    """Return the consent that superseded a message after a change request, if any."""
     half = view(half_key(record.half))
     stated = [statement.source for statement in half.statements] if isinstance(half, Half) else []
     found = next((source for source in stated if source.kind in CONSENTS), None)
@@ -141,7 +141,7 @@ def _same(source: Source) -> tuple[str, str, str]:
 
 
 def _trade(view: View, name: str) -> str:
-    """The trade that a half is part of: that of its earlier half."""
+    """Return the trade id for a side: the id of the earlier of the two paired sides."""
     half = view(half_key(name))
     other = view(half_key(half.other)) if isinstance(half, Half) and half.other is not None else None
     if not isinstance(half, Half) or not isinstance(other, Half):

@@ -80,7 +80,7 @@ class SubmissionProcessor:
         free = [one for one in opened if not deferral.is_held(one.secret.broker, one.secret.investor)]
         try:
             together = self.deciding.decide(connection, free)
-        except Exception as error:  # noqa: BLE001 - it recurs below, for the one that causes it
+        except Exception as error:  # noqa: BLE001 - retried one by one below
             raise_if_fatal(error)
             together = []
         decided = {one.position: result for one, result in zip(free, together, strict=False)}
@@ -165,7 +165,7 @@ class SubmissionProcessor:
         for key in keys_between(connection, reminding.days_from(first), reminding.days_end):
             day, broker, investor = reminding.day_of_key(key)
             if self._register.agreed.missing(broker, investor):
-                continue  # nothing of theirs can be judged here
+                continue  # this node cannot match their trades
             rules, network = (
                 self._register.rules_versions(broker, investor, position),
                 self._register.at(position),
@@ -205,7 +205,7 @@ class SubmissionProcessor:
         *,
         late: bool,
     ) -> None:
-        """Note through which SP an institution speaks; also for what is held, as other nodes do."""
+        """Record which SP an institution submits through; also for held entries, as other nodes do."""
         if submission is None or late or submission.messages[0].kind in NODE_KINDS:
             return
         if self._deliveries.note_route(connection, submission.sender, opened.sp, opened.position):
@@ -232,7 +232,7 @@ class SubmissionProcessor:
         *,
         late: bool,
     ) -> tuple[list[Copied], WithheldCheck] | None:
-        """Find what an entry lets each side see, from the state before it; None if it is no news."""
+        """Find the copies that an entry releases, from the state before it; None if nothing is new."""
         secret, decision = opened.secret, decided.decision
         is_news = not late or (
             self._deliveries.is_current_day(secret.day) and self._results.was_acting(secret, opened.position)
@@ -288,7 +288,7 @@ def _store_references(
 
 
 def _long_parts(message: Message) -> Iterator[str]:
-    """What single funds of a confirmation are called where that alone is longer than a format may hold."""
+    """Yield a confirmation's per-fund references that are too long for some formats."""
     if isinstance(message, Confirmation) and len(message.reference) + len("/1000") > SHORT_CHARACTERS:
         of = len(message.funds)
         names = (part_reference(message.reference, number, of) for number in range(1, of + 1))

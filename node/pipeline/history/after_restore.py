@@ -9,7 +9,7 @@ import sqlite3
 from node.core.store import delivery_table
 from node.core.store.store import drop_setting, read_setting, save_setting
 
-_TOLD = "told before"  # a setting: the last delivery that a predecessor has certainly made
+_TOLD = "told before"  # setting: the last delivery known to be made before the restore
 
 
 def mark_delivered_so_far(connection: sqlite3.Connection) -> None:

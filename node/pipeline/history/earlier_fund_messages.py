@@ -48,7 +48,7 @@ def find_corrected_fund(connection: sqlite3.Connection, submission: Submission) 
 
 
 def _lines(connection: sqlite3.Connection, submission: Submission) -> Iterator[tuple[Half, Line, str]]:
-    """What its author has said of funds of the same block, which is not agreed, and under which name."""
+    """Yield the sender's earlier fund lines for the same unagreed block, with side and reference."""
     first = submission.messages[0]
     role = Role.BROKER if submission.sender == first.broker.lei else Role.INVESTOR
     between = relationship(first.broker.lei or "", first.investor.lei or "")

@@ -30,10 +30,10 @@ _PARTS = """
 class MessageState(StrEnum):
     """Processing state of one client message, identified by its source digest and client."""
 
-    UNKNOWN = ""  # it came before fates were written down, and its store was damaged since
-    ANSWERED = "answered"  # refused, or noted as a part of what is still to come: the client was told
+    UNKNOWN = ""  # arrived before states were recorded, and the store was damaged since
+    ANSWERED = "answered"  # rejected, or acknowledged as part of an incomplete message
     RECORDED = "recorded"  # a copy for information, or one fill of an order: nothing follows from it
-    PART = "part"  # of a message that goes by another source
+    PART = "part"  # part of a message stored under another source
     UNDER_WAY = "under way"  # in the outbox
     ORDERED = "ordered"  # it was seen on the ledger
 
@@ -44,9 +44,9 @@ _FILE = re.compile(
     r"(?P<name>.*):[0-9]+\.[0-9]+:[0-9a-f]{64}|list:[0-9a-f]{16}:[0-9a-f]{64}:[0-9]+:[^:]*:(?P<list>.*)",
     re.DOTALL,
 )
-WHOLE = "@whole"  # beside what answers repeat: the source of the message of which this one is a part
-CHANGE = "@change"  # beside them, too: the change of an agreed trade to which this message consents in part
-_FUNDS = "@funds"  # the funds for which it does, as JSON
+WHOLE = "@whole"  # echo key: the source of the message that this one is a part of
+CHANGE = "@change"  # echo key: the change of an agreed trade that this message partly consents to
+_FUNDS = "@funds"  # echo key: the funds consented to, as JSON
 
 _CONSENTED = """
     SELECT fund.value FROM submission, json_each(json_extract(echo, '$."@funds"')) AS fund
@@ -57,8 +57,8 @@ _WITHDRAW = """
     AND fate = 'recorded' AND json_extract(echo, '$."@change"') IS NOT NULL
 """
 
-# What went into the outbox, is there no more, and was not seen on the ledger. Where no fate was written down,
-# an answer of the ledger's or the node's own shows that a message was dealt with.
+# Messages that left the outbox but never appeared on the ledger. If no state was recorded, an answer from the
+# ledger or the node shows that a message was processed.
 _LOST = """
     SELECT source, client FROM submission WHERE fate IN ('under way', '')
     AND source NOT IN (SELECT source FROM said)
@@ -67,15 +67,15 @@ _LOST = """
     AND (fate <> '' OR (json_extract(echo, '$."@whole"') IS NULL AND NOT EXISTS (
         SELECT 1 FROM delivery WHERE delivery.source = submission.source AND kind <> 'copy')))
 """
-# What was refused under an earlier release, or by the ledger, only its refusal tells.
+# Messages rejected by an earlier release or by the ledger are known only from the rejection.
 _ANSWERED_ALONE = """
     SELECT fate FROM submission WHERE client = ?1 AND reference = ?2 AND reference <> ''
     AND fate IN ('answered', 'recorded') AND NOT EXISTS (
         SELECT 1 FROM part WHERE part.raw = submission.raw AND part.reference = submission.reference)
     UNION SELECT 'answered' FROM refused WHERE client = ?1 AND reference = ?2
 """
-# What was answered under an earlier release has its reference in its bytes alone. What a FIX engine refused
-# then is in no other table.
+# Messages answered by an earlier release have their reference only in their raw bytes. Those that a FIX
+# engine rejected then are in no other table.
 _ANSWERED_EARLIER = """
     SELECT digest, bytes FROM raw WHERE state = 'answered' AND instr(bytes, ?2) AND id IN (
         SELECT raw FROM submission WHERE raw > (SELECT MAX(id) FROM raw) - ?3

@@ -43,7 +43,7 @@ def find_partial_messages(connection: sqlite3.Connection, result: Result, role: 
 
 
 def _has_lost_a_fund(connection: sqlite3.Connection, result: Result, raw: str, named: frozenset[str]) -> bool:
-    """Whether a fund of a split was taken back alone: the split waits for it, however the others stand."""
+    """Return whether one fund of an allocation was cancelled, which keeps the allocation pending."""
     accounts = {FundAccount.model_validate_json(text) for text in named}
     told = (*result.funds, *_last_told(connection, result, named))
     return len(accounts) > 1 and any(
@@ -52,13 +52,13 @@ def _has_lost_a_fund(connection: sqlite3.Connection, result: Result, raw: str, n
 
 
 def _block_differed(connection: sqlite3.Connection, result: Result) -> bool:
-    """Whether all have heard last that the block differs: then each is to hear how it stands without that."""
+    """Return whether the previous result reported a block mismatch, so every part needs an update."""
     before = outcome_table.previous_result(connection, result)
     return before is not None and before.block.status is Status.MISMATCHED
 
 
 def _last_told(connection: sqlite3.Connection, result: Result, named: frozenset[str]) -> Iterator[FundState]:
-    """How funds stand of which `result` says nothing."""
+    """Yield the last reported state of the named funds that `result` omits."""
     missing = {FundAccount.model_validate_json(text) for text in named}
     missing -= {fund.account for fund in result.funds}
     earlier = outcome_table.previous_result(connection, result)

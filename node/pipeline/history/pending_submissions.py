@@ -82,7 +82,7 @@ def list_fund_lines(message: Message) -> tuple[Allocation | FundFigures, ...]:
 
 
 def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
-    """Note those of what has come since the last question. The table ends with a transaction that fails."""
+    """Index the references of newly queued submissions. A rollback may drop the table."""
     for statement in _TABLE:
         connection.execute(statement)
     rows = [
@@ -94,7 +94,7 @@ def _keep_names(connection: sqlite3.Connection, sender: str) -> None:
 
 
 def _names_in(submission: Submission) -> set[str]:
-    """Names that nobody gives have several lines, of which the first stands in the submission."""
+    """Return a submission's lookup keys. Synthetic keys are multi-line, unlike real references."""
     names: set[str | None] = set()
     for message in submission.messages:
         names.update(getattr(message, field, None) for field in _NAMING)

@@ -36,7 +36,7 @@ def _stored(
         f"SELECT DISTINCT {query} short >= ? AND short < ?",
         *values,
         found.digest,
-        f"{found.digest}g",  # behind all hexadecimal digits
+        f"{found.digest}g",  # sorts after all hex digits
     )
     yield from (row for row in rows if is_alias_of(alias, row[0]))
 
@@ -52,13 +52,13 @@ def expand_aliases(connection: sqlite3.Connection, submission: Submission) -> Su
 
 
 def _names(message: Message) -> Iterator[str]:
-    """What a message calls others."""
+    """Yield the references by which a message names other messages."""
     yield from (link.value for link in message.links)
     yield from (value for field in _NAMING if (value := getattr(message, field, None)))
 
 
 def _full(connection: sqlite3.Connection, alias: str, own: str) -> str:
-    """What `alias` stands for, where that is one reference alone; else itself."""
+    """Expand an alias to its full reference; return it unchanged if unknown or ambiguous."""
     found = {full for full, _ in resolve_alias(connection, alias, _BETWEEN, own)}
     return found.pop() if len(found) == 1 else alias
 

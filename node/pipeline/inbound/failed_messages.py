@@ -78,7 +78,7 @@ def read_one_by_one(
 
 def build_failure(client: Client, item: object, source: str, error: Exception) -> FailedMessage:
     """Build the failure record of a message, with a rejection that identifies it as well as possible."""
-    with suppress(Exception):  # the same bug may be in the way of the reply
+    with suppress(Exception):  # the same bug may break the reply
         match item:
             case UnchangedSubmission():
                 return build_failure(client, item.parse(), source, error)
@@ -162,7 +162,7 @@ def is_superseded(
 
 
 def _references_in(client: Client, decoded: NativeMessage, source: str) -> list[object]:
-    """List what a native message calls itself, and what it replaces or cancels."""
+    """List a native message's own reference and those that it replaces or cancels."""
     name = client.mapping_name(decoded.message)
     if name is None:
         return []

@@ -34,7 +34,7 @@ class UnchangedSubmission(NamedTuple):
 
 
 class _NeedsStoreError(Exception):
-    """A rewrite has asked what the writer alone knows."""
+    """A rewrite step needs the store, which only the writer thread can query."""
 
 
 class UnavailableStore(sqlite3.Connection):

@@ -45,7 +45,7 @@ from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_i
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 
-LOOK_SECONDS = 0.5  # between looks at messages that wait for others
+LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages
 WORKED_OFF_LOOK_SECONDS = 0.05
 
 
@@ -158,7 +158,7 @@ class MessageIntake:
 
     async def run(self) -> None:
         """Process stored messages until cancelled."""
-        await self._large.clear_progress()  # links hand over again what was being read
+        await self._large.clear_progress()  # links redeliver half-read files
         for client, count in await self._store.write(partial(count_unserved, clients=list(self._clients))):
             log.warning(
                 "stored messages wait for a client that is not served now", client=client, count=count
@@ -206,14 +206,14 @@ class MessageIntake:
         self._arrived.set()
 
     async def _work_off(self) -> bool:
-        """Read some of what is stored; whether there was any."""
+        """Process one batch of stored arrivals; return whether there was any."""
         batch = await self._store.write(partial(next_unread, clients=list(self._clients)))
         if batch:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
             try:
                 await self._store.write(partial(self._processor.process_batch, read=read))
-            except Exception as error:  # noqa: BLE001 - it recurs below, for the message that causes it
+            except Exception as error:  # noqa: BLE001 - retried one by one below
                 raise_if_fatal(error)
                 await self._store.write(partial(self._processor.process_batch, read=read, isolate=True))
             self._changed.set()
@@ -222,7 +222,7 @@ class MessageIntake:
     def _read(
         self, batch: list[StoredArrival], beside: Sequence[ParsedItems | None]
     ) -> list[tuple[StoredArrival, Sequence[ReadItem]]]:
-        """What messages say. beside: what is read already."""
+        """Parse a batch of arrivals. beside: the items that the parse worker has already parsed."""
         unread = (raw for raw, items in zip(batch, beside, strict=True) if items is None)
         here = iter(run_in_lockstep(map(self._items, unread)))
         return [

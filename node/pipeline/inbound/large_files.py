@@ -25,9 +25,9 @@ from node.pipeline.clients.client import Client
 from node.pipeline.publishing.outbox import has_more_than
 
 OUTBOX_MAX = 400
-"""How many entries of a client wait for the ledger at most before the next section of its file is read."""
+"""The most outbox entries that a client may have before the next section of its file is read."""
 CACHE_KIB_MEANWHILE = 8_192
-"""Of SQLite, while a large file is read: its rows go everywhere in the indexes, and would fill any cache."""
+"""The SQLite cache size while a large file loads: its scattered rows would fill any cache."""
 LOOK_SECONDS = 0.05
 
 _PROGRESS = "file/"
@@ -71,7 +71,7 @@ class LargeFileLoader:
         origin = f"{large.origin} rows {section.rows_before + 1}-{last}"
         if self._store.read(partial(raw_table.find, client=client.name, origin=origin)) is not None:
             return
-        while not self._accepts() or self._store.read(partial(_is_busy, client=client)):  # noqa: ASYNC110 - nobody tells what only the store knows
+        while not self._accepts() or self._store.read(partial(_is_busy, client=client)):  # noqa: ASYNC110 - the store has no event for this
             await asyncio.sleep(LOOK_SECONDS)
         raw = await asyncio.to_thread(pack_section, section, large.file, large.digest)
         large.check()
@@ -92,7 +92,7 @@ def list_file_progress(connection: sqlite3.Connection) -> list[FileProgress]:
 
 
 def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:
-    """Whether the node has enough to do with what this client has sent: it reads one and has the next."""
+    """Return whether the client has more than one unread arrival, or too many outbox entries."""
     if raw_table.is_unread(connection, client.name, more_than=1):
         return True
     return has_more_than(connection, client.institution.lei, OUTBOX_MAX)
@@ -103,7 +103,7 @@ def _keep(connection: sqlite3.Connection, origin: str, raw: bytes, told: FilePro
     raw_table.insert(connection, told.client, origin, now, digest, raw, state="stored")
     save_setting(connection, f"{_PROGRESS}{told.client}", told.model_dump_json())
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB_MEANWHILE}")
-    connection.execute("PRAGMA shrink_memory")  # what is in the cache is hardly asked for again
+    connection.execute("PRAGMA shrink_memory")  # the cached pages are rarely needed again
 
 
 def _forget(connection: sqlite3.Connection, client: str) -> None:

@@ -15,7 +15,7 @@ from node.pipeline.clients.message_parser import UnresolvedMessage, decode_with_
 _DIGITS_MAX = len(str(PARTS_MAX))
 HELD, ANSWERED = "held", "answered"
 KEPT_BYTES_MAX = 1_000_000
-"""Of messages whose parts stay decoded while they wait: in memory they take some twenty times as much."""
+"""The most raw bytes of waiting parts to cache decoded; they take about 20 times that in memory."""
 
 
 class DecodedPartCache:
@@ -117,7 +117,7 @@ def describe_missing_parts(connection: sqlite3.Connection, group: PartGroup, rul
     numbers = list_missing_parts(held)
     if numbers is None:
         return "its last part" if rule.last else "the messages of its funds"
-    first = 0 if rule.head_lacks else 1  # the number of the one that is held as the head
+    first = 0 if rule.head_lacks else 1  # the number of the part stored as the head
     spans = list(_spans([number + first for number in numbers if number + first]))
     told = ", ".join(str(begin) if begin == end else f"{begin}-{end}" for begin, end in spans)
     is_one = len(spans) == 1 and spans[0][0] == spans[0][1]
@@ -131,7 +131,7 @@ def describe_missing_parts(connection: sqlite3.Connection, group: PartGroup, rul
 
 
 def _spans(numbers: Sequence[int]) -> Iterator[tuple[int, int]]:
-    """Numbers that follow one another, as the first and the last of them."""
+    """Yield (first, last) for each run of consecutive numbers."""
     first = None
     for at, number in enumerate(numbers):
         first = number if first is None else first
@@ -146,6 +146,6 @@ def digest_parts(parts: Iterable[HeldPart]) -> str:
 
 
 def _count(text: str) -> int | None:
-    """A count of parts; None where it is none, or beyond any message."""
+    """Parse a part count; None if it is not a number or exceeds PARTS_MAX."""
     is_number = text.isascii() and text.isdigit() and len(text) <= _DIGITS_MAX
     return int(text) if is_number and int(text) <= PARTS_MAX else None

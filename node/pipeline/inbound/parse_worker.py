@@ -76,7 +76,7 @@ class ParseWorker:
         self._contract = asked.contract
         if asked.served is not None:
             self._clients = {}
-            with suppress(YakujoError, OSError):  # a client's files have changed since the node has read them
+            with suppress(YakujoError, OSError):  # the client's files changed after the node read them
                 self._clients, _ = asked.served.build_clients(self._register.now, self._setup.provider_bic)
         books = cache(partial(has_ssis, self._connection))
         return run_in_lockstep(self._said(sent, books) for sent in asked.sent)
@@ -87,11 +87,11 @@ class ParseWorker:
         self._no_store.close()
 
     def _said(self, sent: ReceivedBytes, books: Callable[[str], bool]) -> Steps[ParsedItems | None]:
-        with suppress(Exception):  # the node comes to the same, and tells of it
+        with suppress(Exception):  # the node hits the same error and reports it
             if sent.client in self._clients:
                 client, parser = self._clients[sent.client], self._parser()
                 found = yield from parser.steps(client, sent.digest, sent.raw)
-                # What is wrong with these is worked out where it is asked for, and does not travel.
+                # The problems of unresolved messages are computed on demand, and are not sent back.
                 if not any(isinstance(one, UnresolvedMessage) for one in found):
                     yield
                     return [try_fast_path(one, client, parser, self._no_store, books) for one in found]

@@ -8,7 +8,7 @@ from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.inbound.parse_worker import ParsedItems, ParseRequest, ReceivedBytes
 from node.pipeline.outbound.deliveries import DeliveryRouter
 
-WORTH_ASKING = 4  # messages: fewer are read sooner here
+WORTH_ASKING = 4  # messages: fewer are parsed faster in this process
 
 
 class ParseWorkerProxy:

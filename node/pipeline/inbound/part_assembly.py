@@ -49,7 +49,7 @@ from node.pipeline.inbound.steps.block_names import adds_missing_funds
 from node.pipeline.inbound.steps.block_totals import with_summed_block
 from node.pipeline.publishing.outbox import serialize_submission
 
-HEAD_SECONDS = 2.0  # that funds wait for a message about their block, which most clients send with them
+HEAD_SECONDS = 2.0  # how long funds wait for their block message, which most clients send with them
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,11 +77,11 @@ class PartAssembler:
     def __init__(self, parser: Callable[[], MessageParser]) -> None:
         self._parser = parser
         self._decoded = DecodedPartCache()
-        # While a batch is worked off: what parts say by themselves, by client and source; of those that came
-        # apart and are together, by raw message and number, the name of the whole and what they say in it.
+        # Per-batch caches. _alone: each part parsed by itself, by client and source. _joined: for parts that
+        # arrived separately, the whole's reference and their content, by raw message and number.
         self._alone: dict[tuple[str, str], CheckedMessage] = {}
         self._joined: dict[tuple[int, int], tuple[str, MappingResult]] = {}
-        # What is overdue and was looked at, as it was then.
+        # Overdue groups already checked, with the time of their last part.
         self._seen: dict[tuple[PartGroup, bool], int] = {}
 
     def take(
@@ -117,7 +117,7 @@ class PartAssembler:
                     return [PartOutcome(raw, number, refused)]
         if not rule.last and part_table.list_held(connection, place.group, place.number):
             said, problems = self._own_faults(connection, client, place.group, place.number, item)
-            if problems:  # what it was to correct stays
+            if problems:  # the part that it was to correct stays
                 return [PartOutcome(raw, number, _refusal_of_part(client, item, said, problems))]
         part_table.hold(
             connection, place, raw, number, own_reference(client.mapping(item.name), item.decoded)
@@ -151,7 +151,7 @@ class PartAssembler:
                 if problems:
                     self._drop_wrong_parts(connection, group, [number])
                     yield replace(one, item=_refusal_of_part(client, item, said, problems))
-                elif self._standing_trade(connection, client, item, said):  # "overdue" tells how that stands
+                elif self._standing_trade(connection, client, item, said):  # process_overdue answers it
                     yield replace(
                         one, item=_status_reply(client, item, said, f"received; {group[2]} is complete")
                     )
@@ -234,21 +234,20 @@ class PartAssembler:
         self._joined.clear()
 
     def _read_alone(self, client: Client, item: UnresolvedMessage) -> CheckedMessage:
-        """What a part says by itself, and all that is wrong with it as if it were alone."""
+        """Parse and check a part as if it were a whole message, with caching."""
         key = client.name, item.source
         if key not in self._alone:
             self._alone[key] = self._parser().check(client, item.name, (item.decoded,), item.source)
         return self._alone[key]
 
     def _items_alone(self, client: Client, item: UnresolvedMessage) -> Iterator[Item]:
-        """What follows from a part alone."""
         checked = self._read_alone(client, item)
         return self._parser().build_item(client, item.name, (item.decoded,), item.source, checked)
 
     def _standing_trade(
         self, connection: sqlite3.Connection, client: Client, item: UnresolvedMessage, said: MappingResult
     ) -> tuple[Message, ...]:
-        """The trade of which a part says again what stands; nothing for one that is new."""
+        """Return the submitted trade that a part repeats; empty if the part is new."""
         if not said.reference:
             return ()
         for messages in find_submissions(connection, said.reference, client.institution.lei):
@@ -259,7 +258,7 @@ class PartAssembler:
         return ()
 
     def _is_late(self, connection: sqlite3.Connection, client: Client, key: str, said: MappingResult) -> bool:
-        """Whether a message about the block says what its funds have said without it."""
+        """Return whether a block message repeats a block that its funds already submitted."""
         return any(
             messages[0].reference == key and has_block(messages, said.document)
             for messages in find_submissions(connection, key, client.institution.lei)
@@ -268,7 +267,7 @@ class PartAssembler:
     def _repeated_trade(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
     ) -> Iterator[PartOutcome]:
-        """The whole trade once more where single parts repeat it: the client hears how it stands."""
+        """Resubmit a trade that single parts repeat, so that the client gets its status."""
         found: list[PartOutcome] = []
         for part in part_table.list_held(connection, group) if not _parts_rule(client, group[1]).last else ():
             item = self._decoded.open(connection, client, group[1], part)
@@ -287,7 +286,7 @@ class PartAssembler:
         yield from found[:1]
 
     def _is_due(self, key: tuple[PartGroup, bool], since: int, seconds: float, after: float) -> bool:
-        """Whether it has waited for so long, and nobody has looked since the last part came."""
+        """Return True once a group has waited `after` seconds, and only once per new part."""
         if seconds < after or self._seen.get(key) == since:
             return False
         self._seen[key] = since
@@ -296,9 +295,9 @@ class PartAssembler:
     def _trade_of_what_is_there(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
     ) -> Iterator[PartOutcome]:
-        """What is there as the whole of a trade, if it adds up; else it goes on waiting.
+        """Submit the parts held so far as a whole trade, if they add up; else keep waiting.
 
-        That is all funds without a message about their block; or the block and its funds, however counted.
+        They must be all funds without a block message, or the block and its funds, whatever their count.
         """
         held = part_table.list_held(connection, group)
         is_headless = bool(held and held[0].number)
@@ -331,7 +330,7 @@ class PartAssembler:
     def _reminder(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup
     ) -> Iterator[PartOutcome]:
-        """What is still missing, told once of the first part that is there."""
+        """Yield a reply to the first held part that lists the missing parts."""
         held = part_table.list_held(connection, group)
         if not held:  # complete by now
             return
@@ -346,7 +345,7 @@ class PartAssembler:
     def _whole_trade(
         self, connection: sqlite3.Connection, client: Client, group: PartGroup, last: PartOutcome
     ) -> Iterator[PartOutcome]:
-        """All parts as one message; or the refusals of those that are wrong, while the others wait."""
+        """Combine all parts into one message, or reject the invalid ones while the rest wait."""
         held = part_table.list_held(connection, group)
         parts = [self._decoded.open(connection, client, group[1], part) for part in held]
         decoded = [part.decoded for part in parts]
@@ -355,7 +354,7 @@ class PartAssembler:
         refused = next((item for item in whole if isinstance(item, DirectReply)), None)
         if refused is None or _parts_rule(client, group[1]).last:
             part_table.drop(connection, group, [part.number for part in held])
-            by_itself = not _parts_rule(client, group[1]).head_lacks  # there is no head that speaks for all
+            by_itself = not _parts_rule(client, group[1]).head_lacks  # no head represents the whole
             if by_itself or len({part.raw for part in held}) > 1:  # the ledger's receipt is the head's
                 self._joined |= {
                     (part.raw, part.item): (group[2], replace(checked.said, reference=part.reference))
@@ -382,8 +381,8 @@ class PartAssembler:
         parts: Sequence[UnresolvedMessage],
         problems: Sequence[Problem],
     ) -> dict[int, tuple[Problem, ...]]:
-        """Which parts are wrong, by their order, and why. problems: with all of them together."""
-        if any(problem.field == "message" for problem in problems):  # nothing that a single one could mend
+        """Assign the whole message's `problems` to the parts that cause them, by index."""
+        if any(problem.field == "message" for problem in problems):  # no single part is at fault
             return dict.fromkeys(range(len(parts)), tuple(problems))
         alone = {
             at: self._own_faults(connection, client, group, at, part)[1] for at, part in enumerate(parts)
@@ -395,14 +394,14 @@ class PartAssembler:
             number, own = attribute_to_part(problem)
             found[number - 1] = (*found.get(number - 1, ()), own)
         disagree = {at for at, told in found.items() if at and all(p.rule is Rule.STRUCTURE for p in told)}
-        if 1 < len(disagree) == len(parts) - 1:  # with the first one alone
+        if 1 < len(disagree) == len(parts) - 1:  # all differ from the first part
             return {0: tuple(_disagreement_with_all(problem) for problem in found[1])}
         return found
 
     def _drop_wrong_parts(
         self, connection: sqlite3.Connection, group: PartGroup, numbers: Sequence[int]
     ) -> None:
-        """Hold wrong parts no longer. Where one of them is about the block, the others wait for it."""
+        """Drop invalid parts. If the head is among them, the others wait for a new one."""
         part_table.drop(connection, group, numbers)
         if 0 in numbers:
             part_table.reject_head(connection, group)
@@ -415,7 +414,7 @@ class PartAssembler:
         number: int,
         item: UnresolvedMessage,
     ) -> tuple[MappingResult, tuple[Problem, ...]]:
-        """What a part says, and what is wrong with it whatever the others say. number: 0 for the head."""
+        """Return a part's content and the problems that are its alone. number: 0 for the head."""
         heads = part_table.list_held(connection, group, 0) if number else []
         head = self._decoded.open(connection, client, item.name, heads[0]).decoded if heads else None
         checked = (
@@ -429,7 +428,7 @@ class PartAssembler:
 
 
 def _with_block_so_far(connection: sqlite3.Connection, client: Client, item: Item) -> Item:
-    """What a part that nobody has counted says of its block."""
+    """Give an uncounted part the block total of the funds received so far."""
     if not isinstance(item, ParsedSubmission) or not _parts_rule(client, item.name).head_lacks:
         return item
     return item.saying(with_summed_block(connection, item.submission))
@@ -460,7 +459,7 @@ def _refusal_of_part(
 def _already_said(
     client: Client, item: UnresolvedMessage, said: MappingResult, account: str, earlier: str
 ) -> DirectReply:
-    """What a part hears that comes alone for a trade that has its fund already."""
+    """Reject a lone part whose fund is already in the submitted trade."""
     text = f"this fund stands in {earlier} already: to correct that, cancel it first, and send this again"
     place = "allocations" if client.institution.role is Role.INVESTOR else "funds"
     path = f"{place}.0.account.code"
@@ -476,7 +475,6 @@ def _status_reply(
     text: str,
     status: AnswerStatus = AnswerStatus.RECEIVED,
 ) -> DirectReply:
-    """What a part hears that is not refused."""
     answer = _status_answer(build_answer_source(client, said, item.source), status, text)
     answer = answer.model_copy(update={"trade_date": said.trade_date})
     return DirectReply(item.name, client.echo(item.name, item.decoded), answer)
@@ -488,6 +486,6 @@ def _status_answer(to: Source, status: AnswerStatus, text: str) -> Answer:
 
 
 def _disagreement_with_all(problem: Problem) -> Problem:
-    """A disagreement with the first part, as the first one hears it where all others agree."""
+    """Reword a mismatch as the first part's fault, for when all other parts agree."""
     text = f"all others have {problem.value or 'nothing'}: all parts of a trade must have the same value"
     return problem.model_copy(update={"value": "", "text": text})

@@ -100,7 +100,7 @@ class MessageProcessor:
                     with self._isolated(connection, raw, {number: item}) if isolate else nullcontext():
                         states.add(self.process_item(connection, raw, number, item))
                 if len(new) < len(items):
-                    states.add("ordered")  # as it was before a part of it was lost
+                    states.add("ordered")  # its state before a part was lost
                 state = (
                     "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
                 )
@@ -224,7 +224,7 @@ class MessageProcessor:
     def _submit(
         self, connection: sqlite3.Connection, raw: StoredArrival, client: Client, ready: ParsedSubmission
     ) -> str:
-        """Put a submission into the outbox, unless it says nothing new; the state that this gives."""
+        """Queue a submission in the outbox unless it is redundant; return the arrival's state."""
         if self._is_superseded(connection, client, raw, ready):
             return self.process_item(connection, raw, 0, reject_valid_message(client, ready, SUPERSEDED))
         take_back = partial(self._take_back, connection, client, raw, 0)
@@ -262,7 +262,7 @@ class MessageProcessor:
         number: int,
         item: UnresolvedMessage,
     ) -> str:
-        """Read what had to wait for the store, now or when its last part has come."""
+        """Process a message that needs a store lookup, or that is one part of several."""
         mapping = client.mapping(item.name)
         if mapping.looks_up or mapping.looks_up_own:
             partners = self._parser().partners(client.institution)
@@ -299,7 +299,7 @@ class MessageProcessor:
         number: int,
         item: UnresolvedMessage,
     ) -> str:
-        """Hold a part; read the whole when it was the last one missing."""
+        """Hold a part, and process the whole message if it was the last one missing."""
         return self._keep_taken(
             connection, raw, self._gathering.take(connection, client, raw.id, number, item)
         )
@@ -312,7 +312,7 @@ class MessageProcessor:
         number: int,
         asked: CancellationRequest,
     ) -> bool:
-        """Take back what waits for others and is named by a cancellation; whether there is any."""
+        """Cancel the held parts that a cancellation names; return whether there were any."""
         taken = list(self._gathering.cancel_parts(connection, client, raw.id, number, asked))
         self._keep_taken(connection, raw, taken)
         return bool(taken)
@@ -320,7 +320,7 @@ class MessageProcessor:
     def _keep_taken(
         self, connection: sqlite3.Connection, raw: StoredArrival, taken: list[PartOutcome]
     ) -> str:
-        """Store what has become of parts; `raw` brought the last of them, and the client is the same."""
+        """Store the outcomes of one client's parts. raw: the arrival that brought the last part."""
         states = [
             self.process_item(connection, replace(raw, id=one.raw), one.number, one.item) for one in taken
         ]
@@ -354,7 +354,7 @@ def record_item(
 
 
 def _refusal_of_unknown_reference(client: Client, item: UnresolvedMessage) -> DirectReply:
-    """The refusal of a message that names none. It goes by its own reference, if it has one."""
+    """Reject a message that names an unknown one, under its own reference if it has one."""
     problem = build_reference_problem(client.mapping(item.name), item.decoded)
     own = client.read(item.name, (item.decoded,), client.given(None, item.source))
     reference = problem.value if own.reference in ("", item.source) else own.reference

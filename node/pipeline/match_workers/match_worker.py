@@ -70,7 +70,7 @@ class MatchWorker:
             self._register, self._results, self._deliveries, self._records
         )
         self._lines = ThrottledLog(log)
-        self._before: tuple[int, Sequence[Statement]] = (0, ())  # what the last lot wrote: see `begun`
+        self._before: tuple[int, Sequence[Statement]] = (0, ())  # the last batch's writes: see `begun`
 
     def match_batch(self, lot: MatchBatch) -> MatchOutput | None:
         """Match a batch and return the rows to store; None if the writer must apply it itself."""
@@ -88,7 +88,7 @@ class MatchWorker:
                 rows = self._rows(lot.entries, written)
                 before = len(written)
                 self._submissions.finish(self._connection)
-            except Exception as error:  # noqa: BLE001 - the writer meets it too, and raises the alarm
+            except Exception as error:  # noqa: BLE001 - the writer hits it too and raises the alarm
                 if not isinstance(error, LeftToWriterError):
                     log.warning("a judge leaves a batch to the writer", error=describe_error(error))
                 self._records.forget()
@@ -152,7 +152,7 @@ class MatchWorker:
         return rows
 
     def _plaintext(self, one: PositionedEntry) -> bytes | None:
-        """None where it cannot be opened."""
+        """Decrypt an entry; log and return None on failure."""
         try:
             return decrypt_entry(one.entry, self._secrets[one.entry.key_id], one.sp)
         except EncryptionError as error:
@@ -174,18 +174,15 @@ class MatchWorker:
 
 
 class _NoSecrets:
-    """A judge is given no relationship of which a day was destroyed, and looks back at no other day."""
+    """A stand-in for DaySecrets: workers never get destroyed days, and never read other days."""
 
     def has_gaps(self, broker: str, investor: str) -> bool:  # noqa: ARG002 - as DaySecrets has it
-        """See DaySecrets."""
         return False
 
     def by_id(self, key_id: bytes) -> DaySecret | None:  # noqa: ARG002 - as DaySecrets has it
-        """See DaySecrets."""
         raise LeftToWriterError("an earlier day's secret")
 
     def for_institution(self, lei: str) -> list[DaySecret]:  # noqa: ARG002 - as DaySecrets has it
-        """See DaySecrets."""
         raise LeftToWriterError("all secrets of an institution")
 
 

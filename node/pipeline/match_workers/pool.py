@@ -49,7 +49,7 @@ class MatchWorkerPool:
 
 
 class _Seat:
-    """A judge, and what it has been told since it began."""
+    """A match worker, and the state sent to it since it started."""
 
     def __init__(self, judge: Worker, register: NetworkState, deliveries: DeliveryRouter) -> None:
         self._judge = judge
@@ -71,7 +71,7 @@ class _Seat:
         if self._judge.start_count != self._begun:
             self._begin()
             if not is_stored:
-                return None  # what the judge before it has decided is nowhere else
+                return None  # the previous worker's unstored decisions are lost
         secrets = {secret.key_id: secret for _, secret in share if secret.key_id not in self._secrets}
         rules = self._register.agreed.known(but=self._rules)
         served = self._deliveries.served

@@ -20,21 +20,21 @@ from node.core.store.connections import BUSY_SECONDS
 from node.pipeline.contracts.records import ONE_RECORD
 
 Statement: TypeAlias = tuple[str, tuple[Any, ...]]
-"""A query that writes, and its values."""
+"""A write query and its parameters."""
 
 _READ_AGAIN: Final = ("said", "reference", "outcome", "state", "decided", "attested", "instruction")
-"""Tables of which an entry may need what one before it has written."""
+"""Tables in which an entry may read the writes of an earlier entry of the batch."""
 _WRITTEN_ALONE: Final = ("delivery", "refused", "alarm")
 _FIRST_STAYS: Final = {"attested": ("position", "sp"), "outcome": ("id",)}
-"""Where the store may have such a row already, by the first of its values: ON CONFLICT DO NOTHING."""
+"""Key columns (the leading values) of tables written with ON CONFLICT DO NOTHING."""
 _SELDOM_READ: Final = ("said", "reference", "outcome", "state", "decided", "attested")
-"""Of these, those whose changes wait until a query may be about them: mostly none is before the lot ends."""
+"""Tables whose writes are buffered until a query may need them, which is rare within a batch."""
 _POSITION: Final = {"said": 0, "reference": 1, "outcome": 1, "decided": 0, "attested": 0}
-"""Which value of a new row is its position."""
+"""The index of the ledger position among a new row's values, by table."""
 _REACHED: Final = "SELECT COALESCE(MAX(sequence), 0) FROM store.archive"
 _IN_STORE: Final = {ONE_RECORD: ONE_RECORD.replace("FROM ", "FROM store.")}
-"""Who asks this holds ready itself what the store may lack."""
-_LATE: Final = 1 << 40  # rows of a lot come after those of the store
+"""Queries sent straight to the store, because their caller caches the batch's writes."""
+_LATE: Final = 1 << 40  # rowid offset: a batch's rows sort after the store's
 _WRITES: Final = re.compile(r"\s*(INSERT(?: OR \w+)? INTO|UPDATE|DELETE FROM) (\w+)\b(.*)", re.DOTALL)
 _READS: Final = re.compile(r"\b(?:FROM|JOIN) (\w+)")
 _OF_POSITION: Final = re.compile(
@@ -47,14 +47,13 @@ class LeftToWriterError(Exception):
 
 
 class _Waiting:
-    """Rows that are still to be written to a table of the lot. positions: theirs; None if some have none."""
+    """Buffered writes to one batch table. positions: their ledger positions; None if some have none."""
 
     def __init__(self) -> None:
         self.rows: list[tuple[_Query, Sequence[Any]]] = []
         self.positions: set[Any] | None = set()
 
     def add(self, known: "_Query", values: Sequence[Any]) -> None:
-        """Have one more wait."""
         self.rows.append((known, values))
         if known.position is None:
             self.positions = None
@@ -62,7 +61,7 @@ class _Waiting:
             self.positions.add(values[known.position])
 
     def may_meet(self, known: "_Query", values: Sequence[Any]) -> bool:
-        """Whether a query may be about one of them."""
+        """Return whether a query may touch a buffered row."""
         return known.position is None or self.positions is None or values[known.position] in self.positions
 
 
@@ -123,13 +122,13 @@ class RecordingConnection(sqlite3.Connection):
         return cursor
 
     def _write(self, known: "_Query", values: Sequence[Any]) -> sqlite3.Cursor:
-        """Write to the tables of the lot."""
+        """Write to the batch's tables, first copying in the affected store rows."""
         if known.fetch:
             super().execute(known.fetch, values[known.which])
         return super().execute(known.in_lot, values)
 
     def _learn(self, query: str) -> "_Query":
-        """What a query is in the tables of the lot."""
+        """Translate a query for the batch's tables, and cache the result."""
         found = _WRITES.match(query)
         known = _writing(*found.groups()) if found is not None else _Query()
         if query in _IN_STORE:
@@ -145,12 +144,11 @@ class RecordingConnection(sqlite3.Connection):
 
 
 class _Query(NamedTuple):
-    """A query in the tables of the lot. names: of those tables, the ones that it speaks of; first its own.
+    """A query translated for the batch's tables. names: the tables that it uses, its target first.
 
-    in_lot: what it is there, if it writes; nothing where nobody reads that again. fetch: what first gets the
-    rows there that it meets in the store. which: the values of the query that `fetch` takes. waits: whether
-    its rows wait. position: which value is the one position that it is about, if there is one. reads: the
-    query as it is run, if it is another one.
+    in_lot: the write to run there; empty if never read back. fetch: copies the affected store rows in first.
+    which: the values that `fetch` takes. waits: whether its rows are buffered. position: the index of the
+    value that is its ledger position, if any. reads: the query to run instead, if any.
     """
 
     writes: bool = False
@@ -174,7 +172,7 @@ def parse_table_name(query: str) -> str:
 def _writing(verb: str, table: str, rest: str) -> _Query:
     if set(_READS.findall(rest)) - {table}:
         raise LeftToWriterError(f"{verb} {table}, by what another table says")
-    is_list = (verb, table) == ("DELETE FROM", "state")  # of all that the state has, lists alone end
+    is_list = (verb, table) == ("DELETE FROM", "state")  # only lists are ever deleted from the state
     if table in _WRITTEN_ALONE or is_list:
         return _Query(writes=True)
     if table not in _READ_AGAIN or verb == "DELETE FROM" or (verb == "UPDATE" and "?1" in rest):
@@ -182,7 +180,7 @@ def _writing(verb: str, table: str, rest: str) -> _Query:
     found = _Query(
         writes=True, in_lot=f"{verb} main.{table}{rest}", waits=table in _SELDOM_READ, names=(table,)
     )
-    fetch = f"INSERT OR IGNORE INTO main.{table} SELECT * FROM store.{table} WHERE "  # noqa: S608 - our own words
+    fetch = f"INSERT OR IGNORE INTO main.{table} SELECT * FROM store.{table} WHERE "  # noqa: S608 - constants
     if verb == "UPDATE":
         change, _, which = rest.partition(" WHERE ")
         return found._replace(fetch=fetch + which, which=slice(change.count("?"), None))
@@ -207,18 +205,18 @@ def open_recording(store: Path) -> RecordingConnection:
 
 
 def _add(connection: RecordingConnection, table: str) -> None:
-    """Have a table of the store go on in one of the lot: what stands in both is as the lot has it."""
-    run = connection.cursor().execute  # beside what is kept
+    """Overlay a store table with a batch table, whose rows take precedence."""
+    run = connection.cursor().execute  # bypasses the recording
     made = run("SELECT sql FROM store.sqlite_master WHERE tbl_name = ? AND sql IS NOT NULL", (table,))
     for (sql,) in made.fetchall():
         run(sql)
     keys = [row[1] for row in run(f"PRAGMA store.table_info({table})").fetchall() if row[5]]
     same = " AND ".join(f"late.{key} = early.{key}" for key in keys)
     late, early = "", ""
-    if table == "outcome":  # of one type on both sides: else SQLite puts the view together first
+    if table == "outcome":  # same type on both sides, or SQLite materializes the view
         late, early = f"CAST(rowid + {_LATE} AS INTEGER) AS rowid, ", "rowid, "
     run(
-        f"CREATE TEMP VIEW {table} AS SELECT {late}* FROM main.{table} UNION ALL"  # noqa: S608 - our own words
+        f"CREATE TEMP VIEW {table} AS SELECT {late}* FROM main.{table} UNION ALL"  # noqa: S608 - constants
         f" SELECT {early}* FROM store.{table} AS early"
         f" WHERE NOT EXISTS (SELECT 1 FROM main.{table} AS late WHERE {same})"
     )

@@ -14,7 +14,7 @@ from canonical.result import Source
 from node.core.store import outcome_table
 
 CONSENTS = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE, Kind.AFFIRMATION, Kind.CHANGE_RESPONSE)
-ASK_OTHER = "ask the other side to change or cancel it"  # to who has consented: it has no figures of its own
+ASK_OTHER = "ask the other side to change or cancel it"  # a consenting side has no own figures
 _NAME_CHARACTERS = 8  # of a message's digest, which tell answers of one outcome apart
 
 
@@ -31,7 +31,7 @@ def readdress_to_replaced(connection: sqlite3.Connection, answer: Answer) -> Ite
 
 
 def _replaced(connection: sqlite3.Connection, trade: str, consent: Source) -> dict[str, list[Source]]:
-    """What a side had said that was told last of the change to which it consents, by raw message."""
+    """Return the messages of a side that its consent to a change supersedes, by raw message."""
     found: dict[str, list[Source]] = {}
     told = outcome_table.change_request_before(connection, trade, consent.raw)
     if told is None or told.change is None or told.change.cancels or told.change.by is consent.author:

@@ -13,7 +13,7 @@ from node.core.store import delivery_table, raw_table
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.pending_delivery import REFUSAL
 
-QUIET_SECONDS = 0.5  # after the last answer, so that those that come together go out together
+QUIET_SECONDS = 0.5  # wait after the last answer, so that a burst goes out as one file
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ def collect_ready(
 
 
 def _file(connection: sqlite3.Connection, client: Client, raw: int) -> list[OutgoingBundle]:
-    """All answers to a file that wait: those that reject, and the others."""
+    """Bundle the queued answers to one file, by kind (rejection or not) and mapping."""
     rows = delivery_table.answers_to_file(connection, client.name, raw)
     origin = raw_table.last_origin(connection, client.name, raw)
     parts: dict[tuple[str, str], list[tuple[int, str, bytes]]] = {}

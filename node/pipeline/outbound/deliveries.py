@@ -41,7 +41,7 @@ from node.pipeline.outbound.rejection_fields import locate_in_native_fields
 from node.pipeline.outbound.third_party import build_drop_copies, restrict_answer
 
 Recorded: TypeAlias = Callable[[sqlite3.Connection, str], Canonical | None]
-"""What the matching has recorded under a key, in the store or not yet."""
+"""Looks up a matching record by key, including records not yet stored."""
 
 
 class DeliveryRouter:
@@ -107,7 +107,7 @@ class DeliveryRouter:
         """As `attempt`, but roll back what `queue` has written if anything fails; return if it is done."""
         outer, self._work = self._work, None
         try:
-            # A judge's rows count only if nothing in its whole batch fails.
+            # A match worker needs no savepoint: any failure discards its whole batch.
             with savepoint(connection) if self._gathered is None else nullcontext():
                 queue()
         except Exception as error:  # noqa: BLE001 - it is set aside with an alarm
@@ -198,9 +198,9 @@ class DeliveryRouter:
         waited: WithheldCheck,
         is_lost: bool,
     ) -> dict[str, PendingDelivery]:
-        """As `queue_answer`; gives what is due by it, by client. known: the same of an earlier call.
+        """Queue like `queue_answer`; return the deliveries by client. known: an earlier call's result.
 
-        is_lost: whether all hear it where nobody knows any more who has sent what it answers.
+        is_lost: whether to send to all clients if the answered message's sender is unknown.
         """
         heard = dict[str, PendingDelivery]()
         answer = add_ended_funds(connection, lei, answer)
@@ -225,7 +225,7 @@ class DeliveryRouter:
                     self._queue_differing(connection, client, own, waited)
                 continue
             if get_access_rights(client).hears is not None or client in removed:
-                continue  # it hears of its own words alone, and by copies
+                continue  # it gets only copies and answers to its own messages
             said = (
                 decrypted_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=True)
                 if is_lost
@@ -238,7 +238,7 @@ class DeliveryRouter:
         return heard
 
     def _queue_alleged(self, connection: sqlite3.Connection, lei: str, answer: Answer) -> None:
-        """Queue what answers no message of the institution's, for all clients that get answers."""
+        """Queue an allegement for all of the institution's clients that receive them."""
         for client in self._by_institution.get(lei, ()):
             is_silent = self._is_silent(connection, client, lei)
             if client.alleged_with is not None and not is_silent and get_access_rights(client).hears is None:
@@ -249,7 +249,7 @@ class DeliveryRouter:
         return decrypted_table.last_provider(connection, lei) == self._sp
 
     def _is_silent(self, connection: sqlite3.Connection, client: Client, lei: str) -> bool:
-        """Whether a client is a backup that its institution does not use now."""
+        """Return whether a client is a backup that its institution is not using now."""
         return client.settings.backup and decrypted_table.last_provider(connection, lei) not in (
             None,
             self._sp,
@@ -317,7 +317,7 @@ class DeliveryRouter:
                 queue(connection, client, name, about, partial(client.copy, message, echo, earlier))
 
     def queue_copies_of_staff(self, connection: sqlite3.Connection, submission: Submission) -> None:
-        """Queue copies of what an institution's own people have sent here, for its clients that want them."""
+        """Queue copies of a staff submission for the institution's clients that want them."""
         lei, source = submission.sender, submission.source
         wanting = [(one, one.for_staff) for one in self._by_institution.get(lei, ()) if one.for_staff]
         if not wanting or staff_name(lei) not in find_senders(connection, source):
@@ -363,18 +363,18 @@ class DeliveryRouter:
     ) -> None:
         """Queue for a custodian a settlement instruction that follows from `result`."""
         resting = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
-        source = next((one.raw for one in resting), "")  # with whose day it goes
+        source = next((one.raw for one in resting), "")  # destroyed with this source's day
         about = (ANSWER, result.id, f"{instruction.function.value} instruction", source)
         self._queue(connection, client, instruction.reference, about, partial(client.instruct, instruction))
 
     def _queue_differing(
         self, connection: sqlite3.Connection, client: Client, answer: Answer, waited: WithheldCheck
     ) -> None:
-        """Queue the other side's confirmations with what is unlike, for a format that tells it there."""
+        """Queue copies of mismatched confirmations, for formats that carry the differences in them."""
         for message, fund in find_mismatched_confirmations(
             connection, client.institution.lei, answer, waited
         ):
-            told = fund.model_copy(update={"uti": None})  # as copies have been named from the start
+            told = fund.model_copy(update={"uti": None})  # keeps copy ids as in earlier releases
             name = f"{digest(message)[:32]}-{digest(told)[:16]}"
             about = (COPY, answer.outcome, message.kind.value, answer.to[0].raw)
             write = partial(client.copy_with_differences, message, fund.differences)
@@ -405,7 +405,7 @@ def _was_told(connection: sqlite3.Connection, custodian: Client, reference: str)
 
 
 def _cancelled(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
-    """What a submission takes back, where it is a cancellation and that is known here."""
+    """Return the submission that a cancellation cancels; None if unknown or no cancellation."""
     first = submission.messages[0]
     if not isinstance(first, Cancellation):
         return None
@@ -421,6 +421,5 @@ def _cancelled(connection: sqlite3.Connection, submission: Submission) -> Submis
 
 
 def _status_label(answer: Answer) -> str:
-    """The status of an answer as operators see it."""
     is_final = answer.finality is Finality.FINAL
     return answer.status.value if is_final else f"{answer.finality.value} {answer.status.value}"

@@ -64,7 +64,7 @@ def add_ended_funds(connection: sqlite3.Connection, lei: str, answer: Answer) ->
 def _messages(
     connection: sqlite3.Connection, lei: str, answer: Answer
 ) -> Iterator[tuple[Message, FundAccount | None]]:
-    """The messages that are answered, and those that they take back, with the one fund that is meant."""
+    """Yield the answered messages, or those that they cancel, with the cancelled fund if any."""
     for source in answer.to:
         for message in _said(connection, lei, source):
             if isinstance(message, Cancellation):
@@ -84,7 +84,7 @@ def _said(connection: sqlite3.Connection, lei: str, source: Source) -> Iterator[
 def _taken_back(
     connection: sqlite3.Connection, lei: str, by: Cancellation, answer: Answer
 ) -> Iterator[Message]:
-    """The messages that one takes back; none where the same outcome answers them by themselves."""
+    """Yield the messages that `by` cancels, unless the same outcome answers them directly."""
     for submission in decrypted_table.submissions_not_in(connection, by.cancels, lei, answer.outcome):
         for message in submission.messages:
             if message.reference == by.cancels and has_same_parties(message, by):
@@ -158,7 +158,7 @@ def build_cancellation_copies(
 
 
 def _heard(message: Message, waited: WithheldCheck) -> list[int]:
-    """The numbers of the funds of a message of which its copy was told, from 0."""
+    """Return the indexes (from 0) of a message's funds that were copied, not withheld."""
     accounts, waits = dump_accounts(message), waited(message)
     return [number for number, a in enumerate(accounts) if not waits("{scheme}:{code}".format(**a))]
 
@@ -169,7 +169,7 @@ def _told(client: Client, earlier: Message, by: Message, gone: list[int]) -> Can
 
 
 def _earlier(connection: sqlite3.Connection, reference: str, sender: str, like: Message) -> Iterator[Message]:
-    """What a side has said under a reference, each kind once. like: a message to the same other side."""
+    """Yield a sender's messages with a reference, one per kind. like: gives the parties."""
     kinds = set()
     for messages in find_ledger_submissions(connection, reference, sender, like):
         for message in messages:
@@ -202,7 +202,7 @@ def _confirmation(
     fund: FundAnswer,
     waited: WithheldCheck,
 ) -> Confirmation | None:
-    """to: the outcome, and the investor."""
+    """Return the broker's confirmation reduced to one fund. to: outcome id and investor LEI."""
     outcome, investor = to
     found = decrypted_table.broker_submissions_with(connection, reference, outcome)
     said = (message for submission in found for message in submission.messages)
@@ -221,9 +221,9 @@ def _confirmation(
 
 
 def _meant(funds: Sequence[FundFigures], fund: FundAnswer) -> int | None:
-    """The number of the figures that an answer about a fund is about, from 0; None where there are none.
+    """Return the index (from 0) of the figures that a fund's answer is about, or None.
 
-    A fund may stand at several prices (FIX 366): then those count that have what the broker is said to have.
+    If a fund has several prices (FIX 366), prefer the figures with the broker's reported values.
     """
     said = {each.field: each.broker for each in fund.differences}
     found = [number for number, one in enumerate(funds) if one.account == fund.account]
@@ -232,7 +232,7 @@ def _meant(funds: Sequence[FundFigures], fund: FundAnswer) -> int | None:
 
 
 def _value(figures: FundFigures, name: str) -> str | None:
-    """One of the figures as a difference has it; None where it is no number of their own."""
+    """Format one figure as differences show it; None if it is absent or not a number."""
     value = getattr(figures, name, None)
     if isinstance(value, Charge | Money):
         value = value.amount

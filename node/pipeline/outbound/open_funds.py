@@ -37,7 +37,7 @@ def add_open_funds(connection: sqlite3.Connection, answer: Answer, network: str,
     result, first = outcome_table.find(connection, answer.outcome), answer.to[0]
     assert result is not None, "an outcome is stored before it is answered"
     if not isinstance(result, Result):
-        return answer  # it says again how a trade stands, with all funds
+        return answer  # a repeated status already lists all funds
     if len(result.funds) >= result.funds_total or first.raw in find_partial_messages(
         connection, result, first.author
     ):
@@ -51,7 +51,7 @@ def add_open_funds(connection: sqlite3.Connection, answer: Answer, network: str,
 
 
 def _still_differing(connection: sqlite3.Connection, result: Result, view: View) -> Iterator[FundState]:
-    """The funds that differ and of which `result` says nothing, as they were told last."""
+    """Yield the mismatched funds that `result` omits, as last reported."""
     trade = view(trade_key(result.trade))
     standing = set(trade.funds) if isinstance(trade, Trade) else set()
     standing -= {account_key(fund.account) for fund in result.funds}

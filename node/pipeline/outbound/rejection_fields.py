@@ -20,9 +20,9 @@ from node.pipeline.history.earlier_fund_messages import find_earlier_fund_messag
 
 _ANSWERS = "answers"  # the canonical field that names a message of the other side
 _UNDECIDED = "or no such fund in it"
-_ACCOUNT = "account"  # that names one of several funds
+_ACCOUNT = "account"  # the field that names one of several funds
 _ELSEWHERE = "stands in another message of yours"
-_REPLACES = "replaces"  # that names the message that another one corrects
+_REPLACES = "replaces"  # the field that names the corrected message
 _OF_TRADES = frozenset(
     (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION, Kind.EXECUTION_NOTICE, Kind.CONFIRMATION)
 )
@@ -61,7 +61,7 @@ def locate_in_native_fields(
 def _naming_the_other(
     connection: sqlite3.Connection, mapping: MappingFile, source: str, problem: Problem
 ) -> Problem:
-    """A problem with a fund that another message of the client's speaks of, with the name of that message."""
+    """Add to a duplicate-fund problem the reference of the earlier message with that fund."""
     if problem.path != _ACCOUNT or _ELSEWHERE not in problem.text:
         return problem
     for said in islice(decrypted_table.submissions_of(connection, source), 1):
@@ -73,7 +73,7 @@ def _naming_the_other(
 
 
 def _by_mapping(mapping: MappingFile, problem: Problem) -> Problem:
-    """A problem at the native field from which the mapping reads what is wrong, if there is just one."""
+    """Locate a problem at its native field, if the mapping has exactly one for it."""
     told = {"field": find_native_field(mapping, problem.path.replace(".", "/")) or problem.field}
     if problem.rule is Rule.REUSED_REFERENCE and (advice := _how_to_correct(mapping, problem.value)):
         told["text"] = f"{problem.text.partition(':')[0]}: give this message its own. {advice}"
@@ -81,7 +81,7 @@ def _by_mapping(mapping: MappingFile, problem: Problem) -> Problem:
 
 
 def _how_to_correct(mapping: MappingFile, reference: str) -> str:
-    """What its sender has to do to correct a message; empty for one that says nothing of a trade itself."""
+    """Explain how to correct a message in this format; empty if it states no trade."""
     for rule in mapping.field:
         if rule.reads and rule.to[0] == _REPLACES:
             steps = [f"name that in {strip_selectors(rule.at[0])}"]
@@ -93,7 +93,7 @@ def _how_to_correct(mapping: MappingFile, reference: str) -> str:
 
 
 def _precise(connection: sqlite3.Connection, source: str, problems: tuple[Problem, ...]) -> Iterator[Problem]:
-    """Problems, of which one with an answered message says if that is unknown, or funds of it are."""
+    """Refine problems to say whether the answered message or one of its funds is unknown."""
     for problem in problems:
         told: dict[str, str] = {}
         if problem.path == _ANSWERS and _UNDECIDED in problem.text:
@@ -105,7 +105,7 @@ def _precise(connection: sqlite3.Connection, source: str, problems: tuple[Proble
 
 
 def _place_of(connection: sqlite3.Connection, source: str, problem: Problem) -> str:
-    """Where the fund stands in the message that a problem names by its code."""
+    """Return the canonical path of the fund that a problem names by its code."""
     for said in islice(decrypted_table.submissions_of(connection, source), 1):
         for name in ("allocations", "funds"):
             for number, part in enumerate(getattr(said.messages[0], name, ())):
@@ -115,7 +115,7 @@ def _place_of(connection: sqlite3.Connection, source: str, problem: Problem) -> 
 
 
 def _unknown_funds(connection: sqlite3.Connection, source: str) -> Iterator[Problem]:
-    """The funds that a message speaks of, and that the message which it answers does not have."""
+    """Yield a problem for each fund in a response that the answered message lacks."""
     for said in islice(decrypted_table.submissions_of(connection, source), 1):
         for number, message in enumerate(said.messages):
             place, account = _meant(message)
@@ -131,14 +131,14 @@ def _unknown_funds(connection: sqlite3.Connection, source: str) -> Iterator[Prob
 
 
 def _meant(message: Message) -> tuple[str, FundAccount | None]:
-    """The fund that an answer is about, and where it stands; None where it is about all."""
+    """Return the path and account of the fund that a response names; no account means all."""
     if isinstance(message, AllocationResponse) and message.refused_accounts:
         return "refused_accounts.0.code", message.refused_accounts[0]
     return "account.code", message.account if isinstance(message, Affirmation) else None
 
 
 def _funds_of(connection: sqlite3.Connection, reference: str, said: Submission) -> set[FundAccount]:
-    """The funds of the last message of the other side with this reference."""
+    """Return the funds of the counterparty's last message with this reference."""
     first = said.messages[0]
     other = next(one.lei or "" for one in (first.broker, first.investor) if one.lei != said.sender)
     messages = next(find_ledger_submissions(connection, reference, other, first), ())

@@ -94,11 +94,11 @@ class DeliverySender:
     def _next(
         self, client: str, collects: Callable[[str], float | None] | None
     ) -> tuple[list[OutgoingBundle], float | None]:
-        """What can go out, and in how many seconds there may be more without news.
+        """Return the bundles that are ready, and the seconds until more may be.
 
         collects: see CollectingLink; None for a link that sends each answer by itself.
         """
-        # Read beside the writer: what is being applied holds up no answer.
+        # Use a read connection, so that answers never wait for the writer.
         seconds = collects(client) if collects is not None else None
         if seconds is None:
             return self._store.read(partial(_queued, client=client)), None
@@ -106,9 +106,9 @@ class DeliverySender:
         return self._store.read(look)
 
     async def _send(self, send_lot: _SendLot, batch: list[OutgoingBundle], *, is_news: bool) -> int:
-        """Send in order, as far as the client can be reached; how many went out, marked as delivered.
+        """Send bundles in order while the client is reachable; return how many were delivered.
 
-        is_news: whether to log what is in the way.
+        is_news: whether to log an unreachable client.
         """
         sent: list[tuple[int, OutgoingBundle]] = []
         waiting = iter(batch)
@@ -153,7 +153,7 @@ def _queued(connection: sqlite3.Connection, client: str) -> list[OutgoingBundle]
 
 
 def _mark(connection: sqlite3.Connection, sent: list[tuple[int, OutgoingBundle]]) -> None:
-    """sent: when a link took each, in microseconds since 1970."""
+    """Mark bundles as delivered. sent: when the link took each, in microseconds since 1970."""
     delivery_table.mark_delivered(
         connection, [(at, number) for at, going in sent for number in going.numbers]
     )

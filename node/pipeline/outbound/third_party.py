@@ -37,7 +37,7 @@ from node.pipeline.outbound.explanations import drop_broken_diagnosis
 WithFigures = Confirmation | InvestorCalculation
 _WITH_FIGURES = (Confirmation, InvestorCalculation)
 Wanted = Callable[[Sequence[Message]], Sequence[Message]]
-"""Which of the messages that came together are told."""
+"""Selects the messages of a submission to copy."""
 
 
 class ThirdPartyCopy(NamedTuple):
@@ -110,7 +110,7 @@ def restrict_answer(connection: sqlite3.Connection, client: Client, answer: Answ
     known = restrict_result(connection, hears.funds, result)
     told = answers(known, hears.role, network=network) if known is not None else ()
     same = next((one for one in told if one.to[0].raw == answer.to[0].raw), None)
-    if same is None:  # what it has said is about funds that others hold
+    if same is None:  # its message is about funds that others hold
         return Answer(
             id=answer.id,
             outcome=answer.outcome,
@@ -122,7 +122,7 @@ def restrict_answer(connection: sqlite3.Connection, client: Client, answer: Answ
 
 
 def _as_copied(answer: Answer, agreed: Sequence[Message]) -> Answer:
-    """An answer that names what each fund rests on as copies of it are named, one for each fund in FIX."""
+    """Make an answer cite each fund's confirmation by its copy's reference (per fund in FIX)."""
     names: dict[FundAccount, list[str]] = {}
     for message in agreed:
         if isinstance(message, Confirmation):
@@ -137,9 +137,9 @@ def _as_copied(answer: Answer, agreed: Sequence[Message]) -> Answer:
 
 
 def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
-    """Whether a trade is agreed, or an agreed one is not any more.
+    """Return whether a trade has become agreed, or is no longer agreed.
 
-    While one side only asks for a change, or has been refused it, what was agreed stands.
+    A change request, pending or rejected, leaves the agreed trade in force.
     """
     if result.change is not None or result.status is TradeStatus.CHANGE_REQUESTED:
         return False
@@ -150,7 +150,7 @@ def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
 
 
 def _has_spoken(connection: sqlite3.Connection, client: Client, result: Result) -> bool:
-    """Whether a result rests on an affirmation of the client's own, and its format answers these."""
+    """Return whether a result depends on the client's own affirmation, and its format answers it."""
     raws = dict.fromkeys(source.raw for fund in result.funds for source in fund.sources)
     is_answered = bool(client.settings.reads) and client.alleged_with is not None
     return is_answered and any(client.name in find_senders(connection, raw) for raw in raws)
@@ -186,7 +186,7 @@ def _said(connection: sqlite3.Connection, raw: str) -> tuple[Message, ...]:
 
 
 def _that_holds(message: WithFigures, result: Result) -> Iterator[WithFigures]:
-    """A message or, where others have taken the place of some of its figures, those that hold."""
+    """Yield a message, or only its funds still in force if others were replaced."""
     holding = {fund.account for fund in result.funds if any(_is_of(s, message) for s in fund.sources)}
     funds = [(number, fund) for number, fund in enumerate(message.funds, start=1) if fund.account in holding]
     if len(funds) == len(message.funds):
@@ -227,7 +227,7 @@ _OF_TRADE = (
 _OF_MESSAGE = frozenset(
     {"account", "kind", "reference", "broker", "investor", "replaces", "links", "terms", "funds"}
 )
-"""The same of a message, beside what its kind needs."""
+"""The fields kept, besides the required ones, when a message is restricted to some funds."""
 
 
 def restrict_result(connection: sqlite3.Connection, funds: AbstractSet[str], result: Result) -> Result | None:
@@ -263,19 +263,19 @@ def _held(result: Result, funds: AbstractSet[str]) -> tuple[FundState, ...]:
 def _named_before(
     connection: sqlite3.Connection, funds: AbstractSet[str], result: Result
 ) -> tuple[FundState, ...]:
-    """The funds as the last result tells them that names any."""
+    """Return the states of `funds` from the last result that names any of them."""
     told = outcome_table.last_result_naming(connection, result, funds)
     return _held(told, funds) if told is not None else ()
 
 
 def _of_block(result: Result, resting: dict[Source, None], *, is_told: bool) -> tuple[Source, ...]:
-    """The messages about the block that name a fund of these; where none is told of, there must be some."""
+    """Return the block's sources among `resting`; if none and not `is_told`, all of `resting`."""
     found = tuple(source for source in result.block.sources if source in resting)
     return found or (() if is_told else tuple(resting))
 
 
 def _of_one_fund_each(diagnosis: Diagnosis | None) -> Diagnosis | None:
-    """Without the causes that tell the figures of two funds at once."""
+    """Drop the causes that reveal the figures of two funds at once."""
     causes = [one for one in diagnosis.causes if one.kind is not CauseKind.EXCHANGED] if diagnosis else ()
     return diagnosis.model_copy(update={"causes": tuple(causes)}) if diagnosis and causes else None
 

@@ -30,7 +30,7 @@ from node.pipeline.publishing.unconfirmed_blocks import (
     store_block,
 )
 
-WORTH_A_SECOND: Final = ENTRIES_PER_BLOCK_MAX  # rows of the outbox: small blocks take more time for an entry
+WORTH_A_SECOND: Final = ENTRIES_PER_BLOCK_MAX  # outbox rows; small blocks cost more per entry
 
 
 class BlockKey:
@@ -119,7 +119,7 @@ class BlockBuilder:
         return self._last
 
     def _is_followed(self, connection: sqlite3.Connection, before: Sequence[BlockRows]) -> bool:
-        """Whether a second block can be made now, and is worth it."""
+        """Return whether a second block can be built now, and is worthwhile."""
         last = self._last
         known = last is not None and last.is_followed and last.seq == before[0].seq
         return known and is_second_block_worthwhile(connection) and not self._key.is_changing

@@ -10,7 +10,7 @@ from node.core.ledger.block import Block
 from node.core.ledger.entry import EntryInvalidError, EntryKind, OriginEntry, decode_entry, encode_entry
 from node.pipeline.history.message_state import encode_origins, store_origins
 
-BYTES_MAX = 256 * 1024  # beside the largest message there is room for it in a block
+BYTES_MAX = 256 * 1024  # fits in a block together with the largest message
 
 
 class CarriedSubmission(NamedTuple):

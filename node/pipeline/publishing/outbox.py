@@ -25,11 +25,11 @@ from node.pipeline.publishing.origins import CarriedSubmission, OriginRecorder
 from node.pipeline.publishing.unconfirmed_blocks import detach_rows
 
 ENTRIES_PER_BLOCK_MAX = 200
-KEPT_MAX: Final = 1_000  # own submissions: what waits longer is read like that of others
+KEPT_MAX: Final = 1_000  # cached own submissions; older ones are parsed like any other
 _BESIDE = {"word": EntryKind.WORD, "deed": EntryKind.DEED, "custodian": EntryKind.CUSTODIAN}
 _OF_ENTRIES = {"attestation": EntryKind.ATTESTATION, "standing": EntryKind.STANDING}
 _CHANGES_NOTHING = {bytes([kind]) for kind in (EntryKind.SEALED, EntryKind.CHECKPOINT, EntryKind.TIME)}
-"""Of public entries, the kinds after which all is sealed and signed as before."""
+"""The kinds of public entry that do not affect how later blocks are encrypted or signed."""
 _ROWS = "SELECT id, kind, body, sender, broker, investor, key_id FROM outbox"
 _AFTER = f"{_ROWS} WHERE id > ? ORDER BY id LIMIT ?"
 _ATTESTATIONS = f"{_ROWS} WHERE kind = 'attestation' ORDER BY id LIMIT ?"
@@ -85,7 +85,7 @@ class Outbox:
             if row.id in but or row.sender in held:
                 continue
             if row.sender and not self._secrets.acts_for(row.sender):
-                continue  # the delegation has ended, or is still to come: it waits, and holds up nobody
+                continue  # no valid delegation: the row waits without blocking others
             if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
                 if sealed:
                     break
@@ -103,7 +103,7 @@ class Outbox:
         carried = (one.carried for one in sealed if one.carried is not None)
         entries = [
             *(encode_entry(entry) for entry in made if entry),
-            *self._origins.build_entries(connection, carried),  # also of some that the block has no room for
+            *self._origins.build_entries(connection, carried),  # also for some that will not fit
             *(one.entry for one in sealed),
         ]
         count = count_fitting_entries(entries)
@@ -114,14 +114,14 @@ class Outbox:
     def _attestations_first(
         self, connection: sqlite3.Connection, day: datetime.date, sealed: list[_Sealed], but: Collection[int]
     ) -> list[_Sealed]:
-        """The same behind the attestations that wait, wherever they stand: a full block has room for them."""
+        """Put all queued attestations first, so that even a full block includes them."""
         others = {one.id: one for one in sealed}
         rows = (_Row(*row) for row in fetch_all(connection, _ATTESTATIONS, ENTRIES_PER_BLOCK_MAX))
         first = [others.pop(row.id, None) or self._sealed(row, day) for row in rows if row.id not in but]
         return [*filter(None, first), *others.values()]
 
     def _sealed(self, row: _Row, day: datetime.date) -> _Sealed | None:
-        """The entry for a row; None where there is no secret for it yet."""
+        """Build the ledger entry for a row; None if its secret does not exist yet."""
         if row.kind == "public":
             return _Sealed(row.id, row.body, is_followed=row.body[1:2] in _CHANGES_NOTHING)
         if row.kind in _OF_ENTRIES:

@@ -70,7 +70,7 @@ class BlockReceipts:
 
     def filter_unconfirmed(self, flights: Sequence[UnconfirmedBlock]) -> tuple[UnconfirmedBlock, ...]:
         """Return the given blocks that are still unconfirmed, plus any built meanwhile."""
-        # What the publisher knows comes last: it may have been signed anew since it was made.
+        # The publisher's copy wins: the block may have been re-signed since it was built.
         known = {flight.seq: flight for flight in (*self._made, *flights) if flight.seq > self.last}
         self._made.clear()
         return tuple(known[seq] for seq in sorted(known))
@@ -191,7 +191,7 @@ class Publisher:
         self._store = store
         self._ledger = ledger
         self._changed = changed
-        self._appended = 0  # the last block that is in order on the ledger
+        self._appended = 0  # the last block appended to the ledger
 
     async def run(self) -> None:
         """Publish until cancelled."""
@@ -214,15 +214,15 @@ class Publisher:
                 trouble.is_over()
             except (LedgerUnavailableError, TimeoutError) as error:
                 trouble.goes_on(flights[0].seq, str(error) or "it was not read back in time")
-                flights = ()  # what the store has counts: they may have landed, or be signed anew
+                flights = ()  # reload from the store: they may be archived or re-signed
                 self._appended = 0
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, PAUSE_SECONDS_MAX)
 
     async def _publish(self, flights: tuple[UnconfirmedBlock, ...]) -> tuple[UnconfirmedBlock, ...]:
-        """Publish blocks and wait until the first is in the archive: an acknowledgement alone proves nothing.
+        """Publish blocks and wait until the first is archived; return those still unconfirmed.
 
-        What is under way after that, as far as it has been made by then.
+        An acknowledgement alone proves nothing.
         """
         first, landings = flights[0], self._replica.landings
         for flight in flights:
@@ -240,23 +240,23 @@ class Publisher:
         return landings.filter_unconfirmed(flights)
 
     async def _append(self, flight: UnconfirmedBlock) -> None:
-        """Publish a block that follows one that is in order, unless it is in order itself."""
+        """Append the next block to the ledger, unless it is already appended."""
         if flight.seq <= self._appended:
             return
-        # Signed anew, it has another name.
+        # A re-signed block gets a new name.
         name = f"{self._flights.sp}-{flight.seq}-{head_digest(flight.block).hex()[:16]}"
         await self._ledger.append(flight.block, name, self._replica.reached)
         self._appended = flight.seq
 
 
 class _Trouble:
-    """A time without blocks in order: the log has it when it begins, once a minute, and when it ends."""
+    """Logs a publishing outage: at its start, once a minute, and at its end."""
 
     def __init__(self) -> None:
         self._since = self._told = 0.0
 
     def goes_on(self, seq: int, reason: str) -> None:
-        """Block `seq` is published again."""
+        """Record a failed attempt to publish block `seq`."""
         now = time.monotonic()
         self._since = self._since or now
         if not self._told or now - self._told >= TELL_AGAIN_SECONDS:
@@ -269,7 +269,6 @@ class _Trouble:
             )
 
     def is_over(self) -> None:
-        """A block was put in order."""
         if self._since:
             log.info("the ledger takes blocks again", seconds=round(time.monotonic() - self._since))
         self._since = self._told = 0.0

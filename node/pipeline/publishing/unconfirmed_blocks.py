@@ -12,11 +12,11 @@ from node.core.store.store import fetch_all
 
 TABLES: Final = ("flight", "second_flight")
 FIRST: Final = (
-    " UNION ALL ".join(f"SELECT one, seq, ids, block FROM {table}" for table in TABLES)  # noqa: S608 - our own words
+    " UNION ALL ".join(f"SELECT one, seq, ids, block FROM {table}" for table in TABLES)  # noqa: S608 - constants
     + " ORDER BY seq LIMIT 1"
 )
 """The row of the first block."""
-_IN_ORDER: Final = " UNION ALL ".join(f"SELECT seq, {{0}} FROM {table}" for table in TABLES) + " ORDER BY seq"  # noqa: S608 - our own words
+_IN_ORDER: Final = " UNION ALL ".join(f"SELECT seq, {{0}} FROM {table}" for table in TABLES) + " ORDER BY seq"  # noqa: S608 - constants
 
 
 class BlockRows(NamedTuple):
@@ -40,20 +40,20 @@ def load_unconfirmed_blocks(connection: sqlite3.Connection) -> list[tuple[int, b
 
 def store_block(connection: sqlite3.Connection, seq: int, rows: Sequence[int], block: bytes) -> None:
     """Store a block as unconfirmed before it is published."""
-    table = next(table for table in TABLES if not fetch_all(connection, f"SELECT 1 FROM {table}"))  # noqa: S608 - our own words
+    table = next(table for table in TABLES if not fetch_all(connection, f"SELECT 1 FROM {table}"))  # noqa: S608 - constants
     connection.execute(f"INSERT INTO {table} VALUES (1, ?, ?, ?)", (seq, json.dumps(rows), block))  # noqa: S608 - as above
 
 
 def replace_block(connection: sqlite3.Connection, seq: int, block: bytes) -> None:
     """Replace an unconfirmed block's bytes after it was signed with a new key."""
     for table in TABLES:
-        connection.execute(f"UPDATE {table} SET block = ? WHERE seq = ?", (block, seq))  # noqa: S608 - our own words
+        connection.execute(f"UPDATE {table} SET block = ? WHERE seq = ?", (block, seq))  # noqa: S608 - constants
 
 
 def confirm_block(connection: sqlite3.Connection, seq: int, block: bytes) -> tuple[int, ...] | None:
     """Delete a block that was read back and return its outbox rows; None if it is not stored here."""
     for table in TABLES:
-        query = f"DELETE FROM {table} WHERE seq = ? AND block = ? RETURNING ids"  # noqa: S608 - our own words
+        query = f"DELETE FROM {table} WHERE seq = ? AND block = ? RETURNING ids"  # noqa: S608 - constants
         if found := fetch_all(connection, query, seq, block):
             return tuple(json.loads(found[0][0]))
     return None
@@ -67,7 +67,7 @@ def drop_stale_blocks(connection: sqlite3.Connection, last: int) -> None:
     left = [one.seq for one in list_block_rows(connection) if one.seq > last]
     is_next = bool(left) and left[0] == last + 1
     for table in TABLES:
-        connection.execute(f"DELETE FROM {table} WHERE seq <= ?1 OR NOT ?2", (last, is_next))  # noqa: S608 - our own words
+        connection.execute(f"DELETE FROM {table} WHERE seq <= ?1 OR NOT ?2", (last, is_next))  # noqa: S608 - constants
 
 
 def detach_rows(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
@@ -77,7 +77,7 @@ def detach_rows(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> N
         if not gone.isdisjoint(one.rows):
             left = json.dumps([row for row in one.rows if row not in gone])
             for table in TABLES:
-                connection.execute(f"UPDATE {table} SET ids = ? WHERE seq = ?", (left, one.seq))  # noqa: S608 - our own words
+                connection.execute(f"UPDATE {table} SET ids = ? WHERE seq = ?", (left, one.seq))  # noqa: S608 - constants
 
 
 def _rows_of(connection: sqlite3.Connection, key_id: bytes) -> Iterable[int]:

@@ -46,8 +46,8 @@ from node.pipeline.settlement.custodian_responses import CustodianResponseHandle
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
-TAKEN_UP_MAX = 500  # of what has waited, in one transaction
-PASSED_OVER_MAX = 5_000  # blocks that are looked through in one
+TAKEN_UP_MAX = 500  # deferred entries per transaction
+PASSED_OVER_MAX = 5_000  # blocks scanned per transaction
 
 
 MakeHandlers = Callable[[str, NetworkState, KeyRing, DeliveryRouter], EntryHandlers]

@@ -66,7 +66,7 @@ class CheckpointHandler:
             said, signed = self._opened(entry.note, sp)
         except CheckpointInvalidError as error:
             _lines.warning("checkpoint passed over", position=position, sp=sp, fault=str(error))
-            if sp == self._sp:  # signed with a key that has been replaced since: it is signed anew
+            if sp == self._sp:  # signed with a key replaced since: sign again
                 self._queued = 0
             return
         agrees = said.size <= block_first and said == self._own(connection, said.size)
@@ -82,9 +82,9 @@ class CheckpointHandler:
             clear_alarm(connection, f"diverged/{sp}")
 
     def _covers_differences(self, connection: sqlite3.Connection, sp: str, size: int) -> bool:
-        """Whether an SP has signed another ledger before, and now the same as this node's beyond all of that.
+        """Return whether an SP's agreeing checkpoint lies beyond all of its diverging ones.
 
-        One root stands for all entries below it: its node has been restored since.
+        A root covers all entries below it, so that SP's node has been restored.
         """
         row = connection.execute(
             "SELECT MAX(size) FROM checkpoint WHERE sp = ? AND agrees = 0", (sp,)
@@ -92,7 +92,7 @@ class CheckpointHandler:
         return row[0] is not None and size > row[0]
 
     def _opened(self, note: bytes, sp: str) -> tuple[Checkpoint, int]:
-        """The checkpoint that `sp` has signed, and when it says it did, in seconds since 1970."""
+        """Verify a checkpoint of `sp`; return it with its signing time in seconds since 1970."""
         said, signatures = parse_checkpoint(note)
         if said.origin != self._origin or len(signatures) != 1 or cosigner(said, signatures[0]) != sp:
             raise CheckpointInvalidError(
@@ -138,7 +138,7 @@ class CheckpointHandler:
         self._queued = size
 
     def _own(self, connection: sqlite3.Connection, size: int) -> Checkpoint | None:
-        """What this node says of a size; None where no block ends there."""
+        """Build this node's checkpoint for a ledger size; None if no block ends there."""
         row = connection.execute(
             "SELECT first + entries, state FROM archive WHERE first < ?"
             " ORDER BY first DESC, entries DESC LIMIT 1",
@@ -149,7 +149,7 @@ class CheckpointHandler:
         return Checkpoint(self._origin, size, root(connection, size), row[1])
 
     def _others(self, connection: sqlite3.Connection) -> int | None:
-        """The largest size that another has signed rightly and that covers all traffic."""
+        """Return the largest size with an agreeing checkpoint that covers all traffic."""
         row = connection.execute(
             "SELECT MAX(size) FROM checkpoint WHERE agrees = 1 AND size >= ?", (self._traffic,)
         ).fetchone()

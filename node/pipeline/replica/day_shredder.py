@@ -34,7 +34,7 @@ log = structlog.get_logger(__name__)
 
 
 class DayShredder:
-    """Carries out institutions' orders. Used by the writer's thread alone."""
+    """Destroys a day's data on an institution's order. Used only by the writer thread."""
 
     def __init__(
         self,
@@ -53,13 +53,13 @@ class DayShredder:
     def take(
         self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
     ) -> None:
-        """Forget an institution's day, as far as this node knows it. contract: of where it was ordered."""
+        """Destroy this node's data for an institution's day. contract: the version at the order."""
         of_the_day = [one for one in self._secrets.for_institution(lei) if one.day == day]
         leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
         sides = {(one.broker, one.investor) for one in self._secrets.for_institution(lei)}
         idle = [both for both in sides if self._secrets.is_idle_since(*both, day)]
         self._tell_what_stands(connection, of_the_day, idle, leaned)
-        waiting = list_deferred_shreds(connection)  # said later than this: they count when their turn comes
+        waiting = list_deferred_shreds(connection)  # later orders, applied in their turn
         gone = [one for one in of_the_day if self._is_for_nobody_here(one, waiting)]
         self._custodians.forget(connection, lei, day)
         is_left = self._casework.delete_actions(connection, lei, day)
@@ -77,9 +77,9 @@ class DayShredder:
         idle: Iterable[PartyPair],
         leaned: dict[bytes, list[EntryJudgement]],
     ) -> None:
-        """Queue what a node needs that judges the ledger anew without the day, also where nothing leaned.
+        """Queue the judgements (even if empty) that a node needs to replay the ledger without the day.
 
-        idle: relationships without a later secret, which would tell that it has none of that day.
+        idle: relationships with no later secret to show that the day's secret is gone.
         """
         gone = {one.key_id for one in of_the_day}
         for both in sorted({*idle, *((one.broker, one.investor) for one in of_the_day)}):
@@ -91,7 +91,7 @@ class DayShredder:
                 queue_attestation(connection, said, key_id, "standing")
 
     def _is_for_nobody_here(self, secret: DaySecret, waiting: frozenset[tuple[str, datetime.date]]) -> bool:
-        """Whether every party that this node acts for has had the day destroyed."""
+        """Return whether every party that this node serves has ordered the day destroyed."""
         parties = {secret.broker, secret.investor} & self._own
         return all(
             secret.day in self._register.shredded.get(lei, ()) and (lei, secret.day) not in waiting

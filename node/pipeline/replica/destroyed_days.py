@@ -76,7 +76,7 @@ class DestroyedDayJudgements:
     def _all(
         self, connection: sqlite3.Connection, since: int, before: int, sides: PartyPair
     ) -> Iterator[tuple[int, str, EntryJudgements]]:
-        """All that was said of a relationship: its place, by whom, and what."""
+        """Yield (position, SP, judgements) for each judgement entry of a relationship."""
         held = self._secrets.key_ids(*sides)
         for one in iter_sealed_entries(connection, since, before):
             if one.entry.kind is EntryKind.STANDING and one.entry.key_id in held:
@@ -89,7 +89,7 @@ class DestroyedDayJudgements:
                         yield one.position, one.sp, said
 
     def _read(self, sp: str, position: int, plaintext: bytes, secret: DaySecret) -> EntryJudgements | None:
-        """What an SP says, if it acts for a side."""
+        """Parse an SP's judgements; None if they are malformed or it serves neither party."""
         sides = (secret.broker, secret.investor)
         if not any(self._register.delegation(lei, sp, position) for lei in sides):
             return None

@@ -48,7 +48,7 @@ class DivergenceFinder:
     async def _look(self) -> None:
         while True:
             for sp, size in await self._store.write(_to_find):
-                with suppress(LedgerUnavailableError, PeerResponseError):  # asked again in a moment
+                with suppress(LedgerUnavailableError, PeerResponseError):  # retried shortly
                     position = await self.first_difference(sp, size)
                     await self._store.write(partial(_tell, sp=sp, position=position))
             await asyncio.sleep(LOOK_SECONDS)
@@ -98,7 +98,7 @@ def _perfect_subtrees(size: int) -> list[tuple[int, int]]:
 
 
 def _to_find(connection: sqlite3.Connection) -> list[tuple[str, int]]:
-    """The SPs that have signed another ledger, with the smallest size at which they did."""
+    """List the SPs with an unlocated divergence, each with its smallest diverging size."""
     return fetch_all(
         connection,
         "SELECT sp, MIN(size) FROM alarm"

@@ -145,9 +145,9 @@ class EntryApplier:
         self._judge_again(connection)
 
     def apply_block(self, connection: sqlite3.Connection, first: int, block: Block, time: int) -> None:
-        """Apply the entries of a block, the first of which stands at `first`. time: of the ledger."""
+        """Apply a block's entries. first: the position of its first entry. time: ledger time."""
         day = get_block_day(block, self._zone)
-        judged, opened = list[Statement](), list[DecryptedEntry]()  # of entries that follow each other
+        judged, opened = list[Statement](), list[DecryptedEntry]()  # for a run of consecutive entries
         for position, raw in enumerate(block.entries, first):
             place = EntryPlace(block.sp, position, first, day, time)
             if (rows := self.judged.of_entries.get(position)) is not None:
@@ -272,7 +272,7 @@ class EntryApplier:
         return self._handlers.register.digest()
 
     def _submission(self, place: EntryPlace, raw: bytes) -> DecryptedEntry | None:
-        """The submission in an entry, if it can be decided now; all else is left to `_apply`."""
+        """Decrypt an entry if it is a submission that can be matched now; else return None."""
         with suppress(EntryInvalidError, EncryptionError):
             entry, contract = decode_entry(raw), self._handlers.deferral.contract(place.position)
             if not isinstance(entry, SealedEntry) or entry.kind is not EntryKind.SEALED:
@@ -286,7 +286,7 @@ class EntryApplier:
     def _keep(
         self, connection: sqlite3.Connection, judged: list[Statement], opened: list[DecryptedEntry]
     ) -> None:
-        """Keep what was gathered, and begin anew. A batch has either rows of judges or submissions."""
+        """Flush and clear both lists. A batch has either match workers' rows or submissions."""
         store_rows(connection, judged)
         self._handlers.submissions.take(connection, self._handlers.deferral, opened)
         judged.clear()
@@ -323,7 +323,7 @@ class EntryApplier:
             case RetireEntry():
                 self._retire(connection, place.sp, entry.key_id)
             case TimeEntry():
-                pass  # its block's time is counted already, and that there is something to sign
+                pass  # its block's time and the need for a checkpoint are already recorded
 
     def _take_sealed(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
         if entry.kind is EntryKind.DEED:
@@ -367,7 +367,7 @@ class EntryApplier:
     def _open_waiting(
         self, connection: sqlite3.Connection, waiting: DeferredEntry, contract: MatchingVersion
     ) -> None:
-        """Take a submission that could be opened when it came."""
+        """Process a deferred submission that was decryptable when it arrived."""
         block, time, raw = load_entry(connection, waiting.position)
         entry = decode_entry(raw)
         assert isinstance(entry, SealedEntry), "nothing else waits to be opened"
@@ -386,7 +386,7 @@ class EntryApplier:
     def _learn(
         self, connection: sqlite3.Connection, place: EntryPlace, entry: KeyEntry | GrantEntry | DocumentEntry
     ) -> None:
-        """Learn what is needed to read; with the last of it, apply all that was sealed till now."""
+        """Apply a key, grant or document; catch up on a relationship that it makes readable."""
         before = self._readable()
         self._has_gaps.clear()
         where = (place.position, place.sp)
@@ -400,7 +400,7 @@ class EntryApplier:
             case KeyEntry():
                 secret = self._handlers.secrets.apply_key_entry(connection, entry, *where)
                 if secret is not None and secret.previous == FIRST:
-                    return  # nothing can have been sealed before
+                    return  # no earlier entries can exist
                 learned = secret_parties(secret)
             case GrantEntry():
                 learned = secret_parties(self._handlers.secrets.apply_grant(connection, entry, *where))
@@ -408,7 +408,7 @@ class EntryApplier:
             self._catch_up_on(connection, place.position, learned)
 
     def _take_own(self, connection: sqlite3.Connection, position: int, document: PrivateDocument) -> None:
-        """Take what an institution has written for itself."""
+        """Apply an institution's internal document: its instructing settings or SSIs."""
         if document.about is DocumentKind.INSTRUCTING:
             self._handlers.instructing.take(connection, document)
         else:
@@ -416,10 +416,10 @@ class EntryApplier:
             self._handlers.instructing.retry_incomplete(connection, document.broker)
 
     def _is_readable(self, relationship: PartyPair) -> bool:
-        """Whether this node has been given all that it takes to judge a relationship."""
+        """Return whether this node has all the secrets and rules to match a relationship."""
         secrets, agreed = self._handlers.secrets, self._handlers.register.agreed
         if self._looks_ahead and not self.is_live:
-            if relationship not in self._has_gaps:  # asked for each sealed entry
+            if relationship not in self._has_gaps:  # cached: needed for every entry
                 self._has_gaps[relationship] = secrets.has_gaps(*relationship)
             if self._has_gaps[relationship]:
                 return False
@@ -431,9 +431,9 @@ class EntryApplier:
     def _catch_up_on(
         self, connection: sqlite3.Connection, position: int, sides: PartyPair, *, were_read: bool = False
     ) -> None:
-        """Apply what was sealed between two institutions while this node could not judge it.
+        """Apply a relationship's entries from the time when this node could not match them.
 
-        were_read: this node could read it when it came.
+        were_read: this node could decrypt them when they arrived.
         """
         log.info("a relationship can be judged now", position=position)
         held = self._handlers.secrets.key_ids(*sides)
@@ -457,7 +457,7 @@ class EntryApplier:
             self.apply_deferred(connection)
 
     def _judge_again(self, connection: sqlite3.Connection) -> None:
-        """Take up what this node could not judge when it ended, and can by its release of now."""
+        """Catch up on relationships whose rules only an earlier release could not read."""
         for sides in sorted(self._readable()):
             if is_alarm_active(connection, rules_alarm_key(*sides)):
                 self._catch_up_on(connection, self._size, sides)
@@ -467,7 +467,7 @@ class EntryApplier:
         assert secret is not None, "it is held"
         day = to_local_time(one.time, self._zone).date()
         then = EntryPlace(one.sp, one.position, one.block_first, day, one.time)
-        with suppress(EncryptionError, AttestationInvalidError):  # passed over then, and now
+        with suppress(EncryptionError, AttestationInvalidError):  # skipped then, and now
             self._open(connection, then, one.entry, secret, late=late)
 
 

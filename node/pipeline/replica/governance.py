@@ -114,7 +114,7 @@ class GovernanceHandler:
             self.shred_now(connection, position, lei, day, contract)
 
     def _miss(self, connection: sqlite3.Connection, act: AgreeRules) -> None:
-        """Tell people where this node has judged a relationship, and cannot from here on."""
+        """Raise an alarm if unreadable new rules stop this node from matching a relationship."""
         sides = (act.broker, act.investor)
         if self._secrets.is_complete(*sides) and not self._register.agreed.is_known(act):
             text = CodedText(
@@ -123,7 +123,7 @@ class GovernanceHandler:
             raise_alarm(connection, rules_alarm_key(*sides), text)
 
     def _retire_all(self, connection: sqlite3.Connection, sp: str, position: int) -> None:
-        """What a member that left at a position could read is sealed with no more."""
+        """Retire the secrets that a departed member could read."""
         for institution in self._register.at(position).institutions:
             if any(d.sp == sp for d in institution.delegations):
                 self._secrets.retire_institution(connection, institution.lei)

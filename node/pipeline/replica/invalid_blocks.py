@@ -27,8 +27,8 @@ from node.core.ledger.block import (
 from node.core.store.alarms import raise_alarm
 from node.core.store.store import read_setting, save_setting
 
-ALARMS_MAX = 10  # of one kind that are told one by one; from then on there is one for each day
-KEPT_BYTES_MAX = 64 * 1024 * 1024  # of what no member has signed, or what is there already
+ALARMS_MAX = 10  # individual alarms of one kind; after that, one per day
+KEPT_BYTES_MAX = 64 * 1024 * 1024  # archive limit for unsigned and duplicate blocks
 
 _EVIDENCE = {BlockFault.SIGNATURE, BlockFault.DIGEST, BlockFault.KEY, BlockFault.MEMBER, BlockFault.NETWORK}
 _ANYBODYS = _EVIDENCE | {BlockFault.MALFORMED, BlockFault.LIMIT, BlockFault.REPEATED}

@@ -11,7 +11,7 @@ from node.pipeline.match_workers.batch import MatchOutput, PositionedEntry
 from node.pipeline.match_workers.recording_connection import LeftToWriterError
 from node.pipeline.replica.entry_applier import EntryApplier
 
-WORTH_JUDGING = 8  # entries: fewer are decided sooner by the writer itself
+WORTH_JUDGING = 8  # entries: the writer matches fewer faster by itself
 
 
 class LedgerCursor(NamedTuple):
@@ -58,7 +58,7 @@ def look_ahead(
         try:
             block = open_block(raw, register.signing_keys, register.id)
             if own != sequence + 1 or block.seq != numbers.get(block.sp, 0) + 1:
-                return None  # the writer says what is wrong with it
+                return None  # the writer reports the fault
             sequence, numbers[block.sp] = own, block.seq
             now = time.advance(block.sp, block.time, register.signing_keys)
             for position, entry in enumerate(block.entries, size):

@@ -21,7 +21,7 @@ from node.core.store.archive_table import count_entries
 from node.pipeline.publishing.outbox import queue_public, queue_submission
 from node.pipeline.replica.entry_applier import EntryHandlers
 
-DAYS_BACK = 7  # trade dates whose deadlines are still told, where nobody could before
+DAYS_BACK = 7  # how far back missed deadlines are still reported, by trade date
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 2.0, 600.0
 
 log = structlog.get_logger(__name__)
@@ -44,7 +44,7 @@ class DeadlineMonitor:
         told, now = read_ledger_time(connection), self._clock()
         due = list(self._due(connection, told)) if told else []
         new = [reminder for reminder in due if reminder not in self._said]
-        self._said = due  # those are on their way
+        self._said = due  # already queued
         for reminder in new:
             self._say(connection, reminder)
         if not due and told < now and any(True for _ in self._due(connection, now)):
@@ -54,16 +54,16 @@ class DeadlineMonitor:
         return bool(new)
 
     def _due(self, connection: sqlite3.Connection, at: int) -> Iterator[Reminder]:
-        """What is due at a time, of the relationships of which this node has all, for a side it acts for."""
+        """Yield the reminders due at a time, for fully readable relationships that this node serves."""
         now = to_local_time(at, self._handlers.register.genesis.time_zone)
         first, position = now.date() - datetime.timedelta(days=DAYS_BACK), count_entries(connection)
         contract = self._handlers.deferral.contract(position)
-        if contract is None:  # stopped, or not there: nothing is decided
+        if contract is None:  # matching is stopped or not installed
             return
         for reminder in self._handlers.submissions.reminders(connection, contract, position, first, now):
             broker, investor = _parties(reminder)
             if self._handlers.deferral.is_held(broker, investor):
-                continue  # what is open of theirs is not known yet
+                continue  # their open trades are not known yet
             if self._secrets.is_complete(broker, investor) and self._sender(broker, investor):
                 yield reminder
 
@@ -80,7 +80,7 @@ class DeadlineMonitor:
         return next((lei for lei in (broker, investor) if self._secrets.acts_for(lei)), None)
 
     def _move_on(self, connection: sqlite3.Connection, now: int) -> None:
-        """Have ledger time moved on: where most clocks are behind this one, not at every look."""
+        """Queue an entry to advance ledger time, backing off in case most clocks are behind ours."""
         if now < self._silent_until:
             return
         queue_public(connection, TimeEntry())

@@ -45,19 +45,19 @@ WORTH_TELLING_BLOCKS = 100
 log = structlog.get_logger(__name__)
 
 Watcher = Callable[[int, int], None]
-"""Told the sequence reached and the one to reach."""
+"""A progress callback, given the sequence reached and the target."""
 
 Blocks = Sequence[tuple[int, bytes]]
 """Blocks of the ledger, each with its sequence."""
 
 BATCH_BLOCKS_MAX = 32
-AHEAD_IN_A_ROW_MAX = 8  # batches: the store's log begins anew only when no judge reads
+AHEAD_IN_A_ROW_MAX = 8  # batches: the WAL resets only while no match worker reads
 BATCH_BYTES_MIN = 256 * 1024  # enough to share an fsync; more would hold up what clients send meanwhile
 QUEUE_BLOCKS_MAX = 64
 PAUSE_SECONDS = 0.5
-FOREIGN = "own blocks"  # what the alarm is about
+FOREIGN = "own blocks"  # an alarm key
 
-# As long as the state that takes its place: the row, which is as large as its block, is not written anew.
+# A placeholder as long as the real state, so that the update does not rewrite the block-sized row.
 _STATE_TO_COME = bytes(32)
 
 
@@ -117,11 +117,10 @@ class LedgerHead:
 
 
 class Replica:
-    """Reads the ledger into the store. Sets `changed` for new deliveries.
+    """Applies the ledger to the store, and sets `changed` for new deliveries.
 
-    own: this node's own blocks among what is applied. landings: tells which of them are in the archive.
-    caught_up: set once all is applied that was on the ledger when this node started. reached: the last
-    sequence that is applied.
+    own: tracks this node's blocks. landings: reports which of them are archived. reached: the last applied
+    sequence. caught_up: set once everything that was on the ledger at startup is applied.
     """
 
     def __init__(
@@ -137,7 +136,7 @@ class Replica:
         judges: MatchWorkerPool | None = None,
     ) -> None:
         self._judges = judges
-        self._decides = True  # the writer itself, in the last batch
+        self._decides = True  # the writer matched the last batch itself
         self._ahead_in_a_row = 0
         self._register = register
         self._store = store
@@ -192,13 +191,13 @@ class Replica:
             raise
 
     async def _judged(self, batch: Blocks) -> WorkerResult | None:
-        """What judges have come to; None where the writer decides all that the batch holds."""
+        """Have the match workers match a batch; None if it is left to the writer."""
         return await self._decided(await self._ahead(batch, None), is_stored=True)
 
     async def _coming(
         self, group: asyncio.TaskGroup, queue: "asyncio.Queue[tuple[int, bytes]]", judged: WorkerResult | None
     ) -> "_Coming | None":
-        """Have judges decide the next batch, if it is there, while the writer stores what they came to."""
+        """Start the workers on the next batch, if any, while the writer stores the current one."""
         if judged is None or queue.empty() or self._ahead_in_a_row == AHEAD_IN_A_ROW_MAX:
             self._ahead_in_a_row = 0
             return None
@@ -215,7 +214,7 @@ class Replica:
     def _look_ahead(
         self, connection: sqlite3.Connection, batch: Blocks, before: LedgerCursor | None
     ) -> WorkerInput | None:
-        """before: where this node will be when it comes to the batch; None where it is there."""
+        """Prepare a batch for the workers. before: the cursor at its start; None for the current one."""
         if self.own.is_restoring:
             return None
         if before is None:
@@ -230,9 +229,9 @@ class Replica:
         return WorkerResult(rows, ahead.rests_on, ahead.after) if rows is not None else None
 
     async def _height(self, reached: int) -> int:
-        """The last sequence on the ledger, once it answers and has what this node has read of it before.
+        """Wait until the ledger answers with a head of at least `reached`, and return that head.
 
-        A new leader may not know its last blocks at once. Where they are gone for good, the reader says so.
+        A new leader may lag briefly. If blocks are lost for good, the ledger reader reports it.
         """
         while True:
             try:
@@ -255,7 +254,7 @@ class Replica:
         return read_ledger_head(connection)
 
     def _live(self, connection: sqlite3.Connection) -> None:
-        """From here on own blocks are those that this store has made, and this node attests."""
+        """Switch from replay to live: own blocks now come from this store, and the node attests."""
         self.application.begin_live(connection)
         self.own.finish_restore(connection)
         clear_alarm(connection, FOREIGN)
@@ -264,10 +263,10 @@ class Replica:
     def _apply(
         self, connection: sqlite3.Connection, batch: Blocks, judged: WorkerResult | None
     ) -> tuple[LedgerHead, BlockReceipt | None]:
-        """Apply a batch in one transaction; how far that is, and the own block that has landed by it.
+        """Apply a batch in one transaction; return the new head and the receipt for an own block.
 
-        judged: what judges have come to; it does not count where what it rests on has changed since. What
-        raises here stops the node, and its caches with it.
+        judged: the workers' result, ignored if the state that it depends on has changed. An exception here
+        stops the node, which discards its caches.
         """
         at = read_ledger_head(connection)
         size = at.size
@@ -280,11 +279,11 @@ class Replica:
         self.application.finish(connection)
         after = LedgerHead(batch[-1][0], size, root(connection, size).hex())
         save_setting(connection, "head", f"{after.sequence} {after.size} {after.root}")
-        # What others wait to write is to go with the next block, which then shares the fsync that they need.
+        # If other writes are waiting, build the next block after them, so that it shares their fsync.
         return after, self.own.take_receipt(connection, make=not self._store.has_waiting_jobs)
 
     def _apply_one(self, connection: sqlite3.Connection, size: int, sequence: int, raw: bytes) -> int:
-        """Archive one block and, if it counts, apply its entries; the size after it."""
+        """Archive one block and apply its entries if it is valid; return the new ledger size."""
         block, fault = self._checked(connection, sequence, raw)
         known = (block.sp, block.seq) if block is not None else (None, None)
         counted = block is not None and fault is None
@@ -313,7 +312,7 @@ class Replica:
     def _checked(
         self, connection: sqlite3.Connection, sequence: int, raw: bytes
     ) -> tuple[Block | None, str | None]:
-        """The block, and why it does not count: the apply rule, the same at every node."""
+        """Parse a block; return it with its fault, if any. Every node applies the same rule."""
         try:
             block = open_block(raw, self._register.signing_keys, self._register.id)
         except BlockInvalidError as error:
@@ -328,7 +327,7 @@ class Replica:
         return block, None
 
     def _repeated(self, connection: sqlite3.Connection, sequence: int, block: Block, raw: bytes) -> str:
-        """Whether a block came twice, which is harmless, or its author signed two with one number."""
+        """Classify a reused block number as a harmless duplicate or a conflict, which is reported."""
         row = archive_table.counted_block(connection, block.sp, block.seq)
         if row is None or row[1] == block_digest(raw):
             return BlockFault.REPEATED.value
@@ -339,30 +338,29 @@ class Replica:
         return from_microseconds(self._time.now).date().isoformat()
 
     def _state(self) -> bytes:
-        """A digest of all that is public beside the entries themselves, 32 bytes."""
+        """Return a 32-byte digest of all public state other than the entries."""
         numbers = "".join(f"{sp} {seq}\n" for sp, seq in sorted(self._last_seq.items()))
         said = numbers + self._time.digest_lines()
         return hashlib.sha256(b"yakujo state 2\n" + self.application.state() + said.encode()).digest()
 
 
 class _Coming(NamedTuple):
-    """A batch that judges decide while the one before it is stored."""
+    """A batch that the workers match while the previous one is stored."""
 
     batch: Blocks
     judging: asyncio.Task[WorkerResult | None] | None
 
     async def judged(self) -> WorkerResult | None:
-        """What they have come to."""
         return await self.judging if self.judging is not None else None
 
     async def left_to_writer(self) -> "_Coming":
-        """The same, once they are done, without what they came to: it rests on what did not count."""
+        """Wait for the workers and discard their result, which depends on a discarded one."""
         await self.judged()
         return self._replace(judging=None)
 
 
 def _batch(first: tuple[int, bytes], queue: "asyncio.Queue[tuple[int, bytes]]") -> Blocks:
-    """A block, with those after it that are there and can share its transaction."""
+    """Collect `first` and the queued blocks that can share its transaction."""
     batch, volume = [first], len(first[1])
     while len(batch) < BATCH_BLOCKS_MAX and volume < BATCH_BYTES_MIN and not queue.empty():
         batch.append(queue.get_nowait())

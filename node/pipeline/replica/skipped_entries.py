@@ -13,7 +13,7 @@ from node.core.store.archived_days import BLOCKS, ArchivedDayReader
 from node.core.store.store import fetch_all, read_setting, save_setting
 
 _UNREAD = "passed over"  # a setting
-_UPGRADING_DAYS = 31  # that a network takes until all its nodes have the same release
+_UPGRADING_DAYS = 31  # time allowed for all nodes to reach the same release
 _DAY = 24 * 3_600 * 1_000_000
 _HOLDING = (
     "SELECT first, block, time, sequence FROM archive WHERE fault IS NULL AND first <= ?"
@@ -45,7 +45,7 @@ def iter_sealed_entries(
             block = parse_archived_block(raw or days.content(BLOCKS, sequence))
             for position, one in enumerate(block.entries, first):
                 if since <= position < before:
-                    with suppress(EntryInvalidError):  # passed over by all
+                    with suppress(EntryInvalidError):  # every node skips it
                         entry = decode_entry(one)
                         if isinstance(entry, SealedEntry):
                             yield ArchivedSealedEntry(block.sp, position, first, time, entry)
@@ -113,7 +113,7 @@ def iter_rescan_blocks(
     kinds = (kind for kind in EntryKind if kind >= EntryKind.WORD or kind is EntryKind.DOCUMENT)
     begins = [bytes([0x85, kind, SUITE, 0x58, 0x20]) for kind in kinds]
     has_one = " OR ".join("instr(block, ?)" for _ in begins)
-    query = f"SELECT block, first, time FROM archive WHERE sequence > ? AND sequence <= ? AND ({has_one})"  # noqa: S608 - places alone
+    query = f"SELECT block, first, time FROM archive WHERE sequence > ? AND sequence <= ? AND ({has_one})"  # noqa: S608 - only ? marks
     rows = fetch_all(connection, f"{query} AND fault IS NULL ORDER BY sequence", after, upto, *begins)
     for raw, first, time in rows:
         yield parse_archived_block(raw), first, time

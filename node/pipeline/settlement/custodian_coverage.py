@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
 
-FUNDS_MAX = 10  # that a sentence names
+FUNDS_MAX = 10  # funds listed in one message
 
 
 def find_coverage_errors(clients: Iterable[ClientSettings], network: Network) -> Iterator[str]:

@@ -70,7 +70,7 @@ def queue_custodian_response(
 
 
 def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -> SettledPart:
-    """Add what remains where the custodian says what had settled before: that tells equal parts apart."""
+    """Derive the remaining quantity from the previously settled one, to tell equal parts apart."""
     if part.remains is not None or before is None:
         return part
     remains = total((instructed, -before, -part.quantity))
@@ -126,7 +126,7 @@ class CustodianResponseHandler:
                 )
 
     def _take_earlier(self, connection: sqlite3.Connection, lei: str, note: HandoverInstruction) -> None:
-        """Take over what another SP has seen."""
+        """Import an instruction and its custodian responses handed over by another SP."""
         is_new = store_instruction(connection, lei, note)
         for one in note.answers:
             if is_new:
@@ -152,10 +152,10 @@ class CustodianResponseHandler:
 
 
 def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse) -> bool:
-    """Keep an answer; whether it was not known.
+    """Store a custodian's response; return whether it was new.
 
-    Some custodians give all that they say of an instruction one reference. Only the same words repeat it: the
-    last ones, or any of what has settled, which must not count twice. What was taken back can settle again.
+    Some custodians reuse one reference, so a duplicate needs identical content: that of the last response, or
+    of any settlement, which must not count twice. A reversed settlement can settle again.
     """
     answer, text = one.answer, canonical_bytes(one.answer).decode()
     said = [known for (known,) in fetch_all(connection, _SAID_AS, lei, answer.about, answer.reference)]
@@ -168,7 +168,7 @@ def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse
 
 
 def _since_the_opposite(said: list[str], answer: CustodianAnswer) -> Iterator[str]:
-    """What was said since something was last taken back; of what takes back, since something last settled."""
+    """Yield the responses since the last reversal or, for a reversal, since the last settlement."""
     for text in said:
         known = _ANSWER.validate_json(text)
         if known.settled is not None and known.takes_back is not answer.takes_back:

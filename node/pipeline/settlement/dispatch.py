@@ -26,7 +26,7 @@ from node.pipeline.settlement.holds import (
 from node.pipeline.settlement.records import InstructionRecord
 
 FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
-"""Finds what a trade's messages tell one institution of the kind of security."""
+"""Finds the evidence for the kind of security in a trade's messages, for one institution."""
 
 _PLACE: Final = "JJSDJPJT"
 _WRITABLE: Final = {
@@ -115,7 +115,7 @@ class InstructionDispatcher:
         return None
 
     def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
-        """Find the details that keep a message from being written: it can be with all others as they are."""
+        """Find which settlement details make a message unwritable, by trying each alone."""
         custodians = self._deliveries.find_recipients(connection, message)
         message = replace(message, quantity_type=message.quantity_type or QuantityType.UNITS)
         if not _can_write(custodians, _with_only(message, "")):
@@ -153,7 +153,7 @@ def _details(message: SettlementInstruction) -> Iterator[str]:
 
 
 def _with_only(message: SettlementInstruction, kept: str) -> SettlementInstruction:
-    """Replace all settlement details of a message but one by values that can be written."""
+    """Replace all settlement details except `kept` with values that every format can write."""
     for name in _details(message):
         role, _, detail = name.partition("_")
         if name == kept:

@@ -123,7 +123,7 @@ def _is_live(record: InstructionRecord) -> bool:
 
 
 def _reasons(record: InstructionRecord) -> Iterator[tuple[str, str]]:
-    """Yield what the custodian has said that still counts, in English and Japanese."""
+    """Yield the custodian's current reasons and discrepancies, in English and Japanese."""
     progress = record.progress
     if progress.status is not None:
         yield from (in_words(one.code, one.text) for one in progress.status.reasons)

@@ -36,7 +36,7 @@ class HoldReason(Term):
     NO_CUSTODIAN = "no_custodian"  # no client's file here names the fund
     KIND_IN_DOUBT = "kind_in_doubt"
     UNWRITABLE = "unwritable"  # writing it, or reading it back, has failed
-    DISMISSED = "dismissed"  # the operator has given it up: people instruct by hand
+    DISMISSED = "dismissed"  # dismissed by the operator: it is instructed manually
 
 
 class InstructionHold(NamedTuple):

@@ -58,7 +58,7 @@ from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
 
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
-"""While one side only asks for a change, what was agreed stands."""
+"""Statuses that leave the agreed trade in force."""
 
 
 class SettlementInstructor:
@@ -69,7 +69,7 @@ class SettlementInstructor:
         self._deliveries = deliveries
         self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence)
         self._said = set[str]()
-        self._looked_among: ServedClients | None = None  # for whoever takes what has waited
+        self._looked_among: ServedClients | None = None  # last searched for held messages
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
 
     def announce_start(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
@@ -116,10 +116,10 @@ class SettlementInstructor:
         if not before and not _was_agreed_within(connection, trade, span):
             return
         if told.position < instruction_table.latest_position(connection, lei, trade):
-            return  # it is read late, and custodians have heard of what came after it
+            return  # read late: custodians already have later instructions
         said = _submissions(connection, told) if _is_agreed(told) else ()
         if said is None:
-            return  # it rests on a destroyed day: what custodians know of it stands
+            return  # depends on a destroyed day: the sent instructions stay in force
         due = dict(self._due(lei, told, said, self._said_before(connection, told))) if said else {}
         for key in sorted(due.keys() | before.keys()):
             instruct = partial(
@@ -135,7 +135,7 @@ class SettlementInstructor:
         due: SettlementInstruction | None,
         records: Sequence[InstructionRecord],
     ) -> None:
-        """Write down and send the next messages for one fund. records: its instructions so far."""
+        """Record and send the next messages for one fund. records: its instructions so far."""
         known = [one.instructed for one in records]
         for earlier in records[:-1]:
             if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
@@ -169,7 +169,7 @@ class SettlementInstructor:
         message: SettlementInstruction,
         before: InstructionRecord | None,
     ) -> None:
-        """Write a message down, and send it if that is this SP's part. before: what it cancels or follows."""
+        """Record a message, and send it if this SP is the sender. before: what it cancels or follows."""
         _write_down(connection, told, key, message)
         if message.function is Function.CANCEL and before is not None and before.hold is not None:
             self._dispatcher.withdraw(connection, before)
@@ -195,7 +195,7 @@ class SettlementInstructor:
             clear_hold(connection, reference)
 
     def _said_before(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
-        """What earlier results of the trade and its halves rested on, in order, as far as still there."""
+        """Return the still available submissions behind the trade's earlier results, in order."""
         raws = self._sources_before(connection, result)
         return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]
 
@@ -211,7 +211,7 @@ class SettlementInstructor:
     def _due(
         self, lei: str, agreed: Result, said: Sequence[Submission], before: Sequence[Submission]
     ) -> Iterator[tuple[str, SettlementInstruction]]:
-        """What is agreed, as the instruction of one side."""
+        """Yield one side's instruction for each agreed fund, with its account key."""
         role = Role.BROKER if lei == agreed.broker else Role.INVESTOR
         parties = {one: self._party(one) for one in (agreed.broker, agreed.investor)}
         other = agreed.investor if role is Role.BROKER else agreed.broker
@@ -247,7 +247,6 @@ class SettlementInstructor:
         return Party(lei=lei, bic=self._register.now.by_lei[lei].bic)
 
     def _find_evidence(self, connection: sqlite3.Connection, told: Result, lei: str) -> KindEvidence:
-        """Find what a trade's messages tell one side of the kind of security."""
         if self._evidence[0] != told.id:
             resting = (*told.block.sources, *(one for fund in told.funds for one in fund.sources))
             sources = self._sources_before(connection, told) | dict.fromkeys(one.raw for one in resting)
@@ -266,7 +265,7 @@ class SettlementInstructor:
     def _release(self, connection: sqlite3.Connection, reference: str) -> None:
         """Send a held message, unless it is not wanted any more."""
         if not awaits_release(connection, reference):
-            return  # with another one of its trade
+            return  # already released with another message of its trade
         record = find_instruction(connection, reference)
         if record is None:
             clear_hold(connection, reference)
@@ -279,7 +278,7 @@ class SettlementInstructor:
 def _write_down(
     connection: sqlite3.Connection, told: Result, account: str, instruction: SettlementInstruction
 ) -> None:
-    """Keep what a custodian is told. account: as account_key has it."""
+    """Record an instruction or its cancellation. account: an `account_key`."""
     if instruction.function is Function.CANCEL:
         instruction_table.mark_cancelling(connection, instruction.cancels, told.position)
         return
@@ -307,13 +306,13 @@ def store_instruction(connection: sqlite3.Connection, lei: str, told: HandoverIn
 
 
 def _is_held(told: Result, instruction: SettlementInstruction) -> bool:
-    """Whether details are missing that the network's messages can state: without them it is not sent."""
+    """Return whether a new instruction lacks required details that the matching version can carry."""
     is_new = instruction.function is Function.NEW
     return is_new and is_known_to_all(told.contract) and bool(lacking(instruction))
 
 
 def _has_settled_otherwise(due: SettlementInstruction | None, last: Instructed) -> bool:
-    """Whether a fund has settled by an instruction that no longer fits."""
+    """Return whether a fund has settled under an instruction that no longer matches the trade."""
     as_live = replace(last, standing=Standing.INSTRUCTED)
     return last.standing is Standing.SETTLED and next_instruction(due, [as_live]) is not None
 
@@ -323,7 +322,7 @@ def _movement(role: Role, side: Side) -> Movement:
 
 
 def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
-    """The last result of a trade that says how it stands; None while another one is not final."""
+    """Return the last result that gives a trade's state; None while a later one is not final."""
     for outcome, finality in outcome_table.results_with_finality(connection, trade):
         if finality != "final":
             return None
@@ -335,7 +334,7 @@ def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
 
 
 def _was_agreed_within(connection: sqlite3.Connection, trade: str, span: InstructingRange) -> bool:
-    """Whether the sides first agreed on a trade while an institution instructed."""
+    """Return whether a trade was first agreed within an institution's instructing range."""
     if span.until is not None and not _was_agreed_before(connection, trade, span.until):
         return False
     return not _was_agreed_before(connection, trade, span.since)
@@ -352,7 +351,7 @@ def _is_agreed(result: Result) -> bool:
 
 
 def _submissions(connection: sqlite3.Connection, result: Result) -> tuple[Submission, ...] | None:
-    """What a result rests on; None where this node does not have all of it."""
+    """Return the submissions behind a result; None if this node lacks any of them."""
     found = list[Submission]()
     for raw in dict.fromkeys(source.raw for fund in result.funds for source in fund.sources):
         submissions = list(decrypted_table.submissions_of(connection, raw, distinct=True))

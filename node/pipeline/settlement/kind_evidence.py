@@ -27,7 +27,7 @@ from node.pipeline.clients.staff import build_staff_client, staff_name
 from node.pipeline.history.message_state import find_senders
 
 _FACE = (KindStatement.FACE_AMOUNT, KindStatement.PERCENT_OF_FACE)
-_FILES_KEPT = 4  # decoded: the trades of one file are mostly agreed one after the other
+_FILES_KEPT = 4  # cached decoded files: a file's trades are mostly agreed in a row
 
 
 def collect_evidence(

@@ -23,7 +23,7 @@ from node.core.base.identity import is_same_person
 from node.core.ledger.entry import DocumentEntry
 from node.core.store.store import fetch_all
 
-DETAILS_MAX = 250  # of one change: a document has room for them
+DETAILS_MAX = 250  # SSIs per change, so that they fit in one document
 
 log = structlog.get_logger(__name__)
 
@@ -107,8 +107,8 @@ def list_ssi_changes(connection: sqlite3.Connection, institution: str) -> tuple[
     found = dict[str, SsiChange]()
     for _, _, answer in answers:
         proposed = said.get(answer.about)
-        # Names are compared exactly here: every release must read one book from the ledger. The node that
-        # takes an answer refuses the proposer under any spelling (SsiChange.is_by).
+        # Names are compared exactly here: every release must derive the same SSIs from the ledger. The node
+        # that takes a response rejects the proposer under any spelling (SsiChange.is_by).
         if (
             isinstance(proposed, SsiProposal)
             and answer.about not in found

@@ -48,8 +48,8 @@ def enrich_instruction(
         due,
         place=due.place or place or claim.place,
         own=_with_accounts(due.own, own) if due.own else own,
-        # The book's place is in the owner's message by now, if that had none. Without a place in the book,
-        # each side instructs its own, and the trade's result tells both of the difference.
+        # The SSI's place is already in the owner's message, if that had none. If the SSI has no place, each
+        # side instructs its own, and the trade's result reports the difference to both.
         claim=claim if place else replace(claim, place=None),
     )
     return found if find_disputes(found) else replace(found, claim=None)
@@ -73,14 +73,14 @@ def _find_entry(
     book = find_ssis(connection, due.owner.lei or "", due.account.code)
     isin, settles = due.terms.instrument.isin, due.terms.settlement_date
     places = [due.place] if due.place else [claimed_place, None]
-    if claimed_place and not due.place:  # the depositories of the security's country, as the book has them
+    if claimed_place and not due.place:  # the SSIs' depositories in the security's country
         home = {one.place for one in book if one.place and one.place[4:6] == (isin or "")[:2]}
         places += sorted(home)
     entries = (chosen(book, Traded(due.account.code, due.net.currency, isin, one, settles)) for one in places)
     try:
         return next((one for one in entries if one is not None), None)
     except TwoFitError:
-        return None  # nobody can tell which is meant: it stays as the messages have it
+        return None  # ambiguous: keep what the messages state
 
 
 def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
@@ -105,7 +105,7 @@ def list_disputes(connection: sqlite3.Connection, reference: str) -> tuple[Dispu
 
 
 def _is_unchanged(due: SettlementInstruction, last: Instructed) -> bool:
-    """Whether the trade is still as it was when its last instruction was written down."""
+    """Return whether the trade is unchanged since its last instruction was recorded."""
     return next_instruction(due, [replace(last, standing=Standing.INSTRUCTED)]) is None
 
 

@@ -21,7 +21,7 @@ SIDE: Final = {
 """What is typed of one's own side, by the names that canonical/trade.py has for it."""
 FIELDS: Final = (*KEYS, "since", "place", *SIDE)
 _AS_TYPED = frozenset({"account", "participant", "safekeeping", "account_name", "cash_account"})
-"""All others are in capitals."""
+"""The fields that keep their letter case; all others are upper-cased."""
 
 
 class SsiFieldsError(ValueError):
@@ -55,7 +55,7 @@ def parse_ssi_rows(rows: Iterable[ListRow]) -> tuple[StandingDetail, ...]:
 
 
 def _day(text: str) -> str:
-    """A date as a spreadsheet shows it, as the book has it; another text as it is."""
+    """Convert a spreadsheet date to ISO format; return any other text unchanged."""
     try:
         return parse_typed_date(text).isoformat()
     except ValueError:
@@ -63,5 +63,5 @@ def _day(text: str) -> str:
 
 
 def _field(place: tuple[int | str, ...]) -> str:
-    """The field of a canonical place."""
+    """Return the input field for a canonical path."""
     return "safekeeping" if place == ("own", "account") else str(place[-1])

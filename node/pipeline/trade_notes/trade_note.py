@@ -40,9 +40,9 @@ class Saying(Term):
     """Kind of trade note: comment, assignment, release of an assignment, or reminder."""
 
     NOTE = "note"
-    TAKEN = "taken"  # somebody has the trade in hand from here on
+    TAKEN = "taken"  # the trade is now assigned to someone
     HANDED_BACK = "handed_back"
-    REMINDER = "reminder"  # to the other side
+    REMINDER = "reminder"  # to the counterparty
 
 
 class TradeNoteRecord(Canonical):

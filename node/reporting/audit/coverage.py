@@ -141,7 +141,7 @@ class ReplayCoverage:
         return ReplayLimit(limit or _NOTHING, f"these keys open its secrets up to that {upto}")
 
     def _first_key(self, day: datetime.date) -> int | None:
-        """The position of the first secret of a day or a later one, whoever's; None where there is none."""
+        """Return the position of the first day secret of any party from `day` on, or None."""
         query = "SELECT MIN(position) FROM temp.key_entry WHERE day >= ?"
         (found,) = self._own.execute(query, (day.isoformat(),)).fetchone()
         return int(found) if found is not None else None
@@ -170,7 +170,7 @@ class ReplayCoverage:
         return None
 
     def _of_record(self, row: dict[str, Any]) -> PartyPair | None:
-        """The relationship of a record: in its key, in its half, or in what it names."""
+        """Return the broker and investor that a state record belongs to, or None."""
         kind, _, rest = row["key"].partition("/")
         if kind == "half":
             for connection in (self._own, self._stored):
@@ -179,7 +179,7 @@ class ReplayCoverage:
                     if found := _parties(value):
                         return found
             return None
-        if kind == "open":  # by trade date first
+        if kind == "open":  # the key begins with the trade date
             rest = rest.partition("/")[2]
         broker, slash, others = rest.partition("/")
         return (broker, others.partition("/")[0]) if slash else None

@@ -130,7 +130,7 @@ async def scrub_in_background(path: Path, reader: Reader) -> ScrubReport:
     except asyncio.CancelledError:
         ended.set()
         for connection in tuple(reading):
-            with suppress(sqlite3.ProgrammingError):  # it is closed
+            with suppress(sqlite3.ProgrammingError):  # already closed
                 connection.interrupt()
         await asyncio.wait([working])
         working.exception()  # retrieve the expected exception, so that asyncio does not log it

@@ -31,7 +31,7 @@ KEY_TABLE = "CREATE TEMP TABLE key_entry (position INTEGER PRIMARY KEY, key_id B
 
 _NEVER = 2**63 - 1
 _COMPARED = ("digest", "sp", "seq", "first", "entries", "fault", "state", "time")
-_APPLIED = f"SELECT sequence, {', '.join(_COMPARED)} FROM archive WHERE sequence > ?"  # noqa: S608 - our own words
+_APPLIED = f"SELECT sequence, {', '.join(_COMPARED)} FROM archive WHERE sequence > ?"  # noqa: S608 - constants
 _DIGEST, _SP, _, _FIRST, _ENTRIES, _FAULT, _, _ = range(len(_COMPARED))
 _ALTERED = "its bytes have changed since it was archived: their digest differs"
 _IN_WORDS = {
@@ -102,7 +102,7 @@ class ArchiveReplay:
         return self._reached().size if self._have_parted or self._is_broken else None
 
     def next_block(self, after: int) -> StoredBlock | None:
-        """The block after a sequence; None where the archive ends, or can be followed no further."""
+        """Return the block after a sequence; None if the archive ends or cannot be replayed further."""
         if not self._waiting:
             self._waiting.extend(self._source.blocks(after))
         if not self._waiting and not self._source.is_frozen:
@@ -209,7 +209,7 @@ class ArchiveReplay:
             for row in rows:
                 rest += 1
                 is_altered = block_digest(row.block) != row.digest
-                if is_altered and row.sequence != self._moved:  # that one is a finding already
+                if is_altered and row.sequence != self._moved:  # already reported
                     self._notes.find("block", _ALTERED, sequence=row.sequence)
             after = rows[-1].sequence
         self._notes.not_checked.append(
@@ -239,12 +239,10 @@ class _Archive:
     def __init__(self, replay: ArchiveReplay) -> None:
         self._replay = replay
 
-    async def append(self, block: bytes, message_id: str, read: int | None = None) -> int:  # noqa: ARG002 - as a Ledger has them
-        """See Ledger."""
+    async def append(self, block: bytes, message_id: str, read: int | None = None) -> int:  # noqa: ARG002 - Ledger's signature
         raise LedgerUnavailableError("an archive takes no blocks")
 
     async def read(self, after: int) -> AsyncGenerator[tuple[int, bytes], None]:
-        """See Ledger."""
         while (row := self._replay.next_block(after)) is not None:
             after = row.sequence
             yield after, row.block
@@ -254,16 +252,13 @@ class _Archive:
         """Return an unreachable head, so that the replica never signs or attests."""
         return _NEVER
 
-    async def ask(self, sp: str, question: bytes) -> bytes:  # noqa: ARG002 - as a Ledger has them
-        """See Ledger."""
+    async def ask(self, sp: str, question: bytes) -> bytes:  # noqa: ARG002 - Ledger's signature
         raise LedgerUnavailableError("an archive has no members")
 
-    async def answer(self, sp: str, answerer: PeerHandler) -> None:  # noqa: ARG002 - as a Ledger has them
-        """See Ledger."""
+    async def answer(self, sp: str, answerer: PeerHandler) -> None:  # noqa: ARG002 - Ledger's signature
         await asyncio.Event().wait()
 
     async def check(self) -> tuple[LedgerFinding, ...]:
-        """See Ledger; there is nothing to set."""
         return ()
 
 
@@ -271,7 +266,7 @@ _NAMES = {kind.value: kind.name.lower().replace("_", " ") for kind in EntryKind}
 
 
 def _is_signed_with(raw: bytes | None, sp: str, keys: Iterable[Ed25519PublicKey]) -> bool:
-    """Whether an entry is a checkpoint that an SP has signed with one of these keys."""
+    """Check whether an entry is a checkpoint that the SP signed with one of these keys."""
     try:
         entry = decode_entry(raw or b"")
         if not isinstance(entry, CheckpointEntry):
@@ -286,7 +281,7 @@ def _is_signed_with(raw: bytes | None, sp: str, keys: Iterable[Ed25519PublicKey]
 
 
 def _kind(raw: bytes) -> int:
-    """The kind of an entry by its first bytes: the head of a short array, and a small number."""
+    """Read an entry's kind from its first two CBOR bytes; 0 if they do not hold it."""
     is_array = len(raw) > 1 and 0x81 <= raw[0] <= 0x97  # noqa: PLR2004 - RFC 8949: arrays of 1 to 23
     return raw[1] if is_array and raw[1] < 24 else 0  # noqa: PLR2004 - RFC 8949: larger ones need more bytes
 

@@ -70,7 +70,7 @@ class AuditNotes:
 
     @property
     def found(self) -> int:
-        """How many findings there are, with those beyond the limit."""
+        """The number of findings, including those beyond the limit."""
         return self._found.total()
 
     def find(

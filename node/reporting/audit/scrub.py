@@ -21,7 +21,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 
 FINDINGS_MAX = 1_000
-_CHUNK_BLOCKS = 32  # of at most 900 KiB
+_CHUNK_BLOCKS = 32  # each at most 900 KiB
 _EVERYTHING = 2**63
 _COLUMNS = "sequence, block, digest, sp, seq, first, entries, fault"
 
@@ -61,7 +61,7 @@ class ScrubReport(OutputModel):
     found: int
 
 
-def follow_nothing(sequence: int, first: int, block: Block) -> Iterable[str]:  # noqa: ARG001 - as a Follow has them
+def follow_nothing(sequence: int, first: int, block: Block) -> Iterable[str]:  # noqa: ARG001 - callback signature
     """Accept every block; the default for a scrub's extra block check."""
     return ()
 
@@ -112,25 +112,25 @@ class _Scrub:
     read: float = field(default_factory=time.monotonic)
 
     def find(self, sequence: int | None, text: str, old_day: str | None = None) -> None:
-        """Note a finding."""
+        """Record a finding."""
         self.found += 1
         if len(self.findings) < FINDINGS_MAX:
             self.findings.append(ScrubFinding(sequence=sequence, text=text, old_day=old_day))
 
     def pause(self) -> None:
-        """Let others have the processor and the disk."""
+        """Yield the CPU and the disk to other work."""
         self.rest(time.monotonic() - self.read)
         self.read = time.monotonic()
 
     def sealed_days(self) -> bool:
-        """Read the files of old days. Without one of them the archive cannot be followed."""
+        """Check the archived days' files and return whether all are intact, as the block scan needs."""
         with closing(ArchivedDayReader(self.connection)) as days:
             for day, text in days.faults(self.pause):
                 self.find(None, text, day)
         return not self.found
 
     def blocks_of_archive(self, progress: Callable[[int, int], None]) -> None:
-        """Read every block, in order."""
+        """Check every block, in order."""
         try:
             at, last = _ends(self.connection)
         except (sqlite3.DatabaseError, ValueError) as error:
@@ -150,12 +150,12 @@ class _Scrub:
             self.find(None, f"{told}, and the archive has {last} with {self.size}")
 
     def blocks_in_store(self) -> None:
-        """Check the blocks that are there against their digests alone."""
+        """Check the blocks still in the store, against their digests only."""
         for text in find_digest_mismatches(self.connection, BLOCKS, _EVERYTHING, self.pause):
             self.find(None, text)
 
     def chunk(self, after: int, last: int) -> Iterator[Any]:
-        """The next blocks; where they cannot be read together, each that can be read by itself."""
+        """Yield the next blocks, reading them one by one if the batch read fails."""
         query = f"SELECT {_COLUMNS} FROM archive WHERE sequence"  # noqa: S608 - a constant
         end = min(after + _CHUNK_BLOCKS, last)
         try:
@@ -168,7 +168,7 @@ class _Scrub:
                     self.find(sequence, f"it cannot be read: {error}")
 
     def block(self, sequence: int, row: Any) -> None:
-        """Check one block, and what was noted of it."""
+        """Check one block and its recorded metadata."""
         if row is None:
             self.find(sequence, "it is missing from the archive")
             return
@@ -226,7 +226,7 @@ class _Scrub:
 
 
 def _ends(connection: sqlite3.Connection) -> tuple[LedgerHead, int]:
-    """The node's head and the last block that is archived, of one moment."""
+    """Read the ledger head and the last archived sequence from one snapshot."""
     connection.execute("BEGIN")
     try:
         return read_ledger_head(connection), archive_table.last_sequence(connection)

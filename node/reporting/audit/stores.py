@@ -20,7 +20,7 @@ from node.core.store.connections import connect
 from node.core.store.file import CACHE_KIB, SCHEMA, as_store_error
 from node.core.store.store import STORE_FILE, Job, Result, Store, fetch_all, read_setting, read_store
 
-CHUNK_BLOCKS = 32  # of at most 900 KiB
+CHUNK_BLOCKS = 32  # each at most 900 KiB
 
 _BLOCKS = (  # the casts fix the types even in a damaged file
     "SELECT sequence, CAST(block AS BLOB), digest, sp, seq, CAST(first AS INTEGER), CAST(entries AS INTEGER),"
@@ -75,7 +75,7 @@ class AuditedStore:
             after = rows[-1].sequence
 
     def entry_at(self, position: int) -> bytes | None:
-        """The entry at a position, as the archive has it."""
+        """Return the archived entry at a ledger position, or None."""
         for first, block in archive_table.block_holding(self.connection, position):
             return next(iter(cbor.decode_byte_strings(block)[1 + position - first :]), None)
         return None
@@ -84,7 +84,7 @@ class AuditedStore:
         """Begin a read transaction, so that all further reads see one snapshot."""
         if not self._is_frozen:
             self.connection.execute("BEGIN")
-            # a transaction begins where it first reads
+            # the first read fixes the snapshot
             fetch_all(self.connection, "SELECT COUNT(*) FROM chain")
             self._is_frozen = True
 
@@ -101,7 +101,7 @@ def open_audited_store(path: Path, network: Network) -> Iterator[AuditedStore]:
         raise SettingsError(f"{path} is no file: give the path of a node's yakujo.db, or of a copy")
     with closing(read_store(path)) as connection:
         connection.row_factory = None
-        # Altered text may not be UTF-8 any more, and is to be compared all the same.
+        # Altered text may be invalid UTF-8, but must still be compared.
         connection.text_factory = lambda raw: raw.decode("utf-8", "surrogateescape")
         try:
             known = read_setting(connection, "network")

@@ -1,6 +1,6 @@
-"""Two stores' tables, compared row by row: the one that is audited, and the one that its archive gives.
+"""Row-by-row comparison of the audited store with the store replayed from its archive.
 
-Both are read in the order of their keys, so that neither has to fit into memory.
+Tables are read in key order, so that neither has to fit into memory.
 """
 
 import sqlite3
@@ -54,7 +54,7 @@ class RowPair(NamedTuple):
 
 
 _BELOW = "position < :size"
-_FAULT = {"fault": "fault IS NOT NULL"}  # releases may word it otherwise
+_FAULT = {"fault": "fault IS NOT NULL"}  # the wording may differ between releases
 _FINALITY = {"finality": "CASE finality WHEN 'provisional' THEN 'open' ELSE finality END"}
 
 # Tables that can be computed without keys.
@@ -134,7 +134,7 @@ def diff_table(
     names, keys = _columns(own, table, has_limit=size is not None)
     shown = ", ".join(f"{table.instead.get(name, name)} AS {name}" for name in names)
     where = table.where if size is None else f"({table.where}) AND {table.within}"
-    query = f"SELECT {shown} FROM {table.name} WHERE {where} ORDER BY {', '.join(keys)}"  # noqa: S608 - our own words
+    query = f"SELECT {shown} FROM {table.name} WHERE {where} ORDER BY {', '.join(keys)}"  # noqa: S608 - constants
     places = [names.index(key) for key in keys]
     values = {} if size is None else {"size": size}
     with closing(stored.execute(query, values)) as left, closing(own.execute(query, values)) as right:
@@ -166,7 +166,7 @@ def _merged(
 def _columns(
     connection: sqlite3.Connection, table: TableComparison, *, has_limit: bool
 ) -> tuple[list[str], list[str]]:
-    """The columns that are compared, and those of the key in its order."""
+    """Return the columns to compare, and the primary key's columns in order."""
     left_out = table.leave_out | table.later if has_limit else table.leave_out
     rows = connection.execute(f"PRAGMA table_info({table.name})").fetchall()
     keys = [name for place, name in sorted((row[5], row[1]) for row in rows) if place]
@@ -174,7 +174,7 @@ def _columns(
 
 
 def _bytes(key: tuple[Any, ...]) -> tuple[Any, ...]:
-    """A key as SQLite orders it: text by its bytes."""
+    """Encode a key's text parts, so that it sorts as in SQLite."""
     return tuple(part.encode("utf-8", "surrogateescape") if isinstance(part, str) else part for part in key)
 
 

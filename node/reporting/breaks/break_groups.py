@@ -160,7 +160,7 @@ def build_group(found: Sequence[TradeWithReason], reader: BreakViewer) -> BreakG
     """Build the group of classified trades that share a break, with its mismatches and totals."""
     trades = tuple(trade for trade, _ in found)
     parted = tuple((trade, each) for trade, reason in found for each in reason.parted)
-    if found[0][1].kind is ReasonKind.NEARLY:  # each difference stands at both sides' trades
+    if found[0][1].kind is ReasonKind.NEARLY:  # both sides' trades list each difference
         parted = tuple(place for place in parted if reader.role in place[0].spoke) or parted
     nets = [one for trade in trades for one in _nets(trade)] if parted else []
     return BreakGroup(
@@ -182,7 +182,7 @@ def _apart(parted: Sequence[FieldMismatch]) -> list[Decimal]:
 
 
 def _nets(trade: OpenTrade) -> Iterator[Decimal]:
-    """By how much the net amounts of a trade's funds differ; where none do, its gross amount."""
+    """Yield the differences in the funds' net amounts, or else in the block's gross amount."""
     told = [each for fund in trade.funds for each in parting(fund.differences)]
     nets = [each for each in told if each.field == "net"]
     for each in nets or [each for each in parting(trade.block) if each.field == "gross"]:
@@ -191,7 +191,7 @@ def _nets(trade: OpenTrade) -> Iterator[Decimal]:
 
 
 def _between(broker: str, investor: str) -> Decimal | None:
-    """How far two figures are apart; None where one is in another currency."""
+    """Return the absolute difference of two figures; None if one is in another currency."""
     if " " in broker or " " in investor:
         return None
     return abs(difference(Decimal(broker or 0), Decimal(investor or 0)))
@@ -240,7 +240,7 @@ def suggest_correction(group: BreakGroup) -> SuggestedCorrection | None:
 
 
 def _corrected(trade: OpenTrade, fund: FundState | None, reader: Role) -> str | None:
-    """The reader's message that states a fund, or the block."""
+    """Return the reference of the viewer's message about a fund or the block, if there is just one."""
     if fund is not None:
         own = [each for each in fund.sources if each.author is reader]
         stated = [each.reference for each in own if each.kind in _FIGURES] or [each.reference for each in own]

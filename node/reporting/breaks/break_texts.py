@@ -42,7 +42,7 @@ _VERB = re.compile(
     r"uses|adds|includes|computes|spreads|keeps|settles)\b"
 )
 _HOUR = 60
-_SOON = 2 * _HOUR  # minutes, which are counted one by one
+_SOON = 2 * _HOUR  # a shorter time is shown in minutes
 
 
 def format_headline(

@@ -190,7 +190,7 @@ def list_differing_figures(trade: OpenTrade, reader: Role) -> Iterator[FigurePai
 
 
 def _fees_of(account: str | None, fees: Difference, reader: Role) -> Iterator[FigurePair]:
-    """The fees that differ, kind by kind."""
+    """Yield both sides' amounts for each kind of fee that differs."""
     for kind in FeeKind:
         both = extract_fee(fees.broker, kind.value), extract_fee(fees.investor, kind.value)
         if both[0] != both[1]:

@@ -24,7 +24,7 @@ _AMOUNTS = ("gross", "commission", "consumption_tax", "accrued", "net")
 
 
 class _Original(NamedTuple):
-    """The message that is to be replaced, as its client sent it. fund: the number of the one that differs."""
+    """The message to replace, as its client sent it. fund: the index of the mismatched fund."""
 
     client: Client
     mapping: MappingFile
@@ -53,7 +53,7 @@ def build_correction_rows(
 
 
 def _came(view: StoreReader, institution: str, correction: SuggestedCorrection) -> Iterator[_Original]:
-    """The reader's message, where it came as rows below a header."""
+    """Yield the viewer's original message, if it arrived as rows below a header."""
     clients = (one for one in view.settings.clients if one.institution == institution)
     own = {one.name: one for one in clients if not one.format.unmapped}
     arrivals = decrypted_table.arrivals_with(view.connection, correction.reference, institution)
@@ -80,7 +80,7 @@ def _came(view: StoreReader, institution: str, correction: SuggestedCorrection) 
 def _changed(
     view: StoreReader, institution: str, came: _Original, correction: SuggestedCorrection
 ) -> NativeMessage | None:
-    """The message with other figures, to replace itself; None where the mapping has no place for one."""
+    """Build the replacement message with corrected figures; None if the mapping lacks a field."""
     group = next((one for one in came.mapping.group if one.to == FUNDS), None)
     replaces, reference = (_rule(came.mapping, name) for name in ("replaces", "reference"))
     rows = came.native.fields.get(group.at) if group is not None else None
@@ -104,7 +104,7 @@ def _rule(level: RuleLevel, to: str) -> FieldRule | None:
 
 
 def _place_of(group: RuleLevel, figure: CorrectedFigure) -> str | None:
-    """The column of a figure."""
+    """Return the column that holds a figure, or None."""
     if figure.fee is None:
         rule = _rule(group, figure.field)
     else:
@@ -114,7 +114,7 @@ def _place_of(group: RuleLevel, figure: CorrectedFigure) -> str | None:
 
 
 def _written_like(before: str, value: str) -> str:
-    """A figure with its thousands set apart, if the one in its place was; none where a fee goes."""
+    """Format a figure with thousands separators if `before` had them; zero becomes empty."""
     plain = value.replace(",", "")
     return "" if plain == "0" else grouped(plain) if "," in before else plain
 
@@ -162,7 +162,7 @@ def _told(came: _Original, native: Sequence[NativeMessage]) -> list[dict[str, An
 
 
 def _figures(fund: dict[str, Any]) -> dict[str, str]:
-    """All that is stated of a fund and not nought, by name; fees by their kinds."""
+    """Return a fund's non-zero values by field name, and its fees by kind."""
     told = {name: value for name, value in fund.items() if name not in ("fees", *_AMOUNTS)}
     told |= {name: fund[name]["amount"] for name in _AMOUNTS if fund.get(name)}
     told |= {fee["kind"]: fee["charge"]["amount"] for fee in fund["fees"]}

@@ -9,7 +9,7 @@ from canonical.message import Kind
 from node.pipeline.clients.client import mappings_folder
 from node.reporting.inspection.store_reader import StoreReader
 
-MAPPINGS_MAX = 100  # that are remembered
+MAPPINGS_MAX = 100  # cached
 _FIGURES = {Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION}
 
 
@@ -28,12 +28,12 @@ def _words(view: StoreReader, institution: str) -> Iterator[str]:
 
 
 @lru_cache(MAPPINGS_MAX)
-def _word_in(path: Path, changed: int) -> tuple[str, ...]:  # noqa: ARG001 - a changed file is read again
-    """What a mapping reads as the replacement of a message with figures."""
+def _word_in(path: Path, changed: int) -> tuple[str, ...]:  # noqa: ARG001 - part of the cache key
+    """Return the term by which a mapping marks a replacement of figures, if it has one."""
     try:
         mapping = load_mapping(path)
     except MappingError:
-        return ()  # `yakujo status` tells of it: the client is not served
+        return ()  # `yakujo status` reports it: the client is not served
     if _FIGURES.isdisjoint(says.kind for says in mapping.says):
         return ()
     rule = next((one for one in mapping.field if one.to[0] == "replaces" and one.when), None)

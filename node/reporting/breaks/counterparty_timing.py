@@ -53,14 +53,14 @@ class TimingTracker:
 
 
 class _Word(NamedTuple):
-    """When something was sent, by the clock of the market that it was about."""
+    """The time of a submission, on its market's clock."""
 
     clock: TradingClock
     at: time
 
 
 def _last(view: StoreReader, index: TradeIndex, institution: str, other: str, day: date) -> _Word | None:
-    """When it sent its last message of a trade date, if that was on the day itself."""
+    """Return when the counterparty sent its last message for a trade date, if on that same day."""
     position = index.find_position(institution, other, day)
     found = _last_said(view, position, other) if position is not None else None
     if found is None:

@@ -93,9 +93,9 @@ def summarize_day(
 def _headline(
     counts: tuple[int, int, int], messages: int, at: datetime, deadline: datetime | None, *, is_past: bool
 ) -> Words:
-    """counts: of all trades, of those that are open, and of those that need the reader.
+    """Build the headline. counts: all trades, open trades, and trades that need the viewer.
 
-    messages: of the reader's that wait for the ledger.
+    messages: how many of the viewer's messages wait for the ledger.
     """
     text = format_headline(*counts, deadline - at if deadline else None, is_past=is_past)
     return (
@@ -113,7 +113,7 @@ def _silence(
     day: date | None,
     other: str,
 ) -> Words | None:
-    """When a counterparty usually sends its side; of a day that is over, nothing."""
+    """Describe when a counterparty usually sends its side; None for a past day."""
     return (
         describe_timing(known.silences.of(view, index, institution, other, day)) if day is not None else None
     )
@@ -126,7 +126,7 @@ def _rejected(
     days: tuple[date, date | None],
     trades: Iterable[OpenTrade],
 ) -> tuple[OpenCause, ...]:
-    """Messages that no trade tells of. days: the one that is asked for, and the latest that has trades."""
+    """List rejections linked to no trade. days: the requested day, and the latest with trades."""
     asked, latest = days
     until = asked + timedelta(days=1) if latest is not None and asked < latest else None
     placed = [one.refusal for one in trades if one.refusal is not None]
@@ -189,7 +189,7 @@ def explain_trade(
 def _failing(
     view: StoreReader, trade: IndexedTrade, reader: BreakViewer, institution: str
 ) -> OpenCause | None:
-    """Why a trade would not settle on which both sides agree, or still would though it is cancelled."""
+    """Return why an agreed trade would fail to settle, or a cancelled one would still settle."""
     if trade.status not in (TradeStatus.MATCH_AGREED, *_GONE):
         return None
     for cause in list_settlement_fails(view, [trade], reader, institution, ROWS_MAX):
@@ -200,7 +200,7 @@ def _failing(
 
 
 def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
-    """The settlement details that differ, of an agreed trade."""
+    """Yield the mismatched settlement details of an agreed trade."""
     for row in cause.rows if cause is not None else ():
         if row.field is not None:
             name = field_name(row.field)
@@ -227,7 +227,7 @@ def _deadline(
     day: date,
     at: datetime,
 ) -> datetime | None:
-    """The next deadline of the open trades of a day. clocks: of their markets, by ISIN."""
+    """Return the next deadline of a day's open trades. clocks: market clocks by ISIN."""
     position, register = count_entries(view.connection), view.register
     named = {clock.name: clock for clock in clocks.values()}
     times = {

@@ -23,10 +23,10 @@ _SHOWN_AFTER_SETTLEMENT: Final = timedelta(days=10)
 
 
 def list_delays(view: StoreReader, institution: str, day: date, rows_max: int) -> tuple[OpenCause, ...]:
-    """List what is set aside for an institution as of `day`: one cause for each kind and counterparty."""
+    """List an institution's failed or held work as of `day`: one cause per kind and counterparty."""
     groups: dict[tuple[str, str], list[WorkItem]] = {}
     for item, *_ in list_failed_for(view.connection, institution):
-        if item.kind in _DELAYS:  # a message that is set aside stands among the rejected ones
+        if item.kind in _DELAYS:  # a failed message is listed with the rejections
             groups.setdefault((_DELAYS[item.kind], item.institution), []).append(item)
     found = [_cause(view, institution, _DELAYS[items[0].kind], items, rows_max) for items in groups.values()]
     if changed := list(_changed_by_hand(view, institution, day - _SHOWN_AFTER_SETTLEMENT)):
@@ -37,7 +37,7 @@ def list_delays(view: StoreReader, institution: str, day: date, rows_max: int) -
 
 
 def describe_delay(view: StoreReader, institution: str, trade: str, counterparty: str) -> Words | None:
-    """Say what of one trade is undelivered or on hold; None if nothing is."""
+    """Describe a trade's undelivered or held work; None if there is none."""
     items = (one.item for one in list_failed_for(view.connection, institution))
     own = (item for item in items if trade == item.trade or counterparty in item.institution)
     delays = list(dict.fromkeys(_DELAYS[item.kind] for item in own if item.kind in _DELAYS))

@@ -18,9 +18,7 @@ _HALVES = """
     SELECT asked.value, state.value FROM json_each(?) AS asked
     CROSS JOIN state ON state.key = ? || asked.value
 """
-_LINKS = re.compile(
-    r'"links":(\[(?:"(?:[^"\\]|\\.)*",?)*\])'
-)  # of a half, which would take long to read whole
+_LINKS = re.compile(r'"links":(\[(?:"(?:[^"\\]|\\.)*",?)*\])')  # faster than parsing the whole half
 _AGREED = """
     SELECT state.key FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value
     WHERE instr(state.value, ?)
@@ -55,7 +53,7 @@ class DuplicateFinder:
                 yield name, earlier
 
     def _read_links(self, view: StoreReader, alone: Sequence[IndexedTrade]) -> None:
-        """Have the lists known in which the orders of some trades stand; of no others."""
+        """Cache the order links of these trades, and drop those of all others."""
         known = {one.id: self._links.get(one.id) for one in alone}
         new = {one.id: one for one in alone if (before := known[one.id]) is None or before[0] != one}
         found = dict(self._links)
@@ -67,6 +65,6 @@ class DuplicateFinder:
 
 
 def _is_own_alone(trade: IndexedTrade, institution: str) -> bool:
-    """Whether it is the institution that waits for the other side."""
+    """Check whether only this institution has sent its side of the trade."""
     own = Role.BROKER if trade.broker == institution else Role.INVESTOR
     return trade.spoke == {own}

@@ -38,14 +38,14 @@ def translate_coded(problem: Problem) -> str:
 
 
 def _malformed(problem: Problem) -> str:
-    """Of a value that is none of its kind."""
+    """Return the text key that best explains a malformed value."""
     if problem.value.startswith("#"):
         return "spreadsheet_error"
     if _POWER.search(problem.value):
         return "exponent"
     if path_segments(problem) & _DAYS:
         return "not_a_date"
-    if path_segments(problem) & _NUMBERS or not problem.path:  # without one, its size is in doubt
+    if path_segments(problem) & _NUMBERS or not problem.path:  # no path: its magnitude is in doubt
         return "not_a_number"
     return Rule.MALFORMED
 

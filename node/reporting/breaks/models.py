@@ -24,8 +24,8 @@ class Acts(StrEnum):
     """The party that must act on a break, from the viewer's perspective."""
 
     YOU = "you"
-    THEY = "they"  # the other side, or who else keeps a trade waiting, such as a trust bank
-    BOTH = "both"  # needs the reader, as "you" does
+    THEY = "they"  # the counterparty, or a third party such as a trust bank
+    BOTH = "both"  # needs the viewer's action, like YOU
 
 
 class OpenRow(OutputModel):

@@ -33,7 +33,7 @@ from node.reporting.trade_index.trades import IndexedTrade
 
 Found = TypeVar("Found")
 
-NODES_NEED = timedelta(seconds=30)  # until both have attested a result, where both are up
+NODES_NEED = timedelta(seconds=30)  # for two running nodes to attest a result
 
 _MATCHED = [one.value for one in Status if one.is_matched]
 
@@ -63,7 +63,7 @@ class OpenTradeReader:
     def __init__(self) -> None:
         self.causes = BreakFinder()
         self._known: dict[str, dict[str, tuple[IndexedTrade, OpenTrade]]] = {}
-        self._listed: tuple[str, Sequence[IndexedTrade]] = "", ()  # last time
+        self._listed: tuple[str, Sequence[IndexedTrade]] = "", ()  # arguments of the last call
         self._refusals = RejectionFinder()
         self.unplaced = UnlinkedRejections(self._refusals)
         self._repeats = DuplicateFinder()
@@ -117,7 +117,7 @@ def read_open_trade(view: StoreReader, institution: str, listed: IndexedTrade, a
 
 
 def _securities(view: StoreReader) -> Mapping[str, str]:
-    """What people call securities, by each of their codes."""
+    """Map each ISIN and Japanese code to the security's display name."""
     return {
         code: f"{one.japan_code or one.isin} {one.name}".rstrip()
         for one in view.register.now.securities
@@ -152,7 +152,7 @@ def _plain(value: Decimal | None) -> str | None:
 
 
 def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
-    """With what was released of it: from the last result back, until all open funds were named."""
+    """Add the released results to a trade, reading backwards until every open fund is covered."""
     last = find_last(view.connection, trade.id)
     change: ChangeState | None = None
     standing: Result | None = None
@@ -169,7 +169,7 @@ def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
                 if not fund.status.is_matched:
                     open_ones.append(fund)
         else:
-            told = from_json(text)  # a model of each would take ten times as long
+            told = from_json(text)  # ten times faster than a model
             for code, several in _by_account(told["funds"]).items():
                 if code not in funds:
                     funds[code] = [_fund(one) for one in several if one["status"] not in _MATCHED]
@@ -193,7 +193,7 @@ def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
 
 
 def _by_account(funds: Iterable[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
-    """The funds of a result: one may stand several times, at several prices."""
+    """Group a result's funds by account; one may appear several times, at different prices."""
     found: dict[str, list[dict[str, Any]]] = {}
     for fund in funds:
         found.setdefault(fund["account"]["code"], []).append(fund)
@@ -232,7 +232,7 @@ def _names(listed: Iterable[IndexedTrade]) -> frozenset[str]:
 
 
 def _held(view: StoreReader, names: AbstractSet[str], at: datetime) -> Iterator[tuple[str, UnreleasedReason]]:
-    """The trades whose last result was released to nobody for longer than the nodes need."""
+    """Yield the trades whose last result is disputed, or unreleased for longer than usual."""
     for held in (UnreleasedReason.DISPUTED, UnreleasedReason.WAITS):
         for trade, decided in outcome_table.list_unreleased(
             view.connection, disputed=held is UnreleasedReason.DISPUTED
@@ -255,7 +255,7 @@ def _perhaps_meant(listed: Iterable[IndexedTrade]) -> tuple[IndexedTrade, ...]:
 
 
 def _partners(view: StoreReader, trades: Iterable[IndexedTrade]) -> Iterator[tuple[str, Partner]]:
-    """The trades of the other side that were probably meant."""
+    """Yield each trade's id with its near match, if it has one."""
     asked = Alone(Working(view.state))
     for trade in trades:
         if (partner := find_near_match(view, trade.id, asked)) is not None:
@@ -263,7 +263,7 @@ def _partners(view: StoreReader, trades: Iterable[IndexedTrade]) -> Iterator[tup
 
 
 def _like_any(trades: Iterable[IndexedTrade], others: Sequence[IndexedTrade]) -> list[IndexedTrade]:
-    """The trades that are like one of others in all but one thing."""
+    """Return the trades that match one of `others` in all terms but one."""
     faces = {face for other in others for face in _faces(other)}
     return [trade for trade in trades if not faces.isdisjoint(_faces(trade))] if faces else []
 

@@ -9,7 +9,7 @@ from node.reporting.inspection.store_reader import StoreReader
 
 USUAL_SECONDS: Final = 10  # a shorter wait for the ledger is not reported
 
-# The outbox keeps the order in which they came: the first one has waited longest.
+# The outbox is in arrival order, so its first row has waited longest.
 _WAITING: Final = "FROM outbox WHERE kind = 'submission' AND sender = ?"
 _FIRST: Final = f"SELECT id {_WAITING} ORDER BY id LIMIT 1"
 _COUNT: Final = f"SELECT COUNT(*) {_WAITING}"

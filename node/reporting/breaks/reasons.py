@@ -25,19 +25,19 @@ class Kind(StrEnum):
     NEARLY = "nearly"  # near match: the two sides' trades differ in one term
     TWICE = "twice"  # the viewer sent as new what is probably a correction
     AGREED = "agreed"  # the viewer sent as new an order that is already agreed
-    AMBIGUOUS = "ambiguous"  # it fits several of the other side's
-    DIFFERS = "differs"  # both have stated it, and differ
+    AMBIGUOUS = "ambiguous"  # it matches several of the counterparty's trades
+    DIFFERS = "differs"  # the two sides' values differ
     REJECTED = "rejected"  # one side rejects the other's figures
     OVER = "over"  # a side's allocations exceed its block
     SPLIT = "split"  # the investor has not allocated the whole block
     FIGURES = "figures"  # the broker has not stated all figures
     WORD = "word"  # the investor has neither stated its figures nor affirmed
     OWN = "own"  # the investor has not stated its figures, and sees the broker's only then
-    UNAFFIRMED = "unaffirmed"  # the agreed rules would affirm, and come to other figures than the broker
+    UNAFFIRMED = "unaffirmed"  # the agreed rules would affirm, but their figures differ from the broker's
     TRUST_BANK = "trust_bank"  # both agree, and the trust bank has not affirmed
     CANCEL_ASKED = "cancel_asked"  # after match agreed
     AMEND_ASKED = "amend_asked"
-    HELD = "held"  # the nodes have not come to one result
+    HELD = "held"  # the nodes have not agreed on a result
     DISPUTED = "disputed"
 
 
@@ -120,7 +120,7 @@ def _over(trade: OpenTrade) -> BreakReason:
 
 
 def _differs(trade: OpenTrade) -> BreakReason | None:
-    """The first cause of the differences; None where there are none."""
+    """Return the first cause of a trade's differences; None if it has none."""
     found = list(_differences(trade))
     if not found:
         return None
@@ -151,7 +151,7 @@ def _differences(trade: OpenTrade) -> Iterator[tuple[str | None, Difference]]:
 
 
 def _rejected(account: str | None, difference: Difference) -> BreakReason:
-    """The side whose figures are refused must act; where the trust bank refuses, both sides agree on them."""
+    """Build the reason for rejected figures. Their sender must act; both, if the trust bank rejects."""
     by = Role.BROKER if difference.field == "response" and account is not None else Role.INVESTOR
     says = difference.broker or difference.investor
     parted = (FieldMismatch(account, difference.field, difference.broker, difference.investor),)
@@ -162,7 +162,7 @@ def _rejected(account: str | None, difference: Difference) -> BreakReason:
 
 
 def _of_cause(cause: Cause, found: list[tuple[str | None, Difference]]) -> Iterator[FieldMismatch]:
-    """The differences that a cause explains."""
+    """Yield the mismatches that a cause explains."""
     for account, each in found:
         is_its = cause.block if account is None else account in cause.accounts
         if each.field == cause.field and is_its:
@@ -199,12 +199,12 @@ def responsible_sides(cause: Cause) -> frozenset[Role]:
 
 
 def is_wrong(cause: Cause, view: CauseView) -> bool:
-    """Whether a side's figure is not what the agreed rules come to."""
+    """Check whether a side's figure departs from the agreed rules."""
     return not view.conventions or any(not choice.agreed for choice in parting_choices(cause, view))
 
 
 def _calculated(difference: Difference) -> frozenset[Role]:
-    """Where the shared calculation speaks for a side, the other one departs from it."""
+    """Return who must act: both, or the side that departs from the shared calculation."""
     spoken_for = difference.calculated_for
     return BOTH if spoken_for is None else frozenset({OTHER[spoken_for]})
 
@@ -249,7 +249,7 @@ def _of(kind: Kind, by: Role) -> BreakReason:
 
 
 def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> BreakReason:
-    """The rules would affirm, and come to other figures: the broker corrects, or the investor agrees."""
+    """Build the reason for figures that the rules do not affirm: either side may resolve it."""
     open_funds = (fund for fund in trade.funds if fund.status is not Status.MATCHED)
     found = [(fund.account.code, each) for fund in open_funds for each in parting(fund.unaffirmed)]
     for cause in diagnosis.causes:

@@ -35,7 +35,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 
 DAYS_BEFORE = 7
-TRADES_MAX = 500  # that are matched again
+TRADES_MAX = 500  # the most trades to rematch
 _SATURDAY = 5
 
 
@@ -101,7 +101,7 @@ def propose_tolerances(
 def _group(
     view: StoreReader, index: TradeIndex, which: tuple[str, str], day: date, at: datetime
 ) -> BreakGroup | None:
-    """The open trades of a cause."""
+    """Find the group of open trades that share a break. which: institution and break key."""
     institution, key = which
     trades = OpenTradeReader().of(view, institution, index.list_day(institution, day, only_open=True), at)
     every = group_breaks(trades, build_viewer(view, institution))
@@ -205,7 +205,7 @@ def _beside(allowed: ProposedTolerance, rules: Rules) -> ProposedTolerance | Non
 
 
 def _fields(diagnosis: Diagnosis, first: str) -> set[str]:
-    """A field, and those that follow from it."""
+    """Return `first` and the fields derived from it, as far as they may have a tolerance."""
     found = {first}
     for cause in diagnosis.causes:
         if cause.kind is CauseKind.FOLLOWS and found.intersection(cause.follows):
@@ -220,7 +220,7 @@ def _apart(one: Difference) -> Decimal:
 
 
 def _changed(rules: Rules, allowed: Sequence[ProposedTolerance], holder: Role) -> Rules:
-    """The rules with tolerances for these fields."""
+    """Return the rules with the proposed tolerances added."""
     tree = rules.model_dump(mode="json", exclude_unset=True, exclude_none=True)
     for one in allowed:
         limit = plain(one.limit)
@@ -254,7 +254,7 @@ class _Rematcher:
         return last is not None and last.status is TradeStatus.MATCH_AGREED
 
     def _said(self, result: Result) -> list[Submission]:
-        """The messages that a result rests on, in their order, as if none had been corrected before."""
+        """Return the submissions behind a result, in order, with corrections turned into new messages."""
         named = defaultdict[tuple[str, str], set[tuple[str, str]]](set)
         for one in (*result.block.sources, *(one for fund in result.funds for one in fund.sources)):
             sender = result.broker if one.author is Role.BROKER else result.investor

@@ -21,7 +21,7 @@ from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
 
-LOOKED_AT_MAX = 200  # refused messages, the latest first
+LOOKED_AT_MAX = 200  # rejected messages, the latest first
 KEPT_MAX = 1_000  # rejections that stay cached
 NUMBER_CHARACTERS_MIN = 4  # shorter order numbers would match by chance
 
@@ -98,7 +98,7 @@ def _rows(view: StoreReader, raw: int) -> list[bytes]:
 
 
 def _said(rows: Sequence[bytes], reference: bytes) -> tuple[frozenset[bytes], frozenset[bytes]]:
-    """The words and amounts of a message: of a file of rows, in those that name it."""
+    """Extract a message's words and amounts; in a multi-row file, only from rows with its reference."""
     own = [row for row in rows if reference in row] if len(rows) > 1 else rows
     words = frozenset(word for row in own for word in _WORDS.findall(row))
     return words, frozenset(amount for row in own for amount in extract_amounts(row))
@@ -115,6 +115,6 @@ def _numbers(view: StoreReader, trade: IndexedTrade) -> set[bytes]:
 
 
 def _half(view: StoreReader, name: str) -> dict[str, Any]:
-    """What one side says of a trade, as JSON: a model would take ten times as long."""
+    """Read one side of a trade as plain JSON, which is ten times faster than a model."""
     row = view.connection.execute("SELECT value FROM state WHERE key = ?", (half_key(name),)).fetchone()
     return dict(json.loads(row[0])) if row is not None else {}

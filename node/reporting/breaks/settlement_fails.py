@@ -94,7 +94,7 @@ def find_settlement_issues(
 
 
 def _outlasts_its_day(one: FundSettlementStatus) -> bool:
-    """Whether a fund is still listed after its settlement date: people may have settled others by hand."""
+    """Check whether a fund stays listed after its settlement date; others may have settled manually."""
     return one.standing is Standing.INSTRUCTED or one.is_second or bool(one.discrepancies)
 
 

@@ -30,13 +30,13 @@ from node.reporting.breaks.settlement_fails import KEY_CHARACTERS
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
 
-NAMED_MAX: Final = 3  # of messages with the same fault
+NAMED_MAX: Final = 3  # references listed per fault
 
 
 class _Names(NamedTuple):
-    """What an institution has spoken of since a position: the last one for each number. read: up to here.
+    """An institution's submissions between the ledger positions `since` and `read`.
 
-    deals: the trades that it has stated without an order's number, by each of their amounts.
+    last: the latest position of each number. deals: trades without an order number, by each amount.
     """
 
     since: int
@@ -70,7 +70,7 @@ class UnlinkedRejections:
             is_new = any(problem.rule is not Rule.DUPLICATE for problem in one.refusal.problems)
             if (ends is None or one.at < ends) and is_new and one.refusal not in placed:
                 last.setdefault(one.reference or one.refusal.called, one)
-        # The oldest one first: what was said since then is read once for all.
+        # Oldest first, so that later submissions are read only once.
         unsaid = [one for one in reversed(last.values()) if not self._is_said_since(view, institution, one)]
         left = [one.refusal for one in self._not_again(view, institution, unsaid, last.keys())]
         faults = sorted(((_fault(refusal), refusal) for refusal in reversed(left)), key=itemgetter(0))
@@ -93,9 +93,9 @@ class UnlinkedRejections:
         refused: Iterable[ScannedRejection],
         references: Collection[str],
     ) -> Iterator[ScannedRejection]:
-        """Those whose trade was not stated again under another reference: each statement stands for one.
+        """Yield the rejections whose trade was not resubmitted under another reference.
 
-        references: of all that was rejected. What goes by one of them stands for that.
+        A resubmission clears one rejection; if it reuses one of the rejected `references`, only that one.
         """
         found = set[str]()
         for one in refused:
@@ -116,12 +116,12 @@ class UnlinkedRejections:
                 found.add(reference)
 
     def _position_after(self, view: StoreReader, at: int) -> int:
-        """The first position of the ledger that is later than a time."""
+        """Return the first ledger position later than `at`."""
         if at not in self._begins:
             hours, size = EntryTimes(view.connection), count_entries(view.connection)
             found = bisect_right(range(size), at, key=hours.at)
             if found == size:
-                return found  # what comes next may still be of that time
+                return found  # not cached: the next entry may have the same time
             self._begins[at] = found
         return self._begins[at]
 
@@ -160,7 +160,7 @@ def _first(refusal: RejectionSummary) -> Problem | None:
 def _cause(
     view: StoreReader, institution: str, fault: str, refusals: Sequence[RejectionSummary]
 ) -> OpenCause:
-    """Messages with the same fault, the latest first."""
+    """Build one cause from rejections with the same fault, given latest first."""
     said, text = _words(refusals)
     return OpenCause(
         key=f"rejected-{hashlib.sha256(fault.encode()).hexdigest()[:KEY_CHARACTERS]}",
@@ -183,7 +183,7 @@ def _cause(
 def _words(refusals: Sequence[RejectionSummary]) -> tuple[FailText, Words]:
     names = list(dict.fromkeys(one.called for one in refusals))
     first, more = _first(refusals[0]), len(names) - NAMED_MAX
-    is_one = len(refusals) == 1  # several have the same fault in other lines
+    is_one = len(refusals) == 1  # several would have different line numbers
     fault = describe_problem(first, with_line=is_one) if first else untranslated("")
     step = words("step_later" if first is not None and first.rule is Rule.UNAVAILABLE else "step_refused")
     if is_one:

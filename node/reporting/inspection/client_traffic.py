@@ -48,8 +48,8 @@ def count_client_traffic(view: StoreReader, since: datetime) -> dict[str, Client
 
 def _first_since(connection: sqlite3.Connection, table: str, key: str, time: str, at: int) -> int:
     """Binary-search for the first row at or after a time; times rise with keys."""
-    low, high = 0, int(connection.execute(f"SELECT COALESCE(MAX({key}), 0) + 1 FROM {table}").fetchone()[0])  # noqa: S608 - our own words
-    query = f"SELECT {time} FROM {table} WHERE {key} >= ? ORDER BY {key} LIMIT 1"  # noqa: S608 - as above
+    low, high = 0, int(connection.execute(f"SELECT COALESCE(MAX({key}), 0) + 1 FROM {table}").fetchone()[0])  # noqa: S608 - constants
+    query = f"SELECT {time} FROM {table} WHERE {key} >= ? ORDER BY {key} LIMIT 1"  # noqa: S608 - constants
     while low < high:
         middle = (low + high) // 2
         row = connection.execute(query, (middle,)).fetchone()

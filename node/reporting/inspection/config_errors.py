@@ -21,6 +21,6 @@ def list_config_errors(view: StoreReader, unreadable: Sequence[str]) -> tuple[st
     for client in settings.clients:
         try:
             build_client(client, view.register.now, settings.provider_bic)
-        except (YakujoError, OSError) as error:  # OSError: a folder that this user may not look into
+        except (YakujoError, OSError) as error:  # OSError: an unreadable folder
             found += str(error).splitlines()
     return tuple(dict.fromkeys(found))

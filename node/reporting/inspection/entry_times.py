@@ -14,7 +14,7 @@ _HEADER_BYTES_MAX = 512
 _BLOCK = f"""
     SELECT first, entries, time, substr(block, 1, {_HEADER_BYTES_MAX}) FROM archive
     WHERE first <= ? ORDER BY first DESC LIMIT 1
-"""  # noqa: S608 - our own words
+"""  # noqa: S608 - constants
 _REACHED = "SELECT time FROM archive WHERE first > ? AND time > ? ORDER BY first LIMIT 1"
 
 

@@ -113,13 +113,13 @@ async def write_heartbeats(
         )
         try:
             await asyncio.to_thread(_write, folder / HEARTBEAT_FILE, pulse)
-        except OSError as error:  # monitoring sees an old pulse; confirming trades matters more
+        except OSError as error:  # monitoring sees a stale heartbeat; confirming trades matters more
             log.warning("the heartbeat cannot be written", reason=error.strerror)
         await asyncio.sleep(HEARTBEAT_SECONDS)
 
 
 def read_heartbeat(folder: Path) -> Heartbeat | None:
-    """The last heartbeat in `folder`; None where there is none."""
+    """Read the last heartbeat in `folder`; None if it is missing or invalid."""
     try:
         return Heartbeat.model_validate_json((folder / HEARTBEAT_FILE).read_bytes())
     except (OSError, ValidationError):
@@ -132,7 +132,7 @@ def delete_heartbeat(folder: Path) -> None:
 
 
 def _write(path: Path, pulse: Heartbeat) -> None:
-    """Replace the file as a whole. It need not outlive a power cut, so nothing waits for the disk."""
+    """Replace the file atomically, without fsync: it need not survive a power cut."""
     part = path.with_name(f".{path.name}.part")
     part.touch(mode=0o600)
     part.write_text(pulse.model_dump_json())

@@ -19,7 +19,7 @@ KINDS: Final = {
     "adapters.links.fix.engine": "FIX engine",
     "/data/mqtt/": "MQTT broker",
     "nats-server": "nats-server",
-    # The names up to 7470dd4: `yakujo status` and `yakujo bench --beside` also meet such processes.
+    # Module names of earlier releases, which `yakujo status` and `yakujo bench --beside` may still see.
     "node.judges.judge": MATCH_WORKER,
     "node.inbound.reader": "reader",
     "node.page.serving": "page",

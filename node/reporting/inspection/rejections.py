@@ -29,8 +29,8 @@ class RejectedMessage(OutputModel):
     answered: bool = True
 
 
-# The same bytes may come in several files: the id of a refusal names the arrival (see inbound/processor.py).
-# What the ledger has refused has no such id, and came once.
+# The same bytes may come in several files: a rejection's id names the arrival (see inbound/processor.py). A
+# rejection on the ledger has no such id, and only one arrival.
 _REFUSED = """
     SELECT refused.at, refused.client, refused.reference, COALESCE(raw.origin, ''), text, problems, source
     FROM refused LEFT JOIN submission USING (source, client)

@@ -315,7 +315,7 @@ def _queues_of(view: StoreReader, *, is_brief: bool) -> tuple[DeliveryQueue, ...
 def _pulse_findings(view: StoreReader, pulse: Heartbeat | None, *, running: bool) -> Iterator[CodedText]:
     settings = view.settings
     if not running and is_fresh_from_backup(settings.data_folder):
-        first = "restore" if len(view.register.now.members) > 1 else "rebuild"  # alone, nobody has the rest
+        first = "restore" if len(view.register.now.members) > 1 else "rebuild"  # no peer to restore from
         yield CodedText("finding_from_backup", command=first)
     elif not running:
         yield CodedText("finding_not_running")
@@ -396,7 +396,7 @@ def _waiting_findings(view: StoreReader, without_sender: int) -> Iterator[CodedT
 
 
 def _count(connection: sqlite3.Connection, what: str) -> int:
-    return int(connection.execute(f"SELECT COUNT(*) FROM {what}").fetchone()[0])  # noqa: S608 - our own words
+    return int(connection.execute(f"SELECT COUNT(*) FROM {what}").fetchone()[0])  # noqa: S608 - constants
 
 
 def _by(connection: sqlite3.Connection, query: str) -> dict[str, int]:

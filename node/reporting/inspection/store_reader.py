@@ -45,7 +45,7 @@ class StoreReader:
         return RECORDS[row[0]].model_validate_json(row[1]) if row else None
 
     def report_error(self, subject: str, consequence: str, error: Exception) -> None:
-        """Have the node raise an alarm for a bug that was met while reading its store."""
+        """Make the node raise an alarm for a bug hit while reading its store."""
         report_error(self.settings.data_folder, subject, consequence, error)
 
     def name_of(self, lei: str | None) -> str:

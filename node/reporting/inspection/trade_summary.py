@@ -64,7 +64,7 @@ class TradeSummary:
 
     @property
     def is_open(self) -> bool:
-        """Whether somebody has yet to act."""
+        """Whether the trade still needs action from someone."""
         return self.status in OPEN
 
 

@@ -53,7 +53,7 @@ from node.reporting.inspection.user_activity import list_trade_activity
 
 FOUND_BY_TEXT_MAX = 20
 _DIGEST = re.compile(r"[0-9a-f]{64}")
-_IN_WORDS = re.compile(rb"[0-9A-Za-z_-]")  # what references are made of; behind a slash is a part's number
+_IN_WORDS = re.compile(rb"[0-9A-Za-z_-]")  # characters of a reference; a part number follows a slash
 NUMBER = re.compile(r"[0-9]{1,16}")  # an entry or arrival number that fits an SQLite integer
 
 
@@ -116,7 +116,7 @@ def trace(view: StoreReader, asked: str) -> Trace:
 def _set_aside(
     view: StoreReader, failed: Iterable[WorkItem], trades: Collection[str], messages: Sequence[TracedMessage]
 ) -> Iterator[str]:
-    """Describe the work about some trades and messages that waits for a retry."""
+    """Describe the failed and dismissed work that concerns these trades and messages."""
     sources = {said.source for said in messages}
     senders = {said.sender for said in messages if said.place is None and not said.deliveries}
     for item in failed:
@@ -163,7 +163,7 @@ def _utis(view: StoreReader, results: Iterable[Result]) -> dict[str, dict[str, s
 
 
 def _with_halves(view: StoreReader, names: Iterable[str]) -> list[str]:
-    """Trades, and the halves that they were before they were paired."""
+    """Return the trade ids together with the ids of the halves paired into them."""
     query = "SELECT json_extract(value, '$.other') FROM state WHERE key = ?"
     others = (other for name in names for other in _column(view, query, half_key(name)) if other)
     return list(dict.fromkeys([*names, *others]))
@@ -203,7 +203,7 @@ def escape_non_utf8(typed: str) -> str:
 
 
 def _named(view: StoreReader, asked: str) -> Iterator[str]:
-    """The sources that `asked` names directly."""
+    """Yield the sources that the query identifies directly."""
     what, _, number = asked.partition(":")
     if what == "position" and NUMBER.fullmatch(number):
         yield from (row.source for row in decrypted_table.rows_at(view.connection, int(number)))
@@ -220,7 +220,7 @@ def _named(view: StoreReader, asked: str) -> Iterator[str]:
 
 
 def _of_raw(view: StoreReader, raw: int) -> list[str]:
-    """The sources in one arrival; its own digest where it was not even opened."""
+    """Return the sources in one arrival, or its own digest if it has none."""
     found = _column(view, "SELECT source FROM submission WHERE raw = ?", raw)
     return found or _column(view, "SELECT digest FROM raw WHERE id = ?", raw)
 
@@ -251,13 +251,13 @@ def _find_pending(view: StoreReader, asked: str) -> Iterator[str]:
 def _never_ordered(view: StoreReader, asked: str) -> Iterator[str]:
     """Yield the sources of rejected, held or unread messages that contain the text `asked`."""
     yield from delivery_table.search_rejections(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
-    for states in ("state IN ('answered', 'held')", "state = 'stored'"):  # as the indexes have it
+    for states in ("state IN ('answered', 'held')", "state = 'stored'"):  # must match the partial indexes
         query = f"SELECT id FROM raw WHERE {states} AND names(bytes, ?) ORDER BY id DESC LIMIT ?"  # noqa: S608 - constants
         for raw in _column(view, query, asked.encode(), FOUND_BY_TEXT_MAX):
             sources = _of_raw(view, raw)
             if len(sources) == 1:
                 yield from sources
-            else:  # of a file of many, those whose answer names it
+            else:  # a batch file: only messages whose answer mentions it
                 yield from delivery_table.search_answers(view.connection, asked.encode(), raw)
 
 
@@ -311,7 +311,7 @@ _ARRIVAL = "SELECT raw.id, raw.client, origin, received, state, digest, bytes FR
 
 
 def _arrivals(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedArrival, ...]:
-    """The raw messages that a source came in with: one per client that sent it."""
+    """Return the raw messages in which a source arrived: one per client that sent it."""
     query = f"{_ARRIVAL} JOIN submission ON raw.id = raw WHERE source = ? ORDER BY raw.id"
     found = (_arrived(row, words) for row in fetch_all(view.connection, query, source))
     return tuple(

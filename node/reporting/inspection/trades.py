@@ -158,16 +158,16 @@ def list_trades_after(view: StoreReader, position: int) -> list[str]:
 
 
 def _trades_where(view: StoreReader, where: str, *values: object) -> list[str]:
-    """The ids of the trades that the messages of some entries speak of; the latest first."""
+    """Return the ids of the trades that the selected messages refer to, latest first."""
     query = (
-        "SELECT reference.sender, counterparty, kind, reference FROM reference JOIN said USING (position)"  # noqa: S608 - our own words
+        "SELECT reference.sender, counterparty, kind, reference FROM reference JOIN said USING (position)"  # noqa: S608 - constants
         f" WHERE {where} ORDER BY position DESC"
     )
     rows = fetch_all(view.connection, query, *values)
     records = [_said_by(view, sender, other, Kind(kind), name) for sender, other, kind, name in rows]
     halves = dict.fromkeys(record.half for record in records if record is not None and record.half)
     told = (
-        "SELECT trade FROM reference JOIN said USING (position) JOIN outcome USING (position)"  # noqa: S608 - as above
+        "SELECT trade FROM reference JOIN said USING (position) JOIN outcome USING (position)"  # noqa: S608 - constants
         f" WHERE {where} AND trade IS NOT NULL ORDER BY position DESC"
     )
     names = [resolve_trade_id(view, half) for half in halves]
@@ -196,11 +196,11 @@ def resolve_trade_id(view: StoreReader, name: str) -> str:
 
 
 def find_parties(view: StoreReader, name: str) -> tuple[str, str] | None:
-    """The LEIs of a trade's broker and investor; None where there is no such trade."""
+    """Return the LEIs of a trade's broker and investor; None if the trade is unknown."""
     sides = "json_extract({0}, '$.broker'), json_extract({0}, '$.investor')"
     for query, key in (
-        (f"SELECT {sides.format('value')} FROM state WHERE key = ?", half_key(name)),  # noqa: S608 - our own words
-        (f"SELECT {sides.format('outcome')} FROM outcome WHERE trade = ? LIMIT 1", name),  # noqa: S608 - as above
+        (f"SELECT {sides.format('value')} FROM state WHERE key = ?", half_key(name)),  # noqa: S608 - constants
+        (f"SELECT {sides.format('outcome')} FROM outcome WHERE trade = ? LIMIT 1", name),  # noqa: S608 - constants
     ):
         row = view.connection.execute(query, (key,)).fetchone()
         if row is not None:
@@ -219,14 +219,14 @@ def find_trade_start(view: StoreReader, name: str) -> tuple[int, str] | None:
 
 
 def _opened(view: StoreReader, name: str) -> tuple[int, str | None] | None:
-    """Where a half was opened, and the one it is paired with: its figures, often many, are not read."""
+    """Return a half's opening position and its paired half, without loading its figures."""
     query = "SELECT json_extract(value, '$.opened'), json_extract(value, '$.other') FROM state WHERE key = ?"
     row = view.connection.execute(query, (half_key(name),)).fetchone()
     return (int(row[0]), row[1]) if row is not None else None
 
 
 def read_trade_row(view: StoreReader, name: str) -> TradeRow | None:
-    """The trade with this id; None where there is none."""
+    """Read the list row of the trade with this id; None if it is unknown."""
     trade = read_trade(view.connection, name, unreleased=True)
     if trade is None:
         return None

@@ -109,5 +109,5 @@ def _clock(view: StoreReader, at: int) -> datetime.datetime:
 
 
 def _ordered(found: Iterable[UserActivity]) -> tuple[UserActivity, ...]:
-    """By their places on the ledger; behind them, what waits for one."""
+    """Sort by ledger position, with pending actions last."""
     return tuple(sorted(found, key=lambda one: (one.position is None, one.position or 0, one.at)))

@@ -133,7 +133,7 @@ class _Results:
         yield name, trade, partners.last
 
     def _note(self, name: str, trade: TradeStats, told: ResultOutline, partner: str | None) -> None:
-        """Count what is certain, and keep what depends on whether this still is a trade."""
+        """Add a trade's final counts, and store those that a later pairing may change."""
         number = self._counted.number(TallyKey(told.terms.trade_date, told.broker, told.investor))
         tally = self._counted.tally(number)
         tally.contracts |= trade.contracts
@@ -172,7 +172,7 @@ class _Partners:
         self.last: str | None = None
 
     def take(self, told: ResultOutline, position: int) -> None:
-        """Take the next result."""
+        """Record the pairing or unpairing that the next result shows."""
         if self._role is None:
             return
         half = self._other(told, self._role)
@@ -181,7 +181,7 @@ class _Partners:
         if half is not None and told.status is not TradeStatus.CANCELLED:
             self._halves.record_pairing(half, position)
         elif half is not None and told.cancelled_by is self._role:
-            self._halves.record_unpairing(half, position)  # unless it finds another in the same entry
+            self._halves.record_unpairing(half, position)  # unless the same entry pairs it again
 
     def _other(self, told: ResultOutline, role: Role) -> str | None:
         word = next(filter_statements(told, other_side(role)), None)
@@ -201,6 +201,6 @@ def _role(told: ResultOutline, sender: str) -> Role | None:
 def _read(adapter: Any, text: str, position: int) -> Any:
     try:
         return adapter.validate_json(text)
-    except ValueError as error:  # pydantic's, and that of text which is none
+    except ValueError as error:  # a validation or text encoding error
         what = f"the stored outcome of ledger entry {position} cannot be read: run `yakujo audit`"
         raise StatisticsError(what) from error

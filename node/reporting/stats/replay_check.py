@@ -43,7 +43,7 @@ async def build_verified_report(
 
 
 class _Check:
-    """Counts twice. replayed: what the archive gives."""
+    """Compares the store's statistics with those of a replay of its archive."""
 
     def __init__(self, network: Network, asked: StatsQuery) -> None:
         self._network = network
@@ -52,7 +52,7 @@ class _Check:
         self.differing: list[str] = []
 
     def compare(self, stored: sqlite3.Connection, own: sqlite3.Connection) -> None:
-        """Count of the store, and of the replay, up to the same position."""
+        """Build both reports up to the same position, and record their differences."""
         last = min(read_ledger_head(stored).size, read_ledger_head(own).size) - 1
         asked = self._asked if self._asked.position is not None else replace(self._asked, position=last)
         self.replayed = build_report(own, self._network, asked)

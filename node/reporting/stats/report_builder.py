@@ -175,7 +175,7 @@ def _rules(pair: Pair, tally: Tally) -> Iterator[RuleFigures]:
 
 def _cards(institution: str, pairs: dict[Pair, Tally]) -> Iterator[Card]:
     for (broker, investor), tally in pairs.items():
-        role = Role.INVESTOR if institution == broker else Role.BROKER  # of the counterparty
+        role = Role.INVESTOR if institution == broker else Role.BROKER  # the counterparty's role
         fields = tuple(_card_field(role, *item) for item in sorted(tally.ends.items()))
         yield Card(
             counterparty=investor if role is Role.INVESTOR else broker,

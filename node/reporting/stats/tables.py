@@ -55,7 +55,7 @@ def build_tables(report: FiguresReport) -> tuple[StatsTable, ...]:
 
 
 def write_csv(report: FiguresReport, folder: Path) -> list[Path]:
-    """Write each table to a file of its own in `folder`, which is made where it is not there."""
+    """Write each table to its own CSV file in `folder`, creating the folder if needed."""
     folder.mkdir(parents=True, exist_ok=True)
     written = []
     for table in build_tables(report):

@@ -78,7 +78,7 @@ class Tally:
         self.counts["funds_matched"] += standing.matched
 
     def add_mismatches(self, place: str, name: str, ends: MismatchCounts) -> None:
-        """Count the mismatches of a field."""
+        """Add a field's mismatch counts to the tally."""
         known = self.ends.setdefault((place, name), MismatchCounts())
         known.mismatches += ends.mismatches
         known.by_broker += ends.by_broker
@@ -169,7 +169,7 @@ def summarize_durations(times: "array[int]") -> Span:
 
 
 def _rank(ordered: list[int], percent: int) -> int:
-    """The smallest that so many of a hundred do not exceed."""
+    """Return the nearest-rank percentile of a sorted list."""
     return ordered[-(-percent * len(ordered) // 100) - 1]
 
 

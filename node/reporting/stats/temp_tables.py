@@ -86,7 +86,7 @@ class HalfTables:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
-        self._funds: dict[FundName, int] = {}  # how each is called in the tables
+        self._funds: dict[FundName, int] = {}  # each fund's number in the tables
 
     def __enter__(self) -> "HalfTables":
         self._connection.execute(f"PRAGMA temp.cache_size = -{CACHE_KIB}")
@@ -162,7 +162,7 @@ class HalfTables:
     def end_states(self) -> Iterator[TradeEndState]:
         """Yield the final state of every trade. A half without a result counts as unmatched."""
         query = (
-            f"SELECT half.half, half.grp, CASE WHEN {_IS_ALONE} THEN 'NMAT' ELSE half.status END, half.how,"  # noqa: S608 - our own words
+            f"SELECT half.half, half.grp, CASE WHEN {_IS_ALONE} THEN 'NMAT' ELSE half.status END, half.how,"  # noqa: S608 - constants
             " half.agreed_at, half.funds, half.matched,"
             " MIN(COALESCE(half.broker, mate.broker), COALESCE(mate.broker, half.broker)),"
             " MIN(COALESCE(half.investor, mate.investor), COALESCE(mate.investor, half.investor)),"
@@ -176,7 +176,7 @@ class HalfTables:
             for half, group, status, how, agreed_at, funds, matched, broker, investor, *last in rows:
                 finality, until = last
                 if half in lost:
-                    status, finality = TradeStatus.UNKNOWN, DecisionFinality.FINAL  # noqa: PLW2901 - nobody can tell
+                    status, finality = TradeStatus.UNKNOWN, DecisionFinality.FINAL  # noqa: PLW2901 - overridden
                 now, counted = TradeStatus(status or TradeStatus.UNMATCHED), (funds or 0, matched or 0)
                 yield TradeEndState(
                     group,
@@ -193,7 +193,7 @@ class HalfTables:
     def mismatches(self) -> Iterator[tuple[int, FundName, str, bool]]:
         """Yield group, fund and field of each unresolved mismatch, and whether its trade exists."""
         query = (
-            f"SELECT parting.grp, fund, field, {_COUNTS}"  # noqa: S608 - our own words
+            f"SELECT parting.grp, fund, field, {_COUNTS}"  # noqa: S608 - constants
             " FROM temp.parting JOIN temp.half USING (half)"
         )
         names = list(self._funds)
@@ -204,7 +204,7 @@ class HalfTables:
     def unmatched(self) -> Iterator[tuple[int, FundName, int]]:
         """Yield group, fund and the number of trades in which that fund is unmatched."""
         query = (
-            "SELECT unmatched.grp, fund, COUNT(*) FROM temp.unmatched JOIN temp.half USING (half)"  # noqa: S608 - our own words
+            "SELECT unmatched.grp, fund, COUNT(*) FROM temp.unmatched JOIN temp.half USING (half)"  # noqa: S608 - constants
             f" WHERE {_COUNTS} GROUP BY unmatched.grp, fund"
         )
         names = list(self._funds)

@@ -168,7 +168,7 @@ STATEMENTS = (
 
 
 def _how(parts: list[FundOutline]) -> str | None:
-    """How a fund is matched, in all of its parts; None where it is not."""
+    """Return how a fund matched, over all its parts; None if any is unmatched."""
     statuses = {part.status for part in parts}
     if not statuses <= _MATCHED:
         return None
@@ -178,7 +178,7 @@ def _how(parts: list[FundOutline]) -> str | None:
 
 
 def _agreed_how(told: ResultOutline, funds: dict[FundName, str | None]) -> str:
-    """How a trade is agreed: by the calculation where a side has taken it over, or it stands for a side."""
+    """Return how a trade was agreed: by shared calculation, within tolerance, or exactly."""
     if told.calculation is not None or CALCULATED in funds.values():
         return CALCULATED
     within = told.block.status is Status.WITHIN_TOLERANCE or WITHIN in funds.values()

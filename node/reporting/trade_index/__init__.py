@@ -1,1 +1,1 @@
-"""An index of trades in a file of its own: for lists, searches and sums of cash."""
+"""The trade index: a separate file that serves lists, searches and cash totals."""

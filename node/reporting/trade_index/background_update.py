@@ -21,8 +21,8 @@ from node.reporting.trade_index.index import TradeIndex
 
 LOOK_SECONDS = 10.0  # between updates; queries catch up themselves, and changes are batched
 QUIET_SECONDS, BUSY_SECONDS_MAX = 1.0, 10.0  # an update waits for a pause in the node's writes
-NEWS_SECONDS = 2.0  # of work on what is new
-FILL_SECONDS = 0.05  # of work on older trades, and then of rest: the node goes first
+NEWS_SECONDS = 2.0  # time slice for new outcomes
+FILL_SECONDS = 0.05  # time slice for older trades, and the pause after it: the node has priority
 AGAIN_SECONDS = 5.0
 
 log = structlog.get_logger(__name__)
@@ -75,7 +75,7 @@ def _follow(settings: NodeSettings, network: Network, is_over: Event | ProcessEv
         seen, before, is_whole = None, None, False
         while not is_over.is_set():
             version = _version(connection)
-            if not (version == seen == before and is_whole):  # once more: what was destroyed leaves no trace
+            if not (version == seen == before and is_whole):  # an extra pass purges destroyed data
                 connection.execute("BEGIN")
                 view = StoreReader(settings, network, connection)
                 seconds = NEWS_SECONDS if is_whole else FILL_SECONDS

@@ -19,8 +19,8 @@ _Place = tuple[int, int, str, str, str]  # the key of a row
 _Sums = tuple[Decimal, Decimal, int, int]
 _NOTHING: _Sums = (Decimal(0), Decimal(0), 0, 0)
 _OF = "settlement_date = ? AND relationship = ? AND account = ? AND currency = ? AND standing = ?"
-_STANDINGS = ("agreed", "instructed", "settled", "open", "theirs")  # as a reader has them
-_READ = f"SELECT paid, received, trades, unstated FROM cash WHERE {_OF}"  # noqa: S608 - our own words
+_STANDINGS = ("agreed", "instructed", "settled", "open", "theirs")  # from the viewer's side
+_READ = f"SELECT paid, received, trades, unstated FROM cash WHERE {_OF}"  # noqa: S608 - constants
 _LINES = """
     SELECT settlement_date, investor, account, currency,
         CASE standing WHEN 'agreed' THEN 'agreed' WHEN reader THEN 'open' WHEN reader || ' open' THEN 'open'
@@ -42,7 +42,7 @@ class TooManyDaysError(YakujoError):
 
 @dataclass(frozen=True, slots=True)
 class DateRange:
-    """Days from one to another, both included."""
+    """An inclusive range of days."""
 
     first: date
     last: date
@@ -128,7 +128,7 @@ class CashWriter:
                 row = (*place, plain(paid), plain(received), trades, unstated)
                 self._index.execute("INSERT OR REPLACE INTO cash VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
             elif row is not None:
-                self._index.execute(f"DELETE FROM cash WHERE {_OF}", place)  # noqa: S608 - our own words
+                self._index.execute(f"DELETE FROM cash WHERE {_OF}", place)  # noqa: S608 - constants
         self._changes.clear()
 
     def _change(

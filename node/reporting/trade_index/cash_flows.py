@@ -108,7 +108,7 @@ def compute_flows(
 
 
 def _carried_out(agreed: list[CashFlow], told: InstructionStatuses) -> Iterator[CashFlow]:
-    """The agreed amounts that a side has instructed, or that have settled for it."""
+    """Yield the agreed amounts that a side has instructed or settled."""
     for (account, role), (standing, _) in told.items():
         if standing in (Standing.INSTRUCTED, Standing.SETTLED):
             own = (flow for flow in agreed if flow.account == account)

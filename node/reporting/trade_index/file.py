@@ -15,10 +15,10 @@ from node.core.base.exit_codes import TRY_AGAIN
 from node.core.store.connections import BUSY_SECONDS, StoreConnection, connect, find_permission_problem
 
 INDEX_FILE = "trades.index"  # in the data folder
-LAYOUT = 17  # of schema.sql: raise it with every change there or of what is written
+LAYOUT = 17  # increment whenever schema.sql or the stored content changes
 _SCHEMA = Path(__file__).with_name("schema.sql")
 _CACHE_KIB = 32_768
-_LOG_PAGES = 4_000  # as the store has it
+_LOG_PAGES = 4_000  # same as the store
 _AGAIN_SECONDS = 0.01
 _DAMAGE = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 
@@ -123,7 +123,7 @@ def reset_tables(index: sqlite3.Connection) -> None:
 
 def schedule_purge(index: sqlite3.Connection) -> None:
     """Have deleted data erased from the text index and, later, the log. Call it in a transaction."""
-    index.execute("INSERT INTO letters (letters) VALUES ('optimize')")  # or they stay until a merge
+    index.execute("INSERT INTO letters (letters) VALUES ('optimize')")  # else deletions await a merge
     index.execute("INSERT OR REPLACE INTO mark VALUES ('trace', '')")
 
 
@@ -176,7 +176,7 @@ def _write_ahead(index: sqlite3.Connection) -> None:
 
 
 def _make(path: Path) -> None:
-    """Make the file where it is missing; if root does so, for the data folder's owner, as SQLite the log."""
+    """Create the file if missing. Root gives it to the data folder's owner, as SQLite does its log."""
     with suppress(FileExistsError):
         descriptor = os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
         try:

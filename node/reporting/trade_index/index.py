@@ -37,14 +37,14 @@ _OF_INSTITUTION = "relationship IN (SELECT relationship FROM relationship WHERE 
 LATE_DAYS_MAX = 10  # days that an overdue trade stays listed
 KEPT_MAX = 2_000  # the longest list whose parsed rows are cached
 LISTS_MAX = 8  # cached lists of open trades; several institutions may poll in turn
-_IS_OPEN = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # as the index on them has it
-_TRADES = f"SELECT {COLUMNS} FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)"  # noqa: S608 - as above
+_IS_OPEN = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # must match the partial index
+_TRADES = f"SELECT {COLUMNS} FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)"  # noqa: S608 - constants
 
 
 class _OpenTrades(NamedTuple):
-    """The open trades of an institution's day.
+    """The cached open trades of one institution and day.
 
-    written: as the file has them, by number. mark: of the file then. shown: with what is new, by its version.
+    written: the file's trades by number, as of `mark`. shown: plus pending updates, as of `version`.
     """
 
     mark: str
@@ -65,7 +65,7 @@ class TradeIndex:
         self._kept_news = PendingUpdates(waits=waits)
         self._news: PendingUpdates | None = None  # set within with_pending
         self._open: dict[tuple[str, date], _OpenTrades] = {}  # least recently used first
-        self._known: dict[str, dict[Any, IndexedTrade]] = {}  # by their rows, of each kind's last list
+        self._known: dict[str, dict[Any, IndexedTrade]] = {}  # each query's last trades, by row
 
     def __enter__(self) -> "TradeIndex":
         return self
@@ -83,7 +83,7 @@ class TradeIndex:
         """Update the index from the store, newest changes first, for about `seconds_max`."""
         with suppress(IndexUnusableError), self._file.open() as index:
             return catch_up(index, view, seconds_max)
-        with self._file.open() as index:  # it may have been damaged, and is empty now
+        with self._file.open() as index:  # a damaged file has been recreated empty
             return catch_up(index, view, seconds_max)
 
     @contextmanager
@@ -134,7 +134,7 @@ class TradeIndex:
 
     def counted(self, institution: str, day: date) -> Counter[TradeStatus]:
         """Count an institution's trades of a trade date by status."""
-        query = f"SELECT status, trades FROM counted WHERE trade_date = ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
+        query = f"SELECT status, trades FROM counted WHERE trade_date = ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - constants
         found = Counter[TradeStatus]()
         for status, count in self._rows(query, institution, day.toordinal()):
             found[TradeStatus(status)] += count
@@ -143,7 +143,7 @@ class TradeIndex:
         return +found
 
     def open_before(self, institution: str, day: date, limit: int) -> list[IndexedTrade]:
-        """The open trades of earlier trade dates, the latest first, at most so many."""
+        """Return up to `limit` open trades with trade dates before `day`, latest first."""
         where = f"trade_date < ?2 AND {_IS_OPEN} AND {_OF_INSTITUTION}"
         more = len(self._news.replaced) if self._news is not None else 0
         written = self._written(where, institution, day, limit=limit + more)
@@ -152,7 +152,7 @@ class TradeIndex:
         )[:limit]
 
     def list_open(self, institution: str) -> list[IndexedTrade]:
-        """The open trades of all trade dates, the latest first."""
+        """List the open trades of all trade dates, latest first."""
         written = self._written(
             f"trade_date <= ?2 AND {_IS_OPEN} AND {_OF_INSTITUTION}", institution, date.max
         )
@@ -179,12 +179,12 @@ class TradeIndex:
         )
 
     def latest_day(self, institution: str, until: date) -> date | None:
-        """The last trade date that has trades, up to a day."""
+        """Return the latest trade date with trades, up to and including `until`."""
         days, replaced = set[int](), 0
         if self._news is not None:
             days, replaced = self._news.days(), len(self._news.replaced)
         query = (
-            f"SELECT DISTINCT trade_date FROM counted WHERE trade_date <= ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
+            f"SELECT DISTINCT trade_date FROM counted WHERE trade_date <= ?2 AND {_OF_INSTITUTION}"  # noqa: S608 - constants
             f" ORDER BY trade_date DESC LIMIT {replaced + 1}"
         )
         days |= {day for (day,) in self._rows(query, institution, until.toordinal())}
@@ -192,8 +192,8 @@ class TradeIndex:
         return next((day for day in latest if self.counted(institution, day)), None)
 
     def days(self, institution: str, first: date, last: date) -> Iterator[date]:
-        """The trade dates from one to another that have trades, the earliest first."""
-        query = f"SELECT trade_date FROM counted WHERE trade_date BETWEEN ?2 AND ?3 AND {_OF_INSTITUTION}"  # noqa: S608 - our own words
+        """Yield the trade dates from `first` to `last` that have trades, earliest first."""
+        query = f"SELECT trade_date FROM counted WHERE trade_date BETWEEN ?2 AND ?3 AND {_OF_INSTITUTION}"  # noqa: S608 - constants
         days = {day for (day,) in self._rows(query, institution, first.toordinal(), last.toordinal())}
         if self._news is not None:
             days |= {day for day in self._news.days() if first.toordinal() <= day <= last.toordinal()}
@@ -206,7 +206,7 @@ class TradeIndex:
             "trade_date = ?3 AND relationship IN (SELECT relationship FROM "
             "relationship WHERE (broker, investor) IN (VALUES (?1, ?2), (?2, ?1)))"
         )
-        query = f"SELECT number / {PLACES} FROM trade WHERE {between} LIMIT 1"  # noqa: S608 - our own words
+        query = f"SELECT number / {PLACES} FROM trade WHERE {between} LIMIT 1"  # noqa: S608 - constants
         rows = self._rows(query, institution, counterparty, day.toordinal())
         if rows or self._news is None:
             return rows[0][0] if rows else None
@@ -256,8 +256,8 @@ class TradeIndex:
             return filter_near_matched(index, view, institution, among)
 
     def _written(self, where: str, institution: str, day: date, limit: int = -1) -> dict[int, IndexedTrade]:
-        """Trades of the file by number, the latest first."""
-        query = f"{_TRADES} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: by the index on days
+        """Read the matching trades from the index file, by number, latest first."""
+        query = f"{_TRADES} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: use the date index
         rows, known = self._rows(query, institution, day.toordinal()), self._known.pop(where, {})
         found = {row: known.get(row) or trade_from_row(row) for row in rows}
         if len(found) <= KEPT_MAX:

@@ -37,7 +37,7 @@ class IndexEntry(NamedTuple):
     since: int  # ledger time of its first message, in microseconds
     amount: str | None
     flows: list[CashFlow]
-    words: str  # what it can be found by, one in a line
+    words: str  # search terms, one per line
     would_fail: bool  # see node.reporting.trade_index.settlement_status
 
 

@@ -33,7 +33,7 @@ from node.reporting.trade_index.store_snapshot import (
 from node.reporting.trade_index.trades import IndexProgress
 
 ROWS_AT_ONCE = 400  # outcomes per batch; larger batches overflow the CPU cache
-SECONDS_AT_ONCE = 0.2  # of one transaction: others may write in between
+SECONDS_AT_ONCE = 0.2  # per transaction, so that others can write in between
 NEWS_MAX = 10_000  # this many new outcomes are always read in full, in a second or two
 HALVES_AT_ONCE = 5_000  # per query for halves that the store has dropped
 
@@ -117,7 +117,7 @@ class _UpdatePass:
         return True
 
     def read_more(self) -> bool:
-        """Read the newest rows of outcomes that are left; whether there are more."""
+        """Index the newest unread batch of outcomes, and return whether more remain."""
         gap = self._index.execute("SELECT high, low FROM gap ORDER BY high DESC LIMIT 1").fetchone()
         if gap is None:
             return False
@@ -131,7 +131,7 @@ class _UpdatePass:
         return has_gap(self._index)
 
     def read_on(self, until: float) -> bool:
-        """Read more until then, at least once; whether there are more. The transaction ends with it."""
+        """Index batches until the deadline, at least one, then flush. Return whether more remain."""
         goes_on = self.read_more()
         while goes_on and time.monotonic() < until:
             goes_on = self.read_more()
@@ -139,14 +139,11 @@ class _UpdatePass:
         return goes_on
 
     def finish(self) -> None:
-        """Write what was gathered, at the end of a transaction."""
+        """Flush the buffered rows at the end of a transaction."""
         self._rows.finish()
 
     def _write(self, heard: OutcomeBatch, last: int | None = None) -> None:
-        """Write the trades that outcomes are about.
-
-        last: an outcome; left out are trades that were written when the store had it already.
-        """
+        """Write the outcomes' trades, skipping those already current as of outcome `last`."""
 
         def written(names: Halves) -> set[ResultKey]:
             before = self._rows.filter_current(names, last) if last is not None else ()
@@ -157,12 +154,12 @@ class _UpdatePass:
         written(heard.find_accepted(self._store, self._known | before))
 
     def _is_outdated(self, known: StoreMarks) -> bool:
-        """Whether the index is of a later moment than this look: another process has been quicker."""
+        """Check whether another process has updated the index beyond this snapshot."""
         with closing(read_store(self._view.settings.data_folder / STORE_FILE)) as now:
             return has_marks(now, known)
 
     def _may_lack(self, acts: list[int | None]) -> bool:
-        """Whether an institution has had a day destroyed since."""
+        """Check whether an institution has had a day destroyed since the last update."""
         position, deferred = acts
         is_ordered = self._store.execute(_SHREDS, (-1 if position is None else position,)).fetchone()
         return is_ordered is not None or deferred != self._moment.known["acts"][1]
@@ -178,7 +175,7 @@ class _UpdatePass:
             yield from find_missing_results(self._store, trades[first : first + HALVES_AT_ONCE])
 
     def _settled(self) -> set[int]:
-        """The positions of decisions that have become final, or are not any more."""
+        """Store the non-final decisions, and return the positions whose finality changed."""
         before, now = read_non_final(self._index), self._moment.unsettled
         gone = [(position,) for position in before.keys() - now.keys()]
         self._index.executemany("DELETE FROM unsettled WHERE position = ?", gone)

@@ -8,7 +8,7 @@ from node.core.store.store import fetch_all
 from node.reporting.trade_index.text_folding import fold_text
 
 SECURITY, INSTITUTION, FUND = "security", "institution", "fund"
-LETTERS_MIN = 2  # of a part of a name: 日産
+LETTERS_MIN = 2  # shortest partial name, such as 日産
 
 
 def write_names(index: sqlite3.Connection, network: Network) -> None:

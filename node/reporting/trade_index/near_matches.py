@@ -26,22 +26,22 @@ from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.inspection.trades import find_corrected, find_near_match
 from node.reporting.trade_index.cash import CashLine, CashTotals
 
-_IS_OPEN: Final = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # as the index on them has it
+_IS_OPEN: Final = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # must match the partial index
 _ALONE: Final = f"""
     SELECT id, settlement_date, broker, investor, facts, funds,
         trade_date, coalesce(japan_code, isin), quantity
     FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)
     WHERE trade_date <= ? AND {_IS_OPEN} AND status = '{TradeStatus.UNMATCHED.value}'
     AND ? IN (broker, investor)
-"""  # noqa: S608 - our own words
+"""  # noqa: S608 - constants
 _PAIRED: Final = f"""
     SELECT DISTINCT broker, investor, json_extract(facts, '$[0]'), trade_date, coalesce(japan_code, isin)
     FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)
     WHERE trade_date <= ? AND {_IS_OPEN} AND status <> '{TradeStatus.UNMATCHED.value}'
     AND ? IN (broker, investor)
-"""  # noqa: S608 - our own words
+"""  # noqa: S608 - constants
 
-_Place = tuple[date, str, str, str]  # of a line: the day, the investor, the account and the currency
+_Place = tuple[date, str, str, str]  # a cash line's day, investor, account and currency
 _Amounts = dict[str, list[tuple[str, str | None]]]  # by account, each with its currency
 
 
@@ -55,7 +55,7 @@ class _Half(NamedTuple):
     flows: list[list[Any]]
 
     def amounts(self, *standings: str) -> _Amounts:
-        """What each fund pays or receives by it, in the sums that have these standings."""
+        """Return each fund's cash flows that have one of these standings."""
         found: _Amounts = defaultdict(list)
         for standing, account, currency, amount in self.flows:
             if standing in standings:
@@ -114,7 +114,7 @@ def _place(line: CashLine) -> _Place:
 
 
 def _sums(amount: str | None, *, pays: bool) -> CashTotals:
-    """An amount of a fund, for its manager, who pays what it pays, or for the broker."""
+    """Convert a fund's amount to totals for its manager (`pays`) or for the broker."""
     if amount is None:
         return CashTotals(unstated=1)
     size = Decimal(amount.removeprefix("-"))
@@ -136,7 +136,7 @@ def filter_near_matched(
 def _pairs(
     view: StoreReader, own: Mapping[str, _Half], others: Mapping[str, _Half]
 ) -> Iterator[tuple[_Half, _Half]]:
-    """The reader's trades that stand alone, each with the one of the other side that was probably meant."""
+    """Yield the viewer's one-sided trades, each with the counterparty's near match."""
     alone = Alone(Working(view.state))
     for half in _like_any(own.values(), others):
         meant = find_near_match(view, half.id, alone)
@@ -145,7 +145,7 @@ def _pairs(
 
 
 def _halves(index: sqlite3.Connection, institution: str) -> tuple[dict[str, _Half], dict[str, _Half]]:
-    """The reader's trades that stand alone, and those of the other sides, by their ids."""
+    """Return the one-sided trades of the viewer and of its counterparties, by id."""
     own, others = dict[str, _Half](), dict[str, _Half]()
     for name, settles, broker, investor, facts, funds, *terms in fetch_all(
         index, _ALONE, date.max.toordinal(), institution

@@ -13,7 +13,7 @@ ResultKey = tuple[str, int]
 """A trade, and the position of its last result."""
 
 _MESSAGES = "SELECT value FROM state WHERE key IN (SELECT value FROM json_each(?))"
-# within a text, quotes would be escaped
+# These cannot match inside a JSON string, where quotes are escaped.
 _SOURCES, _NEXT_SOURCE, _SOURCES_END = '"sources":[{"', '},{"', '}],"'
 
 
@@ -48,7 +48,7 @@ class OutcomeBatch:
 
 
 def _sources(outcome: str) -> Sequence[str]:
-    """The messages that an outcome names first, each as it is written there: to read it all takes longer."""
+    """Slice an outcome's first list of source messages out of its JSON; parsing is slower."""
     _, found, after = outcome.partition(_SOURCES)
     return after[: after.index(_SOURCES_END)].split(_NEXT_SOURCE) if found else ()
 

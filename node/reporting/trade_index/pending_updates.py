@@ -58,9 +58,9 @@ class PendingTrade(NamedTuple):
 
 
 class _Entry(NamedTuple):
-    """Halves that belong together. before: the rows that the file has of them, by number.
+    """A group of paired halves. before: their rows in the index file, by number.
 
-    shown: those of its trades that lists show, by the numbers that the file would give them.
+    shown: their trades as listed, by the numbers that the file would assign.
     """
 
     halves: AbstractSet[str]
@@ -86,8 +86,8 @@ class PendingUpdates:
         self._written: StoreMarks = {}  # the marks of the index file
         self._known: StoreMarks = {}  # the marks of the last refresh
         self._unsettled: dict[int, str] = {}
-        self._left: dict[int, tuple[float, bool]] = {}  # positions, since when, and whether they have results
-        self._rested_on = set[str]()  # messages of the trades that were agreed in the last look
+        self._left: dict[int, tuple[float, bool]] = {}  # by position: deferred since, has a result
+        self._rested_on = set[str]()  # messages of the trades that were agreed in the last refresh
         self._pairs: dict[int, tuple[str, str]] = {}
         self._entries: dict[str, _Entry] = {}
         self._counts = Counter[CountKey]()
@@ -116,7 +116,7 @@ class PendingUpdates:
         heard |= {one: told for one, (_, told) in self._left.items()}
         self._left = self._to_leave(heard, moment)
         positions = heard.keys() - self._left.keys()
-        # Their trades are read with the results that they wait for.
+        # Deferred trades are read together with the results that they await.
         waiting = moment.trades_at(position for position, (_, is_told) in self._left.items() if is_told)
         outcomes = moment.outcomes_at(positions)
         names = outcomes.told | moment.instructed_since(self._known)
@@ -124,7 +124,7 @@ class PendingUpdates:
         try:
             done = set[str]()
             agreed = self._read(index, view.connection, names, done)
-            # receipts are left longer
+            # receipts are deferred longer
             before, self._rested_on = self._rested_on, outcomes.list_sources(agreed)
             known = self._rested_on | before
             accepted = outcomes.find_accepted(view.connection, known).keys() - waiting.keys() - done
@@ -243,21 +243,21 @@ class PendingUpdates:
             if one.id in to_list:
                 number = numbers.get(one.id)
                 if number is None or number // PLACES != one.opened:
-                    number = one.opened * PLACES + PLACES // 2  # after those that the file has there
+                    number = one.opened * PLACES + PLACES // 2  # after the file's rows there
                     while number in self.shown or number in shown:
                         number += 1
                 shown[number] = to_list[one.id]
         if TradeStatus.UNKNOWN in {place[3] for place in (*places, *before.values())}:
-            raise _NeedsWriteError  # others that were opened with it may stand differently, too
+            raise _NeedsWriteError  # trades opened at the same position may have changed too
         return _Entry(group.halves, places, before, shown)
 
     def _place(self, relationship: int, day: int, status: str) -> CountKey:
         return day, *self._pairs[relationship], status
 
     def _put(self, entry: _Entry) -> set[str]:
-        """Keep an entry in the place of others; the halves that only those had."""
+        """Store an entry, replacing those it overlaps. Return the halves that only they had."""
         if self._entries.keys().isdisjoint(entry.halves) and not entry.shown and not entry.before:
-            self._entries |= dict.fromkeys(entry.halves, entry)  # as most are
+            self._entries |= dict.fromkeys(entry.halves, entry)  # the common case
             self._count(entry, 1)
             return set()
         old = {id(one): one for half in entry.halves if (one := self._entries.get(half)) is not None}

@@ -52,7 +52,7 @@ _HIGHEST_AT = f"""
     SELECT value, (
         SELECT MAX(number) FROM trade WHERE number >= value * {PLACES} AND number < (value + 1) * {PLACES})
     FROM json_each(?)
-"""  # noqa: S608 - our own words
+"""  # noqa: S608 - constants
 
 
 class TradeRowWriter:
@@ -67,10 +67,10 @@ class TradeRowWriter:
         self._last = last
         self._relationships: dict[tuple[str, str], int] = {}
         self._cash = CashWriter(index)
-        self._counts = Counter[tuple[int, int, str]]()  # trades that are more or fewer now
+        self._counts = Counter[tuple[int, int, str]]()  # changes to the trade counts
         self._done: set[str] = set()  # halves whose trades are written
         self._new: dict[str, list[Row]] = {query: [] for query in (_NEW, _NEW_SHOWN, _NEW_HALF)}
-        self._words: dict[int, str] = {}  # new ones, by the number of their trade
+        self._words: dict[int, str] = {}  # new search terms, by trade number
         self._forgotten: dict[int, str] = {}
         self._last_at: dict[int, int | None] = {}  # the last number at a position
 
@@ -99,7 +99,7 @@ class TradeRowWriter:
         return agreed
 
     def _read(self, names: Iterable[str]) -> list[tuple[HalfGroup, list[IndexEntry]]]:
-        """The trades of some halves, with all that were paired with them."""
+        """Read the trades of these halves, and of all halves ever paired with them."""
         groups = read_groups(self._index, self._store, names)
         trades = [trade for group in groups for trade in group.trades]
         positions = {trade.summary.opened for trade in trades}
@@ -112,7 +112,7 @@ class TradeRowWriter:
         self._counts[day, relationship, status] += more
 
     def _insert(self) -> None:
-        """Insert what is new, which was gathered: in its order it costs least."""
+        """Insert the buffered rows in key order, which is fastest."""
         for query, rows in self._new.items():
             if rows:
                 self._index.executemany(query, sorted(rows, key=itemgetter(0)))
@@ -131,9 +131,9 @@ class TradeRowWriter:
     def _write(
         self, halves: AbstractSet[str], before: dict[int, Row], entries: list[IndexEntry]
     ) -> list[str]:
-        """Write the trades of some halves. before: the rows that they had, by number.
+        """Write the trades of these halves. before: their previous rows, by number.
 
-        Gives others that were opened with them, if it is unknown how those stand, or was.
+        Return the trades opened at the same position as one whose status became or ceased to be unknown.
         """
         self._done.update(halves)
         kept = {name for entry in entries for name in (entry.summary.id, entry.other)}
@@ -149,7 +149,7 @@ class TradeRowWriter:
         return [name for number in unknown for name in self._opened_with(number)]
 
     def _put(self, entry: IndexEntry, before: dict[int, tuple[Any, ...]]) -> int:
-        """Write a trade; its number. before: the rows to replace, by number: one that is is taken out."""
+        """Write a trade and return its number. The row that it replaces is removed from `before`."""
         trade, status = entry.summary, entry.summary.status.value
         number = next((one for one, row in before.items() if row[1] == trade.id), None)
         if number is None or number // PLACES != trade.opened:
@@ -193,18 +193,18 @@ class TradeRowWriter:
         self._index.execute("DELETE FROM shown WHERE number = ?", row[:1])
 
     def _forget(self, number: int, words: str) -> None:
-        """Have a trade found by these words no more."""
+        """Remove a trade's search terms."""
         if self._words.pop(number, None) is None:
             self._forgotten[number] = words
 
     def _opened_with(self, number: int) -> list[str]:
-        """The trades that stand where this one does: if one of them is unknown, so are all."""
+        """List the trades opened at this one's position: if one's status is unknown, all are."""
         first = number // PLACES * PLACES
         query = "SELECT id FROM shown WHERE number >= ? AND number < ?"
         return [name for (name,) in self._index.execute(query, (first, first + PLACES))]
 
     def _free_at(self, position: int) -> int:
-        """A number that no trade at this position has."""
+        """Allocate the next row number at a ledger position."""
         last = self._last_at[position]
         number = self._last_at[position] = last + 1 if last is not None else position * PLACES
         return number

@@ -15,9 +15,9 @@ from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.typed_dates import normalize_dates
 
-CHARACTERS_MAX = 200  # of a line, or of a condition
+CHARACTERS_MAX = 200  # per search line or condition
 WORDS_MAX = 8
-TRADES_MAX = 500  # of a page
+TRADES_MAX = 500  # per page
 DIGITS_MAX = 18
 MONTHS = 12
 
@@ -209,7 +209,7 @@ class _QueryParser:
         return True
 
     def _day(self, year: str | None, month: str, day: str) -> date | None:
-        if not year and int(month) > MONTHS:  # the day stands first
+        if not year and int(month) > MONTHS:  # the day comes first
             month, day = day, month
         try:
             found = date(int(year) if year else self._today.year, int(month), int(day))

@@ -19,11 +19,11 @@ _IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR
     SELECT 1 FROM custodian_answer AS answered
     WHERE answered.institution = instruction.institution AND about = instruction.reference))
 """  # noqa: S608 - constants
-"""SQL for whether more has happened to a row of `instruction` than that it was sent."""
+"""SQL condition: something has happened to an instruction besides being sent."""
 _INSTRUCTED = f"""
     SELECT account, institution, {_IS_EVENTFUL}, {DELIVERED} IS 0
     FROM instruction WHERE institution IN (?1, ?2) AND trade = ?3
-"""  # noqa: S608 - as above
+"""  # noqa: S608 - constants
 _AMONG = """
     SELECT value ->> 0 FROM json_each(?) WHERE EXISTS (
         SELECT 1 FROM instruction WHERE institution IN (value ->> 1, value ->> 2) AND trade = value ->> 0

@@ -77,11 +77,11 @@ class StoreSnapshot:
         )
 
     def trades_at(self, positions: Iterable[int]) -> Halves:
-        """The trades of the results at some positions."""
+        """Return the trades that have a result at one of these ledger positions."""
         return dict.fromkeys(name for (name,) in fetch_all(self.store, _TOLD_AT, json.dumps(list(positions))))
 
     def outcomes_at(self, positions: Iterable[int]) -> OutcomeBatch:
-        """The outcomes at some positions."""
+        """Return the outcomes at these ledger positions."""
         return OutcomeBatch(fetch_all(self.store, _HEARD_AT, json.dumps(list(positions))))
 
     def positions_after(self, rowid: int) -> dict[int, bool]:
@@ -107,7 +107,7 @@ def read_marks(index: sqlite3.Connection) -> StoreMarks:
 
 
 def read_non_final(index: sqlite3.Connection) -> dict[int, str]:
-    """Finality by position, of decisions that were not final when the index was written."""
+    """Return, by position, the finality of decisions that were not final at the last index write."""
     return dict(fetch_all(index, _WERE_UNSETTLED))
 
 

@@ -47,7 +47,7 @@ _IS_FIGURE = "? IN (amount, quantity)"
 _HAS_FIGURE = f"""
     SELECT 1 FROM trade WHERE {_IS_FIGURE} AND relationship IN (SELECT value FROM json_each(?))
     ORDER BY number DESC LIMIT 1
-"""  # noqa: S608 - our own words; mostly people ask for trades of these days
+"""  # noqa: S608 - constants; latest first, as most searches are for recent trades
 _IS_PRICE = "trade.number IN (SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ?)"
 _IS_ONE_OF = "trade.number IN (SELECT trade FROM half WHERE id IN (SELECT value FROM json_each(?)))"
 _IS_CURRENCY = "json_extract(shown.facts, '$[3]') = ?"
@@ -108,7 +108,7 @@ def find_unknown_words(index: sqlite3.Connection, institution: str, words: Itera
         try:
             if not search(index, institution, SearchQuery(words=(word,), limit=1)).trades:
                 yield word
-        except SearchLimitError:  # it takes too long to say
+        except SearchLimitError:  # timed out
             return
 
 
@@ -125,7 +125,7 @@ class _Query:
         self._relationships = json.dumps(sorted(self._others))
         self._is_by_day = False
         self._is_by_price = False
-        self._of_trade(asked)  # first: SQLite looks in this order
+        self._of_trade(asked)  # first: SQLite tests conditions in order
         self._of_sides(_clean(asked.counterparty))
         if security := _clean(asked.security):
             codes = [security.upper(), *resolve_name(index, SECURITY, security)]
@@ -149,7 +149,7 @@ class _Query:
             self._letters = []  # the other conditions are faster without trigrams
 
     def text(self) -> str:
-        """The query; its last value is how many rows are wanted."""
+        """Build the SQL; its last parameter is the row limit."""
         if self._letters:
             tables, place = "letters CROSS JOIN trade ON trade.number = letters.rowid", "letters.rowid"
             conditions = [f"{place} < ?", "letters MATCH ?", *self._conditions]
@@ -158,16 +158,16 @@ class _Query:
             conditions = [f"{place} < ?", *self._conditions]
         where = " AND ".join(conditions)
         return (
-            f"SELECT {COLUMNS} FROM {tables} {_MORE}"  # noqa: S608 - our own words
+            f"SELECT {COLUMNS} FROM {tables} {_MORE}"  # noqa: S608 - constants
             f" WHERE {where} ORDER BY {place} DESC LIMIT ?"
         )
 
     def values(self) -> list[Any]:
-        """The values of its conditions, in order."""
+        """Return the parameters of the conditions, in order."""
         return [self._before, *([self._all_letters()] if self._letters else []), *self._values]
 
     def _are_common(self) -> bool:
-        """Whether very many trades have the letters."""
+        """Check whether the trigrams match very many trades."""
         query = "SELECT COUNT(*) FROM (SELECT 1 FROM letters WHERE letters MATCH ? LIMIT ?)"
         (found,) = self._index.execute(query, (self._all_letters(), _COMMON)).fetchone()
         return bool(found == _COMMON)
@@ -180,7 +180,7 @@ class _Query:
         self._add("trade.relationship IN (SELECT value FROM json_each(?))", json.dumps(sorted(found)))
 
     def _with(self, name: str) -> set[int]:
-        """The relationships with institutions that are called so."""
+        """Return the relationships with counterparties of this name."""
         meant = {name.upper(), *resolve_name(self._index, INSTITUTION, name)}
         return {number for number, other in self._others.items() if other in meant}
 
@@ -203,7 +203,7 @@ class _Query:
             self._of_figure(figure)
 
     def _of_word(self, word: str) -> None:
-        """A word may be a part of a reference, a code, or a part of a name."""
+        """Add the condition for a word: part of a reference, a code, or part of a name."""
         trade = self._index.execute(_BY_ID, (word, self._relationships)).fetchone()
         if trade is not None:
             self._add("trade.number = ?", trade[0])
@@ -229,7 +229,7 @@ class _Query:
         self._add(" OR ".join(way for way, _ in ways), *(value for _, values in ways for value in values))
 
     def _of_figure(self, figure: Decimal, word: str = "") -> None:
-        """An amount or a quantity. Where the institution has no such one, it may be a day, or is a price."""
+        """Match a number as an amount or quantity if one exists, else as a date, else as a price."""
         parts, others = to_fixed_point(figure), self._relationships
         if Decimal(parts) == figure * PARTS and self._index.execute(_HAS_FIGURE, (parts, others)).fetchone():
             self._add(_IS_FIGURE, parts)
@@ -240,19 +240,19 @@ class _Query:
             self._add(_IS_PRICE, plain(figure))
 
     def _has(self, word: str) -> bool:
-        """Whether a trade of the institution has a word for a part of a reference, or as a code."""
+        """Check whether a word is a code or part of a reference in the institution's trades."""
         if len(word) < _LETTERS:
             word = f"\n{word}\n"
         values = _letters_of(word), self._relationships, _COMMON, word
         return self._index.execute(_HAS, values).fetchone() is not None
 
     def _any_part(self, parts: list[str]) -> None:
-        """One of some parts stands among a trade's words."""
+        """Require one of `parts` among a trade's search terms."""
         self._look_for(parts)
         self._add(" OR ".join("instr(shown.words, ?) > 0" for _ in parts), *parts)
 
     def _look_for(self, parts: Iterable[str]) -> None:
-        """Have one of some parts looked for by its letters, if they are not too many."""
+        """Add a trigram lookup for any of `parts`, unless there are too many."""
         ways = list(dict.fromkeys(parts))
         if len(ways) <= _WAYS_MAX:
             self._letters.append(" OR ".join(f"({_letters_of(way)})" for way in ways))
@@ -263,14 +263,14 @@ class _Query:
 
 
 def _clean(text: str) -> str:
-    """What somebody looks for, without what no reference or name has."""
+    """Normalize search text and strip invisible characters."""
     return fold_text(INVISIBLE.sub("", text)).strip()
 
 
 def _parts(word: str) -> list[str]:
-    """What a reference may hold for a word; a short one must be the whole of it.
+    """Return the substrings to search references for; a short word must match a whole one.
 
-    "A-7/2" may be the second part of A-7, and an alias may be that of a part.
+    "A-7/2" may be the second part of A-7, and an alias may name a part.
     """
     ways = dict.fromkeys((word, _DASHES.sub("-", word)))
     found = [way if len(way) >= _LETTERS else f"\n{way}\n" for way in ways]
@@ -281,7 +281,7 @@ def _parts(word: str) -> list[str]:
 
 
 def _day_in(word: str) -> date | None:
-    """A day that is written without marks: 20261120."""
+    """Parse a date without separators, such as 20261120; None for any other word."""
     with suppress(ValueError):
         return date.fromisoformat(word) if _DAY.fullmatch(word) else None
     return None
@@ -296,5 +296,5 @@ def _letters_of(part: str) -> str:
 def _any_of(values: Iterable[str], *columns: str) -> tuple[str, ...]:
     """Return the SQL condition and values for any of the columns having any of the values."""
     text = json.dumps(list(dict.fromkeys(values)))
-    condition = " OR ".join(f"{column} IN (SELECT value FROM json_each(?))" for column in columns)  # noqa: S608 - as above
+    condition = " OR ".join(f"{column} IN (SELECT value FROM json_each(?))" for column in columns)  # noqa: S608 - constants
     return condition, *(text for _ in columns)

@@ -11,7 +11,7 @@ _NUMBERS = {name: place for place, month in enumerate(_MONTHS, 1) for name in (m
     "sept": 9
 }
 _MONTH = rf"({'|'.join(sorted(_NUMBERS, key=len, reverse=True))})\.?"
-_YEAR = r"(20[2-9]\d)"  # others are codes of securities
+_YEAR = r"(20[2-9]\d)"  # other four-digit numbers are security codes
 _WEEKDAY = r"(?:(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,?\s+)?"
 _DAY_FIRST = re.compile(rf"(?<!\S){_WEEKDAY}(\d{{1,2}})(?:st|nd|rd|th)?\s+{_MONTH}(?:,?\s+{_YEAR})?(?!\S)")
 _MONTH_FIRST = re.compile(rf"(?<!\S){_WEEKDAY}{_MONTH}\s+(\d{{1,2}})(?:st|nd|rd|th)?(?:,?\s+{_YEAR})?(?!\S)")
@@ -42,7 +42,7 @@ def _day(year: str | None, month: int, day: str) -> str:
 
 
 def _with_year_last(found: re.Match[str]) -> str:
-    """With dots the day stands first; with strokes that is not known where both could be the month."""
+    """Rewrite a year-last date as year-month-day. Dots mean day first; ambiguous slashes stay."""
     first, stroke, second, year = found.groups()
     if stroke == "/" and int(first) <= _MONTHS_MAX and int(second) <= _MONTHS_MAX and first != second:
         return found[0]

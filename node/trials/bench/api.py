@@ -81,7 +81,7 @@ class _Client:
     token: str
 
     def seconds(self, connection: http.client.HTTPConnection, path: str) -> float:
-        """How long one request takes."""
+        """Time one request."""
         began = time.perf_counter()
         connection.request("GET", path, headers={"Authorization": f"Bearer {self.token}"})
         reply = connection.getresponse()
@@ -112,7 +112,7 @@ async def measure_api(
                 took = await asyncio.wrap_future(process.submit(_time_requests, quick, path, requests))
                 return median(took)
 
-            await asked(paths[0])  # the process has begun
+            await asked(paths[0])  # wait for the API process to start
             for number in range(runs):
                 progress(f"round {number + 1} of {runs}")
                 for path in paths:
@@ -159,7 +159,7 @@ def _figures(path: str, times: list[tuple[float, float]]) -> PathFigures:
 
 @asynccontextmanager
 async def _node(folder: Path, trades: int) -> AsyncIterator[tuple[_Client, _Client, str]]:
-    """A node that has confirmed so many trades; two clients of it, and a trade of both."""
+    """Run a node with `trades` confirmed trades; yield two API clients and a trade of both."""
     scene, (port,) = make_scene(folder, 1), claim_ports(1)
     clients = [_Client(port, generate_token()) for _ in scene.clients]
     async with AsyncExitStack() as stack:
@@ -172,12 +172,12 @@ async def _node(folder: Path, trades: int) -> AsyncIterator[tuple[_Client, _Clie
 
 
 def _settings(scene: BenchNetwork, folder: Path, clients: list[_Client]) -> NodeSettings:
-    """As of a node whose institutions have a client of the API, too."""
+    """Build node settings with an extra API client for each institution."""
     own = [
         ClientSettings(
             name=f"{one.name}-api",
             institution=one.institution,
-            format="canonical",  # pyright: ignore[reportArgumentType] - as a client's file names it
+            format="canonical",  # pyright: ignore[reportArgumentType] - the form used in client files
             mappings="canonical",
             reads={"submission": "canonical"},
             link=HttpLinkSettings(token_sha256=(token_digest(client.token),)),
@@ -228,7 +228,7 @@ def _ask_slowly(client: _Client, is_over: Event, has_begun: Event, told: Any) ->
             while not is_over.is_set():
                 took.append(client.seconds(connection, SLOW_PATH))
                 has_begun.set()
-        finally:  # also where the node fails: then the report does
+        finally:  # even if the node fails, which fails the report
             has_begun.set()
             connection.close()
 

@@ -27,7 +27,7 @@ from node.trials.bench.sides import (
 )
 from node.trials.demo import DemoError
 
-PYTHONS = (".venv/bin/python", "bin/python")  # of a checkout, and of an environment
+PYTHONS = (".venv/bin/python", "bin/python")  # in a checkout, or in a virtual environment
 
 
 class BesideOptions(BenchFigures):

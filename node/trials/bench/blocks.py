@@ -51,7 +51,7 @@ class BenchOutbox(Outbox):
         if self._waiting:
             self._times.append(time.perf_counter())
             return BlockContents(self._waiting.popleft(), ())
-        done, self._done = self._done, None  # before it is told: the next may be given at once
+        done, self._done = self._done, None  # clear first: the waiter may set the next at once
         self._loop.call_soon_threadsafe(done.set_result, None)
         return None
 
@@ -64,7 +64,7 @@ class BenchOutbox(Outbox):
         self._changed.set()
         async with asyncio.timeout(BLOCKS_SECONDS_MAX):
             await done
-            await self._store.write(lambda _: None)  # after the transaction that archives the last one
+            await self._store.write(lambda _: None)  # wait until the last block is archived
         times = [*self._times, time.perf_counter()]
         return [end - begin for begin, end in pairwise(times)]
 

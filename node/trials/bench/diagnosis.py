@@ -23,7 +23,7 @@ from node.trials.bench.diagnosis_verdict import DiagnosisScore, find_false_cause
 Progress = Callable[[str], None]
 Found = dict[str, Any]
 
-TIMED_MAX, QUICK_TIMED = 1_000, 10  # pairs of one number of funds
+TIMED_MAX, QUICK_TIMED = 1_000, 10  # pairs timed per fund count
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class DiagnosisCase:
 
 def measure_diagnosis(options: DiagnosisOptions, progress: Progress) -> Found:
     """Run the diagnosis benchmark, and return its report's fields except the total duration."""
-    random = Random(options.seed)  # noqa: S311 - pairs are to be drawn again, they are no secret
+    random = Random(options.seed)  # noqa: S311 - reproducible test data
     count = QUICK_PAIRS if options.quick else options.pairs
     load = os.getloadavg()[0]
     progress(f"{count} pairs that part in one convention")

@@ -89,7 +89,7 @@ def _count(random: Random) -> int:
 
 
 def _executions(random: Random, quantity: int, *, yen: bool) -> tuple[tuple[int, Fraction], ...]:
-    """The block in up to six executions at neighbouring prices."""
+    """Split the block into up to six executions at nearby prices."""
     tick = (
         random.choice((Fraction(1, 10), Fraction(1, 2), Fraction(1), Fraction(5)))
         if yen

@@ -55,7 +55,7 @@ def compute_side(
 
 @dataclass(frozen=True, slots=True)
 class _Charging:
-    """How a charge is rounded, on which level, and how it is spread."""
+    """A charge's rounding, calculation level and distribution over the funds."""
 
     level: Level
     mode: str
@@ -65,7 +65,7 @@ class _Charging:
 
 
 class _Sheet:
-    """One side's figures."""
+    """The calculated figures of one side of a trade."""
 
     def __init__(self, deal: DiagnosisTrade, convention: PlantedConvention) -> None:
         self._deal = deal
@@ -82,7 +82,7 @@ class _Sheet:
         self._net = self._netted()
 
     def stated(self) -> tuple[Values, list[Values]]:
-        """Block and funds as text, the terms in each."""
+        """Return the block's and each fund's values as text, each including the terms."""
         terms = {
             "side": self._side.value,
             "trade_date": self._deal.trade_date.isoformat(),

@@ -14,7 +14,7 @@ from node.trials.bench.diagnosis_deals import CALENDAR, REMAINDER, DiagnosisTrad
 from node.trials.bench.diagnosis_figures import AS_AGREED, PlantedConvention, Values, compute_side
 
 DrawnDeparture = tuple[str, Aspect | None, str]
-"""A departure: field, aspect and value."""
+"""A deviation from the agreed rules: field, aspect and value."""
 
 _MODES = (Mode.DOWN, Mode.HALF_UP, Mode.UP, Mode.HALF_EVEN)
 _ERRONEOUS = ("gross", "commission", "consumption_tax", "net", "price")
@@ -43,7 +43,7 @@ def draw_convention_pair(random: Random, funds: int | None = None) -> Mismatched
     """Draw a pair of sides that differ by one convention, with all families equally likely."""
     while True:
         family = random.choice(FAMILIES)
-        for _ in range(20):  # a family that hardly shows, such as a rounding of round amounts, is left
+        for _ in range(20):  # give up on a family with no visible effect, such as rounding round amounts
             pair = _planted(random, family, funds)
             if pair is not None:
                 return pair
@@ -64,7 +64,7 @@ def _planted(random: Random, family: str, funds: int | None) -> MismatchedPair |
     by_rules, otherwise = compute_side(deal, AS_AGREED), compute_side(deal, convention)
     if by_rules == otherwise:
         return None
-    departed = random.random() < 0.5  # noqa: PLR2004 - either side as often
+    departed = random.random() < 0.5  # noqa: PLR2004 - even odds
     sides = build_sides(deal, *((otherwise, by_rules) if departed else (by_rules, otherwise)))
     return MismatchedPair(
         deal, sides, family, "quantity" if field == "exchanged" else field, convention, departed
@@ -86,7 +86,7 @@ def draw_error_pair(random: Random, funds: int | None = None) -> MismatchedPair:
     entered = plain(figure + Decimal(off).scaleb(-decimals))
     for each in (block, *wrong) if field == "price" else (wrong[place],):
         each[field] = entered
-    departed = random.random() < 0.5  # noqa: PLR2004 - either side as often
+    departed = random.random() < 0.5  # noqa: PLR2004 - even odds
     otherwise = (block, wrong)
     sides = build_sides(deal, *((otherwise, by_rules) if departed else (by_rules, otherwise)))
     return MismatchedPair(deal, sides, f"error in {field}", field, AS_AGREED, departed, place, abs(off))
@@ -114,7 +114,7 @@ def list_departures(deal: DiagnosisTrade) -> Iterator[DrawnDeparture]:
     yield from (("price", *each) for each in _modes(rules.average_price.mode))
     yield "price", Aspect.UNIT, "100"
     yield from (("gross", *each) for each in _modes(rules.gross))
-    if deal.gives_block_gross:  # nothing else tells the average before it was rounded
+    if deal.gives_block_gross:  # only the block's gross reveals the unrounded average
         yield "gross", Aspect.PRICE, "unrounded"
         yield "gross", Aspect.LEVEL, "block"
     yield from (("gross", Aspect.UNIT, unit) for unit in ("1000", "0.01"))

@@ -125,7 +125,7 @@ def print_files_report(report: FilesReport, console: Console) -> None:
 
 @dataclass(frozen=True, slots=True)
 class _Run:
-    """One file. memory: the most that its process had, in bytes."""
+    """The measurements for one file. memory: the process's peak, in bytes."""
 
     bytes: int
     seconds: float
@@ -156,7 +156,7 @@ def _run(folder: Path, rows: int) -> _Run:
 
 
 async def _pass_through(folder: Path, rows: int) -> _Run:
-    """Have a file of so many rows read, until all is queued and the file in the archive."""
+    """Time a file of `rows` rows until all are queued and the file is archived."""
     scene, exchange = make_scene(folder, 1), folder / "exchange"
     settings = _client(scene, exchange)
     clients = {CLIENT: Client(settings, scene.network, None)}
@@ -187,7 +187,7 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
 
 
 async def _take_all(store: Store, changed: asyncio.Event) -> None:
-    """Stand in for the ledger: take what is queued."""
+    """Stand in for the ledger by draining the queue."""
     while True:
         await changed.wait()
         changed.clear()
@@ -204,7 +204,7 @@ def _client(scene: BenchNetwork, exchange: Path) -> ClientSettings:
     return ClientSettings(
         name=CLIENT,
         institution=investor.lei,
-        format="delimited",  # pyright: ignore[reportArgumentType] - as a client's file names it
+        format="delimited",  # pyright: ignore[reportArgumentType] - the form used in client files
         mappings="delimited",
         reads={"allocations": "allocations"},
         link=FolderLinkSettings.model_validate(
@@ -214,7 +214,7 @@ def _client(scene: BenchNetwork, exchange: Path) -> ClientSettings:
 
 
 def _write(file: Path, rows: int) -> int:
-    """Write trades of `FUNDS` rows each; how many bytes."""
+    """Write trades of `FUNDS` rows each, and return the file's size."""
     with file.open("w", encoding="cp932", newline="") as opened:
         opened.write(",".join(_COLUMNS) + "\r\n")
         for trade in range(rows // FUNDS):

@@ -24,8 +24,8 @@ from node.trials.bench.plain_nats import BaselineStream, open_baseline_stream
 from node.trials.bench.scene import FUNDS, Messages, make_scene
 from node.trials.bench.servers import ledger_and_store, servers
 
-BLOCKS = {1: 60, 10: 30, 100: 20, 1_000: 6}  # of each size in a round
-SHORT_FROM = 1_000  # entries in a block: real ones would not fit any more
+BLOCKS = {1: 60, 10: 30, 100: 20, 1_000: 6}  # blocks per round, by entry count
+SHORT_FROM = 1_000  # entries per block from which full-size ones no longer fit
 SHORT_BOX_BYTES = 840
 
 Progress = Callable[[str], None]
@@ -103,7 +103,6 @@ async def measure_ledger(folder: Path, options: LedgerOptions, progress: Progres
 
 
 def _sizes(of: pure.SealingSample) -> list[BlockSizeSamples]:
-    """The sizes, each with its entries."""
     entries = of.entries()
     id_, box = secrets.token_bytes(ENTRY_ID_BYTES), secrets.token_bytes(SHORT_BOX_BYTES)
     short = [encode_entry(SealedEntry(SUITE, of.secret.key_id, id_, box))]
@@ -122,7 +121,7 @@ async def _both(
 
 
 def _parts(seconds: dict[str, list[float]]) -> dict[str, PartFigures]:
-    """Each part, and what several take together."""
+    """Summarize the timings of each part and of the sums in `pure.SUMS`."""
     for name, summed in pure.SUMS.items():
         seconds[name] = [sum(of_round) for of_round in zip(*(seconds[part] for part in summed), strict=True)]
     return {

@@ -21,7 +21,7 @@ from canonical.submission import SUBMISSION, Submission
 
 BROKERS, INVESTORS, SECURITIES = 8, 5, 300
 TRADES_MAX = 10_000_000  # of one market
-REFERENCE_SHARE = 0.8  # of the trades; the others have an odd quantity, which nobody takes for another's
+REFERENCE_SHARE = 0.8  # of the trades; the others pair by a distinctive quantity
 ROUND_LOTS = (100,) * 6 + (1_000,) * 3 + (200, 500, 5_000)  # for each fund
 # Trade dates, the last one most often, with their settlement two business days later.
 DATES = (
@@ -39,7 +39,7 @@ def _lei(stem: str) -> str:
 
 
 def _by_rank(count: int) -> list[float]:
-    """Cumulated weights: the n-th of `count` has an n-th part of the first one's share."""
+    """Return cumulative Zipf weights: rank n weighs 1/n."""
     return list(accumulate(1 / rank for rank in range(1, count + 1)))
 
 
@@ -78,7 +78,7 @@ class TradeGenerator:
     """A source of random benchmark trades, seeded by `number`; different seeds share no trade numbers."""
 
     def __init__(self, number: int) -> None:
-        self._chance = random.Random(number)  # noqa: S311 - no secret is drawn
+        self._chance = random.Random(number)  # noqa: S311 - reproducible test data
         self._number = number * TRADES_MAX
 
     def trade(self, funds: int) -> GeneratedTrade:
@@ -158,7 +158,7 @@ def _allocations(trade: GeneratedTrade) -> list[Document]:
 
 
 def _figures(trade: GeneratedTrade) -> list[Document]:
-    """Each fund's money: commission 10 bp, consumption tax 10 % of it, both truncated to whole yen."""
+    """Calculate each fund's amounts: 10 bp commission, 10% tax on it, both truncated to whole yen."""
     gross = trade.quantity * trade.price
     commission = gross // 1_000
     tax = commission // 10

@@ -19,7 +19,7 @@ from node.trials.bench.state_process import StateProcess
 
 OPEN_FUNDS = (1_000, 10_000, 100_000, 1_000_000)
 QUICK_OPEN_FUNDS = (100, 1_000)
-# Of so many funds each, in a round and state: the store brings its log into the file now and then meanwhile.
+# Trades per round and state, by fund count: enough to include some checkpoints of the store.
 TRADES = {1: 600, 10: 300, 100: 40}
 QUICK_TRADES = 2
 
@@ -48,7 +48,7 @@ class _Size:
         self.plain.append(plain / matched)
 
     def costs(self) -> list[float]:
-        """Seconds for a fund match the whole way, by round."""
+        """Return each round's end-to-end seconds per fund match."""
         return [sum(parts.values()) for parts in self.seconds]
 
     def contract_costs(self) -> list[float]:
@@ -56,7 +56,7 @@ class _Size:
         return [parts["contract"] for parts in self.seconds]
 
     def figures(self, least: "_Size") -> MatchFigures:
-        """All rounds together. least: the same in the state with the fewest open funds."""
+        """Summarize all rounds. least: the same block size with the fewest open funds."""
         costs = self.costs()
         return MatchFigures(
             open_funds=self.open_funds,
@@ -70,7 +70,7 @@ class _Size:
         )
 
     def _figures(self, seconds: list[float]) -> PartFigures:
-        """For one submission, which says half of what makes `funds` matches. seconds: for one, by round."""
+        """Convert seconds per fund match, by round, to microseconds per submission (one side)."""
         took = [1e6 * self.funds / 2 * each for each in seconds]
         return PartFigures(
             median_microseconds=median(took), lowest_microseconds=min(took), highest_microseconds=max(took)
@@ -78,7 +78,7 @@ class _Size:
 
 
 def _rates(costs: list[float], of_least: list[float]) -> RateFigures:
-    """costs: seconds for a fund match, by round. of_least: in the state with the fewest open funds."""
+    """Summarize seconds per fund match, by round. of_least: the same with the fewest open funds."""
     ratios = [cost / least for cost, least in zip(costs, of_least, strict=True)]
     return RateFigures(
         fund_matches_per_second=1 / median(costs),

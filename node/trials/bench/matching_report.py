@@ -11,12 +11,12 @@ from rich.table import Table
 from node.trials.bench.ledger_report import PartFigures
 from node.trials.bench.report import BenchFigures, build_table, format_figure
 
-# On one core, for blocks of HELD_AT funds: of the matching alone, and of the whole way.
+# On one core, for blocks of HELD_AT funds: matching alone, and end to end.
 FUND_MATCHES_PER_SECOND_MIN = 5_000
 HELD_AT = 10
-FLAT_RATIO_MAX = 1.5  # what a match costs in the fullest state, to what it costs in the emptiest
+FLAT_RATIO_MAX = 1.5  # cost of a match in the fullest state relative to the emptiest
 
-# What is done to a submission, in order.
+# A submission's processing steps, in order.
 PARTS = {
     "decode": "submission decoded, validated, byte form checked",
     "contract": "contract, with the records that it reads",

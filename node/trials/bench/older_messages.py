@@ -14,8 +14,8 @@ from node.core.store.store import Store, fetch_all
 COPIES_AT_ONCE: Final = 10_000
 _DAY: Final = "2026-11-20"  # of the original (node.trials.bench.scene)
 
-# What a copy has of its own. number: a row's number or position. spread: an id or digest. name: a text with
-# the ids, number and day of the trade in it. origin: any text.
+# The columns that differ in each copy. number: a row's number or position. spread: an id or digest. name: a
+# text with the ids, number and day of the trade in it. origin: any text.
 _OWN: Final = {
     "raw": {"id": "number", "origin": "origin"},
     "submission": {"source": "spread", "raw": "number"},
@@ -39,7 +39,7 @@ _OF_TRADE: Final = {
     "state": "instr(key || value, :half) OR instr(key || value, :other)",
 }
 _COPY: Final = "WITH RECURSIVE copy (n) AS (SELECT :first UNION ALL SELECT n + 1 FROM copy WHERE n < :last)"
-_AT_FIRST, _OF = 5, 7  # copies whose ids come first: of seven that follow each other five, then two
+_AT_FIRST, _OF = 5, 7  # of every seven consecutive ids, early copies get five and later copies two
 _PLACE: Final = (
     f"CASE WHEN n < :first_ones THEN n / {_AT_FIRST} * {_OF} + n % {_AT_FIRST}"
     f" ELSE (n - :first_ones) / {_OF - _AT_FIRST} * {_OF} + {_AT_FIRST} + n % {_OF - _AT_FIRST} END"
@@ -55,7 +55,7 @@ _VALUES: Final = {
 
 
 class _Row(NamedTuple):
-    """A row to copy. statement: makes the copies from :first until :last."""
+    """A row to copy. statement: the SQL that inserts copies :first to :last."""
 
     statement: str
     values: dict[str, Any]
@@ -72,7 +72,7 @@ async def fill(store: Store, messages: int, number: str) -> None:
 
 
 def _original(connection: sqlite3.Connection, number: str, copies: int) -> list[_Row]:
-    """The rows of the trade, raw messages first: others refer to them."""
+    """Load the trade's rows, raw messages first because other rows refer to them."""
     query = "SELECT trade FROM outcome WHERE trade IS NOT NULL AND instr(outcome, ?)"
     [(half,)] = fetch_all(connection, query, number)
     [(other,)] = fetch_all(
@@ -93,7 +93,7 @@ def _original(connection: sqlite3.Connection, number: str, copies: int) -> list[
 
 def _rows(connection: sqlite3.Connection, table: str, shared: dict[str, Any]) -> list[dict[str, Any]]:
     where = _OF_TRADE[table]
-    for _ in range(2):  # conditions stand in one another
+    for _ in range(2):  # conditions are nested
         where = where.format(**_OF_TRADE)
     found = connection.execute(f"SELECT * FROM {table} WHERE {where}", shared)  # noqa: S608 - the constants above
     names = [column[0] for column in found.description]

@@ -18,7 +18,7 @@ from node.pipeline.history.trade_results import ResultHeader
 TRADES_AT_ONCE = 2_000
 TRADES_PER_DAY = 10_000
 _DAYS = ("2026-11-20", "2026-11-25")  # trade and settlement date of the originals (node.trials.bench.scene)
-_NUMBERS_FROM = 10_000_000  # of copies, in eight digits
+_NUMBERS_FROM = 10_000_000  # the first of the copies' eight-digit trade numbers
 
 _PAIRED = (
     "SELECT DISTINCT trade, status = 'MAGR' FROM outcome WHERE status IN ('MAGR', 'MISM') ORDER BY rowid"
@@ -90,7 +90,7 @@ def _write(connection: sqlite3.Connection, copies: list[tuple[list[Row], list[Ro
 
 
 def _days(number: int) -> tuple[str, str]:
-    """Trade and settlement date of the n-th copy, which goes back in time."""
+    """Return the n-th copy's trade and settlement date; later copies are older."""
     traded = datetime.date.fromisoformat(_DAYS[0]) - datetime.timedelta(1 + number // TRADES_PER_DAY)
     return traded.isoformat(), (traded + datetime.timedelta(2)).isoformat()
 

@@ -58,7 +58,7 @@ def processor_seconds() -> dict[str, float]:
 
 
 def _name(process: psutil.Process) -> str:
-    """The program, or the module that Python runs."""
+    """Return the process's Python module, or else its program name."""
     if process.pid == os.getpid():
         return NODE
     modules = [word for word in process.cmdline() if word.startswith(("node.", "adapters."))]
@@ -105,7 +105,7 @@ async def serve(
 
 
 async def _turn(package: str, work: Awaitable[None], pairs: Sequence[Any]) -> BatchTiming:
-    """What the work takes that passes these pairs through."""
+    """Time `work`, which processes `pairs`, and the QuickFIX baseline."""
     before, began = processor_seconds(), time.perf_counter()
     await work
     seconds, processor = time.perf_counter() - began, cpu_seconds_since(before)
@@ -136,7 +136,7 @@ def _of(sizes: Mapping[str, int], make: Callable[..., Any], *arguments: object) 
 if __name__ == "__main__":
     _folder, *_numbers = sys.argv[1:]
     _answers = os.fdopen(os.dup(1), "w")
-    os.dup2(2, 1)  # what the node logs is no answer
+    os.dup2(2, 1)  # keep the node's logs out of the responses on stdout
     _base = "node.core.base" if find_spec("node.core") else "node.base"  # up to 7470dd4
     with import_module(f"{_base}.garbage_collection").rare_collections():
         asyncio.run(serve(_answers, Path(_folder), *map(int, _numbers)))

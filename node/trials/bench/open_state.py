@@ -28,7 +28,7 @@ from node.pipeline.replica.replica import BATCH_BYTES_MIN
 from node.trials.bench.market import GeneratedTrade, TradeGenerator
 from node.trials.bench.matching_report import PARTS, StateFigures
 
-FUNDS_OF_BLOCKS = (1,) * 25 + (10,) * 12 + (100,)  # of what is open: each size has some third of the funds
+FUNDS_OF_BLOCKS = (1,) * 25 + (10,) * 12 + (100,)  # each size holds about a third of the open funds
 FILL_PER_COMMIT = 256  # submissions
 CONTRACT = "matching/2"
 TIME = datetime(2026, 11, 20, 15, 40, tzinfo=ZoneInfo("Asia/Tokyo"))  # of the ledger

@@ -44,11 +44,11 @@ from node.trials.bench.sides import PROCESSES_MAX
 
 TODAY, QUICK_TODAY = 10_000, 50
 OLDER, QUICK_OLDER = 100_000, 200
-PAIRS, QUICK_PAIRS = 2_000, 5  # of messages in a round: the index of trades is written every 10 to 20 seconds
+PAIRS, QUICK_PAIRS = 2_000, 5  # message pairs per round: the trade index is written every 10 to 20 seconds
 AGREED, DIFFERING = 48, 2  # of each 50 trades of today
 FUNDS = 1
 DAY = date(2026, 11, 20)
-ASKED = 9  # times each question
+ASKED = 9  # repetitions of each request
 SECONDS_MAX = 120.0
 _MEASURED = (
     "a node that confirms trades of one fund as fast as it can, alone and with a page that somebody has open;"
@@ -192,7 +192,7 @@ class _TakingTurns:
         self._passed, self._agreed = passed, agreed
 
     async def round(self, pairs: int, *, is_last: bool) -> None:
-        """One with the page, between two without. After the last one the page is asked for its views."""
+        """Run a turn with the page between two without; in the last round, also time its views."""
         if not self.alone:
             await self._alone(pairs)
         await self._with_page(pairs, is_last=is_last)
@@ -211,7 +211,7 @@ class _TakingTurns:
             busy, seconds = await self._passed(pairs)
             self._agreed += pairs
             await self._is_seen(page)
-            left = await asyncio.to_thread(_fill, self._settings, self._network)  # of the index, for the page
+            left = await asyncio.to_thread(_fill, self._settings, self._network)  # the remaining index work
             own = page.processor_seconds - before + left
             self.beside.append(busy + own)
             self.shares.append(own / busy)
@@ -224,14 +224,14 @@ class _TakingTurns:
 
     @property
     def answers(self) -> dict[str, float]:
-        """How long the page took for each question, beside a node that had nothing to do."""
+        """Return the page's response times on an idle node, and its peak memory."""
         took = {"first_view": median(self._opened), **self._took}
         return {f"{name}_milliseconds": 1e3 * seconds for name, seconds in took.items()} | {
             "page_memory_megabytes": max(self._memory)
         }
 
     async def _is_seen(self, page: BenchPage) -> None:
-        """Wait until the page has all that there is."""
+        """Wait until the page shows all agreed trades."""
         async with asyncio.timeout(SECONDS_MAX):
             while page.agreed != self._agreed:  # noqa: ASYNC110 - another process sees it
                 await asyncio.sleep(0.05)
@@ -244,13 +244,13 @@ def _node_seconds() -> float:
 
 
 def _agreed(settings: NodeSettings, institution: str) -> int:
-    """How many trades of today are agreed, once the index has all."""
+    """Count today's agreed trades in the index."""
     with TradeIndex(settings.data_folder) as index:
         return index.counted(institution, DAY)[TradeStatus.MATCH_AGREED]
 
 
 def _late(settings: NodeSettings, page: BenchPage, agreed: int, pairs: int) -> list[float]:
-    """How long each of the last trades took, from when the ledger had it as agreed until the page did."""
+    """Return each recent trade's delay from agreement on the ledger to display on the page."""
     with closing(read_store(settings.data_folder / STORE_FILE)) as store:
         told = sorted(time / 1e6 for (time,) in fetch_all(store, _AGREED, pairs))
     counts = [count for _, count in page.seen]
@@ -303,12 +303,12 @@ def print_page_report(report: PageBenchReport, console: Console) -> None:
 
 @asynccontextmanager
 async def _filled(settings: NodeSettings, network: Network) -> AsyncIterator[list[float]]:
-    """Have a process fill the index meanwhile and then to the end. Gives a list for its processor time."""
+    """Fill the index in another process until it catches up. Yield a list for its CPU time."""
     context = multiprocessing.get_context("spawn")
     is_written, (here, there) = context.Event(), context.Pipe(duplex=False)
     process = context.Process(target=_follow, args=(settings, network.model_dump_json(), is_written, there))
     process.start()
-    there.close()  # so that its end is noticed
+    there.close()  # so that recv() notices the child's exit
     taken = list[float]()
     try:
         yield taken
@@ -320,7 +320,7 @@ async def _filled(settings: NodeSettings, network: Network) -> AsyncIterator[lis
 
 
 def _follow(settings: NodeSettings, network: str, is_written: Event, told: Connection) -> None:
-    """Fill the index while trades are written, and then to the end."""
+    """Fill the index while trades are written, catch up, and send the CPU time used."""
     known, began = Network.model_validate_json(network), time.process_time()
     with rare_collections():
         while not is_written.wait(0.1):
@@ -330,7 +330,7 @@ def _follow(settings: NodeSettings, network: str, is_written: Event, told: Conne
 
 
 def _fill(settings: NodeSettings, network: Network) -> float:
-    """Bring the index up to date; the processor time of that."""
+    """Bring the index up to date, and return the CPU time used."""
     began = time.thread_time()
     with TradeIndex(settings.data_folder) as index:
         is_whole = False

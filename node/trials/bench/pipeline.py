@@ -19,7 +19,7 @@ from node.core.store.store import Store
 from node.daemon import compose
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, BenchNetwork, settings_of
 
-UNDER_WAY = 128  # arrivals of one client that are not stored yet: a FIX engine hands over up to 256
+UNDER_WAY = 128  # one client's messages not yet stored; a FIX engine allows up to 256
 RUN_SECONDS_MAX = 120.0
 
 
@@ -115,12 +115,12 @@ async def _alone(link: BenchLink, store: Store, arrival: Arrival, answers: int) 
 
 async def _all_marked(store: Store) -> None:
     """Wait until all answers are marked as delivered."""
-    while await store.write(_undelivered):  # noqa: ASYNC110 - nobody tells what only the store knows
+    while await store.write(_undelivered):  # noqa: ASYNC110 - the store has no event for this
         await asyncio.sleep(0.001)
 
 
 async def _hand_in(receive: Receive, arrivals: Sequence[Arrival]) -> None:
-    """Hand in one client's messages in order, `UNDER_WAY` of them at a time."""
+    """Submit one client's messages in order, `UNDER_WAY` at a time."""
     room = asyncio.Semaphore(UNDER_WAY)
 
     async def hand_in(arrival: Arrival) -> None:

@@ -51,7 +51,7 @@ def _schema(message: str, schemas: Path | None) -> etree.XMLSchema:
 
 
 def _own_schema(message: str) -> etree._Element:
-    """A schema of the elements and rules that the format's own table has."""
+    """Build an XSD from the format's own table of elements and rules."""
     source = resources.files("adapters.formats.iso20022") / "trees" / f"{TREES[message]}.json"
     table = json.loads(source.read_text(encoding="utf-8"))
     namespace = NAMESPACE + message

@@ -65,7 +65,7 @@ async def open_baseline_stream(server: EmbeddedServer, members: int) -> AsyncIte
 
 
 async def _lead_together(client: Client) -> None:
-    """Have both streams led by one server. Where there is only one, there is nothing to lead."""
+    """Make one server the leader of both streams; a single server needs no change."""
     async with asyncio.timeout(LEADER_SECONDS):
         while (leader := await _leader(client, STREAM)) != await _leader(client, _PLAIN):
             wish = json.dumps({"placement": {"preferred": leader}}).encode()

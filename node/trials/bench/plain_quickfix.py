@@ -17,7 +17,7 @@ _FIELDS = {
     "J": (70, 71, 626, 53, *_TRADE),
     "AK": (664, 666, 773, 79, 80, 381, 118, 12, 13, *_TRADE),
 }
-# What the mappings read of each group: the count, its first field, the fields, and the groups in it.
+# The groups that the mappings read: count tag, first tag, fields and nested groups.
 _ORDERS, _PARTIES = (73, 11, (11,), ()), (453, 448, (448, 447, 452), ())
 _FEES = (136, 137, (137, 139), ())
 _OF_BLOCK = (_ORDERS, _PARTIES, (78, 79, (79, 80, 153, 12, 13, 154), (_FEES,)))

@@ -110,7 +110,7 @@ def measure_processes(folder: Path, options: ProcessesOptions, progress: Progres
 def _figures(
     name: str, own: Sequence[BatchTiming], first: Sequence[BatchTiming], alone: Sequence[IdleLatencies]
 ) -> Found:
-    """NodeFigures by name. first: the turns of the node with one process."""
+    """Return the fields of NodeFigures. first: the timings of the single-process node."""
     pairs, rates = list(zip(own, first, strict=True)), [*map(messages_per_second, own)]
     return side_figures(name, own) | {
         "slowest_messages_per_second": min(rates),

@@ -27,7 +27,7 @@ from node.trials.bench.scene import SP, BenchNetwork, build_clients
 BATCH = 100
 DAY = datetime.date(2026, 11, 20)  # of the messages
 
-# What the parts are, in the order in which they are done to an entry.
+# An entry's processing steps, in order.
 PARTS = {
     "seal": "seal: message key, padding, AES-256-GCM, entry encoded",
     "sign": "share of signing the block",
@@ -111,7 +111,7 @@ def _cryptography(of: SealingSample) -> dict[str, Callable[[], object]]:
 def _tree(
     of: SealingSample, append_to: Callable[[int, list[bytes]], int], root_of: Callable[[int], bytes]
 ) -> dict[str, Callable[[], object]]:
-    """As a replica does it for each block; the tree grows by a batch each time."""
+    """Return a step that appends a batch to the Merkle tree, as a replica does for each block."""
     entries, numbers = of.entries(), count(1)
     sizes: Iterator[int] = count(0, len(entries))
 

@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 
 ALL = "all processes"
-# The steps of a message's way, first to last, and what each holds.
+# A message's processing steps, in order, and what each includes.
 STEPS = {
     "raw_store": "raw message stored; waiting ones read from the store",
     "decode": "FIX text to fields, checked",
@@ -36,7 +36,7 @@ STEPS = {
     "other": "event loop, NATS client, threads",
 }
 FUNDS_MAX = 1_000  # of a message
-ROUND_FROM = 100  # decimals of larger figures say nothing
+ROUND_FROM = 100  # larger figures are shown without decimals
 
 
 class BenchFigures(BaseModel):

@@ -27,7 +27,7 @@ from node.core.keys.keyring import KeyRing
 from node.pipeline.clients.client import Client
 
 SP = "sp1"
-BROKER, INVESTOR = "broker", "investor"  # the clients' names; other investors have a number behind it
+BROKER, INVESTOR = "broker", "investor"  # the clients' names; other investors get a numeric suffix
 FUNDS = 10
 INVESTORS_MAX = 10
 ANSWERS_PER_MESSAGE = 2  # its receipt, and the result of its trade
@@ -108,10 +108,10 @@ def _client(name: str) -> ClientSettings:
     return ClientSettings(
         name=name,
         institution=_LEIS[name],
-        format="fix",  # pyright: ignore[reportArgumentType] - as a client's file names it
+        format="fix",  # pyright: ignore[reportArgumentType] - the form used in client files
         mappings="fix44",
         reads={sends: sends},
-        # Never listened on: the bench hands bytes over itself.
+        # Never listened on: the bench passes bytes in directly.
         link=FixLinkSettings(kind="fix", sender_comp_id="SP", target_comp_id=name.upper(), port=1),
     )
 
@@ -159,7 +159,7 @@ def _header(client: str, number: int) -> Fields:
 
 
 def _trade(number: int, funds: int, investor: str) -> Fields:
-    """The economics of trade `number`: what both sides say alike. Amounts are in yen, consumption tax 10%."""
+    """Build the fields that both sides send for a trade, in yen with 10% consumption tax."""
     per_fund, price = 1_000 + 100 * (number % 500), 2_000 + number % 997
     gross = per_fund * price
     commission = gross // 1_000

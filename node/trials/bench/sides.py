@@ -19,7 +19,7 @@ from node.trials.bench.one_node import NODE, BatchTiming
 from node.trials.bench.report import BenchFigures, ProcessFigures, process_figures
 from node.trials.demo import DemoError
 
-INVESTORS = 8  # where processes are measured: judges share the relationships
+INVESTORS = 8  # in multi-process runs: match workers divide the relationships
 PROCESSES_MAX = 64  # of a node (node.consortium.setup.settings)
 WARM_UP_MESSAGES = 100
 QUICK_MESSAGES = 20

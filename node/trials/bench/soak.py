@@ -108,10 +108,10 @@ class SteadyLoad:
 async def _samples(
     trading: SteadyLoad, minutes: float, file: Path | None, progress: Progress
 ) -> AsyncIterator[SoakSample]:
-    """A sample for every minute; more often where the whole is short."""
+    """Yield a sample every minute, or more often in a short run."""
     demo, loop = trading.demo, asyncio.get_running_loop()
     sampler = SoakSampler(tuple(demo.providers.values()))
-    await asyncio.to_thread(sampler.sample, 0)  # what has been until now does not count
+    await asyncio.to_thread(sampler.sample, 0)  # reset the baseline
     for text in progress_heading():
         progress(text)
     seconds = min(SAMPLE_SECONDS, 60 * minutes / SAMPLES_MIN)

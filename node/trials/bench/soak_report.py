@@ -17,7 +17,7 @@ MEMORY_MEGABYTES_MORE: Final = 5.0  # small processes vary by more than a tenth
 DESCRIPTORS_MORE: Final = 5
 PROCESSOR_TIMES_MAX: Final = 1.25
 LATENCY_TIMES_MAX: Final = 1.25
-P99_TIMES_MAX: Final = 1.5  # it hangs on a few answers
+P99_TIMES_MAX: Final = 1.5  # lenient: p99 depends on only a few answers
 
 _HEADING: Final = (
     "         answer, ms     result, ms    work   processor   memory  open     disk",

@@ -186,10 +186,10 @@ def _latency(microseconds: list[int]) -> LatencySummary:
 
 
 def _disk(folder: Path) -> int:
-    """The bytes that a folder has on the disk."""
+    """Return a folder's disk usage in bytes."""
     total = 0
     for at, _, names in os.walk(folder):
         for name in names:
-            with suppress(FileNotFoundError):  # it has been removed since
+            with suppress(FileNotFoundError):  # deleted meanwhile
                 total += 512 * (Path(at) / name).lstat().st_blocks
     return total

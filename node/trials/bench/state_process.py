@@ -21,7 +21,7 @@ class StateProcess:
     """
 
     def __init__(self, path: Path, open_funds: int) -> None:
-        spawned = multiprocessing.get_context("spawn")  # it inherits nothing
+        spawned = multiprocessing.get_context("spawn")  # the child inherits no memory
         self._process = ProcessPoolExecutor(1, spawned)
         self._asked = (path, open_funds)
         self.described: StateFigures
@@ -42,7 +42,7 @@ class StateProcess:
         return self._process.submit(_match, funds, trades).result()
 
 
-# Of the process that has the state.
+# Globals of the child process that holds the state.
 _opened = ExitStack()
 _states: list[tuple[BenchMatchingState, TradeGenerator]] = []
 

@@ -35,7 +35,7 @@ from node.pipeline.replica.replica import Replica
 
 Result = TypeVar("Result")
 
-# Of each class or module the functions that are timed, and the step that each is part of.
+# The timed functions of each class or module, and the step that each counts towards.
 TIMED: tuple[tuple[Any, dict[str, str]], ...] = (
     (Client, {"decode": "decode", "read": "mapping", "answer": "rendering"}),
     (MessageIntake, {"_read": "canonical_bytes"}),
@@ -116,7 +116,7 @@ def profile_steps(steps: StepProfiler) -> Iterator[None]:
         for owner, names in TIMED:
             for name, step in names.items():
                 setattr(owner, name, steps.wrap(step, getattr(owner, name)))
-        setattr(Publisher, "_publish", _waits(steps))  # noqa: B010 - a method is not assigned to otherwise
+        setattr(Publisher, "_publish", _waits(steps))  # noqa: B010 - type checkers reject assigning a method
         setattr(Store, "write", _jobs(steps))  # noqa: B010 - the same
         yield
     finally:
@@ -127,7 +127,7 @@ def profile_steps(steps: StepProfiler) -> Iterator[None]:
 def _waits(
     steps: StepProfiler,
 ) -> Callable[[Publisher, tuple[UnconfirmedBlock, ...]], Awaitable[tuple[UnconfirmedBlock, ...]]]:
-    """`Publisher._publish`, timed by the clock."""
+    """Wrap `Publisher._publish` to record its wall-clock time."""
     publish = Publisher._publish
 
     async def timed_wait(
@@ -142,7 +142,7 @@ def _waits(
 
 
 def _jobs(steps: StepProfiler) -> Callable[[Store, Job[Result]], Awaitable[Result]]:
-    """`Store.write` whose jobs are timed, where `JOBS` has a step for them."""
+    """Wrap `Store.write` to time the jobs listed in `JOBS`."""
     write = Store.write
 
     def timed_write(store: Store, job: Job[Result]) -> Awaitable[Result]:

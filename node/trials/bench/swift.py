@@ -29,7 +29,7 @@ from node.trials.bench.turns import time_alternately
 RATIO_MAX = 4.0
 PER_SLICE = 5
 
-# By the messages that are measured: the mapping that reads them, and those that write them.
+# For each measured message type: the mapping that reads it, and those that write it.
 _MAPPINGS = {
     "setr.027": ("iso20022/setr.027", ("iso20022/setr.027.block", "iso20022/setr.027.fund")),
     "MT515": ("mt/MT515", ("mt/MT515",)),
@@ -147,7 +147,7 @@ def _our_reader(name: str, raw: bytes) -> Callable[[], object]:
 
 
 def _trade() -> Message:
-    """The broker's figures of a trade."""
+    """Build the broker's message for a sample trade."""
     [(report, _)] = Messages().pairs(1)
     decoded = FixFormat(load(get_installed_path())).decode(report.raw)
     return read_native(
@@ -156,7 +156,7 @@ def _trade() -> Message:
 
 
 def _file(writers: tuple[str, ...], trade: Message) -> tuple[bytes, int]:
-    """A trade in a file of such messages, and how many they are."""
+    """Encode a trade with these mappings; return the bytes and the message count."""
     mappings = [_mapping(name) for name in writers]
     written = [one for mapping in mappings for one in write_native(mapping, trade, _BESIDE)]
     return _codec(mappings[0]).encode(written), len(written)

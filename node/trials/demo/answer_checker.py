@@ -32,8 +32,8 @@ class AnswerChecker:
     copies: Counter[str] = field(default_factory=Counter)
     unsound: list[str] = field(default_factory=list)
     _seen: set[tuple[str, str]] = field(default_factory=set)
-    _lacking: set[tuple[str, str]] = field(default_factory=set)  # as of the last look
-    _changed: set[tuple[str, str]] = field(init=False)  # to be looked at again
+    _lacking: set[tuple[str, str]] = field(default_factory=set)  # as of the last check
+    _changed: set[tuple[str, str]] = field(init=False)  # to be checked again
 
     def __post_init__(self) -> None:
         self._changed = set(self.expected)
@@ -122,7 +122,7 @@ def _told(answers: list[ParsedAnswer]) -> dict[tuple[str, str], tuple[str, str]]
 
 
 def _is_shown(scope: str, told: Iterable[tuple[str, str]]) -> bool:
-    """A block's status need not list every fund of it; what it lists, it lists in full."""
+    """Return whether a status covers `scope`. A block's status may omit funds, but none in part."""
     return scope == BLOCK or not told or any(other == scope for other, _ in told)
 
 
@@ -140,8 +140,7 @@ def _wrong(expected: ExpectedAnswers, answers: list[ParsedAnswer]) -> Iterator[s
         yield f"not due: {', '.join(stray)}"
     if expected.received and answers[0].status not in (RECEIVED, REFUSED):
         yield f"the first answer was {answers[0].status}"
-    # A match is told for each fund, and once more when the whole trade agrees. What is sent again hears its
-    # end again.
+    # A match is reported per fund and once for the whole trade. A resend repeats the final status.
     if counts[CANCELLED] > max(1, expected.received) + expected.again:
         yield f"cancelled {counts[CANCELLED]} times"
     yield from _unequal(expected, answers)

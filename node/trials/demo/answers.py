@@ -179,7 +179,7 @@ def _mt(native: RawAnswer) -> ParsedAnswer:
         linked = general["LINK"][0] if "LINK" in general else {}
         about = linked.get("13LINK", {}).get("number")
         if one.message != mt_messages.STATUS or f"MT{about}" != mt_messages.ALLOCATION:
-            # or a word on an affirmation
+            # a copy, or the status of an affirmation
             return ParsedAnswer(native.id, general["20SEME"]["reference"], COPY)
         blocks.add(linked["20RELA"]["reference"].rpartition("-")[0])
         [told] = general["STAT"]

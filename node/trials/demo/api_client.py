@@ -79,7 +79,7 @@ class DemoApiClient:
     def _take(self, answer: dict[str, Any]) -> None:
         raw = json.dumps(answer["content"], ensure_ascii=False).encode()
         if answer["id"] in self._heard:
-            return  # it came again: the client was away before it had acknowledged it
+            return  # redelivered: the client disconnected before acknowledging it
         self._heard[answer["id"]] = raw
         with self.answers[0].open("ab") as file:
             file.write(raw + b"\n")

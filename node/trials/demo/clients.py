@@ -123,7 +123,7 @@ class DemoFixClient:
 
     async def _receive(self, arrival: Arrival) -> None:
         if arrival.origin in self._heard:
-            return  # the session had it repeated: our engine was asked twice, the firm sees it once
+            return  # a session-level resend: the firm sees the message only once
         self._heard[arrival.origin] = arrival.raw
         with self.answers[0].open("ab") as file:
             file.write(arrival.raw + b"\n")

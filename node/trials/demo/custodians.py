@@ -143,7 +143,7 @@ def _ssi_entries(register: NetworkState, firm: DemoFirm) -> Iterator[DocumentEnt
 
 
 def _agent(firm: DemoFirm) -> str:
-    """The BIC of a firm's custodian."""
+    """Return the BIC of a firm's custodian."""
     return f"{firm.bic[0]}C{firm.bic[2:]}"
 
 

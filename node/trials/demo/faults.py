@@ -74,7 +74,7 @@ def _with_unknown_counterparty(fields: dict[str, Any]) -> None:
     (investor if "755" in fields else broker)["448"] = "NONEJPJT"
 
 
-# Of a broker's report (AS) and an investor's instruction (J) alike.
+# These apply to both a broker's report (AS) and an investor's instruction (J).
 FIX_FAULTS: Final = (
     FixFault(
         "wrong check digit of the ISIN", ("48: ISIN has a wrong check digit",), _set("48", "JP3633400002")
@@ -196,4 +196,4 @@ ISO_FAULTS: Final = (
 def insert_bad_bytes(raw: bytes) -> bytes:
     """Replace the placeholders in `raw` with bytes that are undecodable, or invalid in a code field."""
     raw = raw.replace(UNDECODABLE.encode("cp932"), b"\x81\x7f")
-    return raw.replace(b"\x0148=ZZZ\x01", "\x0148=あ\x01".encode())  # as FIX engines take it: UTF-8
+    return raw.replace(b"\x0148=ZZZ\x01", "\x0148=あ\x01".encode())  # FIX engines expect UTF-8

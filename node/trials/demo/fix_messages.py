@@ -21,7 +21,7 @@ INSTRUCTION, AFFIRMATION = "J", "AU"
 EXCHANGE_FEE: Final = "4"
 CONSUMPTION_TAX: Final = "9"
 _NO_ORDER: Final = "MANUAL"
-_AT: Final = f"{TRADE_DATE:%Y%m%d}-06:31:05"  # half past three in Tokyo, always: a seed gives the same bytes
+_AT: Final = f"{TRADE_DATE:%Y%m%d}-06:31:05"  # 15:31 in Tokyo; fixed, so a seed gives the same bytes
 
 
 def encode_message(message: str, fields: Mapping[str, Any]) -> bytes:

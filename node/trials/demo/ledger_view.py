@@ -80,7 +80,7 @@ def check_outcomes(providers: tuple[DemoProvider, ...]) -> Iterator[str]:
             other = known.setdefault(identity, (provider.sp, outcome))
             if other[1] != outcome:
                 yield f"{provider.sp} and {other[0]} differ in outcome {identity}"
-    first, *others = providers  # the broker's provider can read all; each other reads its own part of that
+    first, *others = providers  # the broker's provider can read everything, the others only their part
     for provider in others:
         if not positions[provider.sp] <= positions[first.sp]:
             yield f"{provider.sp} has read what {first.sp} has not"
@@ -93,7 +93,7 @@ def check_deliveries(provider: DemoProvider, client: DemoClient) -> Iterator[str
     with closing(connect_for_reading(provider.store, FIRST_VERSION)) as connection:
         rows = fetch_all(
             connection,
-            # What the FIX engine refuses by itself is between the engines: the application sees nothing.
+            # Session-level rejects stay between the FIX engines: the application never sees them.
             "SELECT id, bytes FROM delivery WHERE client = ? AND id NOT LIKE 'engine-%' ORDER BY number",
             client.firm.client,
         )

@@ -16,7 +16,7 @@ FUNDS_PER_MANAGER: Final = 24
 
 
 def _lei(base: str) -> str:
-    """`base` with the check digits of an LEI (ISO 17442)."""
+    """Append the LEI check digits (ISO 17442)."""
     return base + str(mod_97_10.calc_check_digits(base))
 
 
@@ -75,7 +75,7 @@ FIRMS: Final = (BROKER, *MANAGERS)
 TRUST_BANK: Final = DemoFirm("デモ信託銀行", MANAGER_B.lei, "", "sp3", "trust-bank")
 THIRD_PARTIES: Final = (TRUST_BANK,)
 """Third parties that send nothing, and get drop copies of the agreed trades of the firm with their LEI."""
-BROKER_CODE: Final = "99901"  # how the CSV files of asset manager A call the broker
+BROKER_CODE: Final = "99901"  # the broker's code in asset manager A's CSV files
 
 SECURITIES: Final = (
     DemoSecurity("JP3633400001", "7203", "トヨタ自動車", 2845),
@@ -85,7 +85,7 @@ SECURITIES: Final = (
     DemoSecurity("JP3735400008", "9432", "日本電信電話", 151),
     DemoSecurity("JP3236200006", "6861", "キーエンス", 63210),
     DemoSecurity("JP3788600009", "6501", "日立製作所", 3975),
-    DemoSecurity("JP399999A008", "999A", "架空ゲノム", 733),  # made up: a code of the kind that has letters
+    DemoSecurity("JP399999A008", "999A", "架空ゲノム", 733),  # fictitious: an alphanumeric code
 )
 
 PROVIDERS: Final[tuple[str, ...]] = ("sp1", "sp2", "sp3")

@@ -41,7 +41,7 @@ class DemoMqttClient:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        while not self._password.exists():  # noqa: ASYNC110 - the node makes it, which is another process
+        while not self._password.exists():  # noqa: ASYNC110 - another process creates the file
             await asyncio.sleep(AWAY_SECONDS)
         await self._link.run(self._receive)
 

@@ -83,7 +83,7 @@ def prepare_providers(
         clients = tuple(
             ClientSettings.model_validate(build_client_settings(firm, provider)) for firm in firms
         )
-        own = {"clients": clients, "processes": 1}  # the others are on the same machine
+        own = {"clients": clients, "processes": 1}  # all providers share one machine
         settings = build_node_settings(provider, ports, firms).model_copy(update=own)
         if pages:
             settings = settings.model_copy(update={"page": PageSettings(port=provider.page_port)})

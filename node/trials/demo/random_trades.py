@@ -26,7 +26,7 @@ class DemoTradeGenerator:
             figures = self._figures(manager, order, funds_min)
             key = (manager.letter, figures.security.isin, figures.buys, figures.quantity)
             if key not in self._drawn:
-                # A quantity one lot larger stays free, for a side that will say so by mistake.
+                # Also reserve the quantity one lot larger, for a side that sends it in error.
                 self._drawn |= {key, (*key[:3], figures.quantity + LOT)}
                 return figures
 

@@ -204,9 +204,7 @@ class Demo:
 
     async def _send(self, client: DemoClient) -> None:
         for some in _in_lots(self._sendings(client)):
-            async with (
-                asyncio.TaskGroup() as group
-            ):  # begun in order, which is the order in which they go out
+            async with asyncio.TaskGroup() as group:  # sent in the order in which they are started
                 for sending in some:
                     group.create_task(client.send(sending))
             self.sent += len(some)

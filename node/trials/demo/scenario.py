@@ -92,6 +92,6 @@ def add_expected_answers(found: dict[tuple[str, str], ExpectedAnswers], block: S
     """Add a block's expected answers to `found`, by client and reference."""
     for expected in block.expected:
         key = (expected.client, expected.reference)
-        # Several messages whose reference nobody could read share one.
+        # Messages with an unreadable reference share one key.
         earlier = found[key].refusals if key in found else ()
         found[key] = replace(expected, refusals=(*earlier, *expected.refusals))

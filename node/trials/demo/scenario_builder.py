@@ -48,7 +48,7 @@ BlockPlan = tuple[str, str, DemoFirm, Story]
 
 def build_scenario(blocks: int, seed: int, guests: tuple[DemoFirm, ...] = ()) -> Scenario:
     """Build a day's scenario of `blocks` trades. guests: extra managers, whose trades all match."""
-    random = Random(seed)  # noqa: S311 - for play, and the same each time
+    random = Random(seed)  # noqa: S311 - reproducible test data
     book = DemoTradeGenerator(random)
     acts = _acts(blocks, random, (*MANAGERS, *guests))
     return Scenario(tuple(_block(number, act, book, random) for number, act in enumerate(acts, start=1)))
@@ -56,7 +56,7 @@ def build_scenario(blocks: int, seed: int, guests: tuple[DemoFirm, ...] = ()) ->
 
 def generate_blocks(seed: int, guests: tuple[DemoFirm, ...] = ()) -> Iterator[ScenarioBlock]:
     """Yield scenario blocks without end; each day's worth contains every kind of problem."""
-    random = Random(seed)  # noqa: S311 - for play, and the same each time
+    random = Random(seed)  # noqa: S311 - reproducible test data
     book, numbers = DemoTradeGenerator(random), count(1)
     while True:
         for act in _acts(BLOCKS_PER_ROUND, random, (*MANAGERS, *guests)):
@@ -113,7 +113,7 @@ def _repetitions() -> Iterator[BlockPlan]:
 
 def _changes() -> Iterator[BlockPlan]:
     for manager in MANAGERS:
-        # The ISO 20022 investor takes nothing back here: its setr.029 would have to wait for its setr.027.
+        # The ISO 20022 investor never cancels here: its setr.029 would have to wait for its setr.027.
         for by_broker in (True, False) if manager is not MANAGER_B else (True,):
             who = _who(by_broker=by_broker)
             yield "cancelled", f"by {who}", manager, partial(StoryBuilder.cancelled, by_broker=by_broker)

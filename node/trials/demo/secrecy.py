@@ -80,7 +80,7 @@ def _figures_words(figures: DemoFigures) -> Iterator[str]:
 
 
 class _Search:
-    """Looks for many words at once: amounts as whole numbers, all else as pieces of bytes."""
+    """A search for many words at once: amounts as whole numbers, other words as substrings."""
 
     def __init__(self, words: Iterable[str]) -> None:
         self._amounts: dict[bytes, str] = {}
@@ -93,7 +93,7 @@ class _Search:
             self._lengths.setdefault(piece[:PREFIX_BYTES], set()).add(len(piece))
 
     def in_bytes(self, raw: bytes) -> Iterator[str]:
-        """The words in `raw`."""
+        """Yield the words found in `raw`."""
         for form, encoding in _NUMBERS:
             for number in form.finditer(raw):
                 word = self._amounts.get(number[0])

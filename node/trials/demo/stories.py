@@ -79,7 +79,7 @@ class StoryBuilder:
 
     def script_mismatch(self, detail: str) -> None:
         """Script a trade in which the asset manager's figures differ in `detail`, such as "price"."""
-        if detail == "quantity":  # by its economics alone nobody could say that it is the same trade
+        if detail == "quantity":  # the sides could not pair by economics alone
             self._figures = replace(self._figures, order=self._reference("N"))
         theirs = MISMATCHES[detail](self._figures)
         found = self._differences(theirs)
@@ -92,7 +92,7 @@ class StoryBuilder:
         said = self._investor(self._figures, "matched")
         answered = [message for message in messages if message.is_answered]
         again = self._book.random.choice(answered) if by_broker else said
-        if isinstance(again.content, dict):  # FIX has a mark for it: PossResend
+        if isinstance(again.content, dict):  # FIX flags it with PossResend
             again = replace(again, content=again.content | {"97": "Y"})
         self._block.sendings.append(again.sending(times=2))
         self._expect_again(again)
@@ -195,13 +195,13 @@ class StoryBuilder:
         said = native_messages.build_investor_message(
             self._reference("I"), self._manager, self._figures, own_figures=False
         )
-        received = len(self._figures.shares) if self._manager is MANAGER_D else 1  # of so many messages
+        received = len(self._figures.shares) if self._manager is MANAGER_D else 1  # one receipt per message
         self._add(
             said, ExpectedAnswers(said.client, said.reference, received, final=final, differences=found)
         )
         accounts = [share.fund.code for share in self._figures.shares]
         names = [message.reference for message in messages if message.account]
-        if not names:  # the copies of a report of all funds, one per fund
+        if not names:  # an all-funds report is copied once per fund
             whole, of = messages[0].reference, len(accounts)
             names = [part_reference(whole, number, of) for number in range(1, of + 1)]
         self._block.affirms |= {n: account != refused for n, account in zip(names, accounts, strict=True)}
@@ -272,5 +272,5 @@ class StoryBuilder:
         return native_messages.build_investor_message(self._reference("I"), self._manager, figures)
 
     def _reference(self, kind: str) -> str:
-        """A reference of this block: "B" the broker's, "I" the investor's, "N" the order's number."""
+        """Build a reference for this block. kind: "B" broker, "I" investor, "N" order number."""
         return f"X{self._manager.letter}-{kind}{self._block.number:05}"

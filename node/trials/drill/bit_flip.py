@@ -20,7 +20,7 @@ from node.trials.drill.trades import plan_mixed_trades, script_trades
 
 SP: Final = "sp2"
 FENCED, RUNS = "fenced", "node runs"
-FIRST_FILE: Final = "1.blk"  # of some 8 MiB
+FIRST_FILE: Final = "1.blk"  # about 8 MiB
 FILLING: Final = b"\x80"
 FILLING_BYTES, FILLING_COUNT = 400_000, 30
 
@@ -36,7 +36,7 @@ async def run_bit_flip_drill(asked: DrillParameters, account: DrillLog) -> None:
         filling = await _fill(stage)
         await stage.end(SP)
         file = NatsStoreFiles(provider.data / "nats", STREAM).blocks / FIRST_FILE
-        bit = flip_bit(file, Random(asked.seed))  # noqa: S311 - chooses one
+        bit = flip_bit(file, Random(asked.seed))  # noqa: S311 - test data
         account.tell(f"bit {bit} of {file.name}, of the server of {SP}, is flipped")
         logged = provider.log.stat().st_size
         async with asyncio.TaskGroup() as group:
@@ -47,7 +47,7 @@ async def run_bit_flip_drill(asked: DrillParameters, account: DrillLog) -> None:
         account.check("the damage is found before that server serves anybody", _unfound(provider, logged))
         account.check("that server has got everything back from the others", await _unhealed(stage, provider))
         await stage.check_invariants(dict.fromkeys(filling, BlockFault.MALFORMED))
-        stage.check_no_alarms("block/")  # about what fills the file
+        stage.check_no_alarms("block/")  # the filler blocks raise these
 
 
 async def _fill(stage: DrillNetwork) -> list[int]:

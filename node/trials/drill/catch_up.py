@@ -72,7 +72,7 @@ async def _progress(account: DrillLog, what: str, provider: DemoProvider, start:
     while (at := entries_applied(provider)) < size:
         now = loop.time()
         if at <= start:
-            began = now  # it is still being started
+            began = now  # still starting
         elif now - told >= TOLD_EVERY_SECONDS:
             told, rate = now, (at - start) / (now - began)
             left = (size - at) / rate
@@ -84,7 +84,7 @@ async def _progress(account: DrillLog, what: str, provider: DemoProvider, start:
 
 
 def _files() -> Iterator[DemoPayload]:
-    """Files of allocations of one fund each, every one with an order number of its own."""
+    """Yield files of single-fund allocations, each allocation with its own order number."""
     numbers = count(1)
     while True:
         given = [row for number in islice(numbers, ALLOCATIONS_PER_FILE) for row in _allocation(number)]
@@ -100,7 +100,7 @@ def _allocation(number: int) -> list[csv_messages.Row]:
 
 
 def _waiting(provider: DemoProvider) -> int:
-    """How many files and messages wait to be published."""
+    """Count the files and messages waiting to be published."""
     query = "SELECT (SELECT COUNT(*) FROM raw WHERE state = 'stored') + (SELECT COUNT(*) FROM outbox)"
     [(found,)] = query_store(provider, query)
     return int(found)

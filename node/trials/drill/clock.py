@@ -14,7 +14,7 @@ from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters, DrillUnsupportedError
 
 BLOCKS: Final = 40
-SP: Final = "sp2"  # its one client exchanges files: FIX engines end a session whose clock is two minutes off
+SP: Final = "sp2"  # has only a file client: FIX engines drop a session at two minutes of skew
 HOUR_SECONDS: Final = 3600
 TOLERANCE_SECONDS: Final = 60
 LIBRARY: Final = "libfaketimeMT.so.1"

@@ -38,7 +38,7 @@ async def run_custodians_drill(asked: DrillParameters, account: DrillLog) -> Non
     """Kill processes `asked.count` times, with ten trades each, and check the custodians' instructions."""
     async with _Stage(asked, account) as stage:
         await wait_for_ssis(stage.providers.values(), SIDES)
-        random = Random(asked.seed)  # noqa: S311 - for play, and the same each time
+        random = Random(asked.seed)  # noqa: S311 - reproducible test data
         deals = [draw_trade(number, random) for number in range((asked.count + 1) * TRADES_PER_KILL)]
         market = LifecycleSimulator(stage, deals, random)
         async with market.run_in_background():
@@ -80,7 +80,7 @@ def _is_on(condition: Callable[[], bool], market: LifecycleSimulator, heard: int
 
 
 class _Stage(DrillNetwork):
-    """The stage without the demo's firms."""
+    """A drill network without the demo's firms."""
 
     def __init__(self, asked: DrillParameters, account: DrillLog) -> None:
         super().__init__(asked, account, Scenario(()), _prepared)

@@ -28,7 +28,7 @@ ROOMY_BYTES: Final = 2 * 2**30
 LOW_BYTES: Final = 200 * 2**20
 FULL_BYTES: Final = 64 * 2**10
 NO_ROOM: Final = "has no room now"
-RESIZES_MAX: Final = 100  # until nothing is written meanwhile
+RESIZES_MAX: Final = 100  # attempts: a concurrent write can make one fail
 
 
 async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None:

@@ -145,7 +145,7 @@ INCIDENTS: Final[dict[str, Callable[[IncidentContext], Awaitable[None]]]] = {
 async def _lost(scene: IncidentContext, provider: DemoProvider) -> None:
     """Kill a provider's host, and record that its store is lost."""
     await scene.stage.kill(provider.sp, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
-    await provider.end()  # what else the host ran
+    await provider.end()  # stop the host's other processes
     scene.stage.mark_store_lost()
     scene.stage.account.tell(f"kill -9: daemon and nats-server of {provider.sp}")
 
@@ -165,6 +165,6 @@ async def _restart_numbers(scene: IncidentContext, provider: DemoProvider) -> No
 
 
 async def _next_numbers(scene: IncidentContext, provider: DemoProvider) -> dict[str, int]:
-    """The number of each institution's next statement."""
+    """Return each institution's next statement number."""
     told = await scene.stage.told(provider.sp, "members")
     return {one["lei"]: one["next_number"] for one in told["institutions"]}

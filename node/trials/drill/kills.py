@@ -56,12 +56,12 @@ async def run_kills_drill(asked: DrillParameters, account: DrillLog) -> None:
 
 
 def _firms_engines(stage: DrillNetwork) -> dict[str, int | None]:
-    """The process of each firm's own FIX engine."""
+    """Return the pid of each firm's own FIX engine."""
     return {name: firm.engine_pid for name, firm in stage.clients.items() if isinstance(firm, DemoFixClient)}
 
 
 async def _kill_again_and_again(stage: DrillNetwork, asked: DrillParameters) -> None:
-    random = Random(asked.seed)  # noqa: S311 - chooses what is killed, the same each time
+    random = Random(asked.seed)  # noqa: S311 - reproducible choice of what to kill
     loop = asyncio.get_running_loop()
     began = loop.time()
     for number in range(asked.count):

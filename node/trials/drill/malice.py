@@ -34,7 +34,7 @@ VICTIM: Final = "sp1"
 VOTERS: Final = ("sp1", "sp2")
 WAIT_SECONDS: Final = 20.0
 CONFLICTING: Final = "conflicting"
-OWN_REMOVAL: Final = "membership/member"  # the removed member's own node tells its operator, once it looks
+OWN_REMOVAL: Final = "membership/member"  # the alarm on the removed member's own node
 HARMLESS: Final = {"repeated", "out of order", BlockFault.MALFORMED}  # no member has signed anything wrong
 
 
@@ -108,7 +108,7 @@ class _Malicious:
             await self.publish(text, raw, fault)
 
     async def publish(self, text: str, raw: bytes, fault: str) -> None:
-        """Put bytes on the ledger, past the member's own daemon."""
+        """Publish bytes to the ledger, bypassing the member's daemon."""
         async with connect_to_server(self._provider) as client:
             sequence = await publish_raw(client, MEMBER, raw)
         self._stage.account.tell(f"{MEMBER} publishes {text}, at sequence {sequence}")

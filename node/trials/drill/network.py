@@ -163,7 +163,7 @@ class DrillNetwork(Demo):
 
     async def kill(self, sp: str, *parts: ProviderProcess) -> None:
         """Send SIGKILL to those of a provider's given processes that are running."""
-        self.collect_answers()  # firms have heard what was told before, whatever is told again afterwards
+        self.collect_answers()  # earlier answers count as delivered, even if repeated later
         for part in parts:
             with suppress(DemoError):
                 await self.providers[sp].kill(part)

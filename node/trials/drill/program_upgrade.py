@@ -40,7 +40,7 @@ async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -
     assert asked.program is not None
     old, new = find_program(asked.program), current_program()
     told = plan_mixed_trades(ROUNDS) + plan_matches(MANAGER_G, 3 * ROUNDS)
-    Random(asked.seed).shuffle(told)  # noqa: S311 - for play, and the same each time
+    Random(asked.seed).shuffle(told)  # noqa: S311 - reproducible test data
     account.tell(f"{old.command[0]} makes three providers")
     away = {f"{BACK} goes back": BACK}
     scenario, pause = script_trades(told, asked.seed), asked.seconds / (len(PROVIDERS) + 2)
@@ -115,7 +115,7 @@ async def _upgrade(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None
 
 
 async def _go_back(stage: DrillNetwork, sp: str, program: YakujoProgram) -> None:
-    """Stop a node, and have the old release take its store over."""
+    """Stop a node, downgrade its store, and restart it with the old release."""
     provider, began = stage.providers[sp], time.monotonic()
     folder = str(provider.folder)
     await stage.end(sp)

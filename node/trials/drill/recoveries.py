@@ -15,7 +15,7 @@ from node.trials.drill.incidents import INCIDENTS, IncidentContext
 from node.trials.drill.recovery_network import RecoveryNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
-BEFORE_SECONDS: Final = (2.0, 6.0)  # of trading, before the trouble
+BEFORE_SECONDS: Final = (2.0, 6.0)  # of trading before the incident
 AFTER_SECONDS: Final = 3.0
 QUIET_SECONDS: Final = 15.0
 """The idle time after which a firm resends its unanswered messages."""
@@ -23,7 +23,7 @@ QUIET_SECONDS: Final = 15.0
 
 async def run_recoveries_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Run up to `asked.count` recoveries within `asked.seconds`, each kind once before any repeats."""
-    random = Random(asked.seed)  # noqa: S311 - for play, and the same each time
+    random = Random(asked.seed)  # noqa: S311 - reproducible test data
     known: set[str] = set()
     clean, rounds = 0, 0
     async with RecoveryNetwork(asked, account) as market:

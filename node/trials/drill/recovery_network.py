@@ -48,7 +48,7 @@ class _ById(DemoMqttClient):
     """A firm that drops duplicate answers by id, such as those after the loss of a store."""
 
     def heard(self) -> list[RawAnswer]:
-        """All messages that came, each once, in order."""
+        """Return the received messages in order, deduplicated by id."""
         found: dict[str, RawAnswer] = {}
         for native in super().heard():
             found.setdefault(json.loads(native.raw).get("id", native.id), native)
@@ -62,7 +62,7 @@ class _ByContent(DemoFixClient):
     """
 
     def heard(self) -> list[RawAnswer]:
-        """All messages that came, without those that it had, in order."""
+        """Return the received messages in order, without flagged resends of known content."""
         found: list[RawAnswer] = []
         known: set[bytes] = set()
         for native in super().heard():
@@ -81,13 +81,13 @@ class _Affirming(DemoFolderClient):
         self._affirmed: dict[str, DemoPayload] = {}
 
     async def send(self, sending: DemoPayload) -> None:
-        """Write a file, and keep what it affirms."""
+        """Write a file, and remember it if it is an affirmation."""
         if found := _AFFIRMED.search(sending.raw):
             self._affirmed.setdefault(found[1].decode(), sending)
         await super().send(sending)
 
     def unanswered(self) -> dict[str, DemoPayload]:
-        """What has no answer, by its reference."""
+        """Return the unanswered affirmations by reference."""
         heard = {parse_answer(self.firm.client, native).reference for native in self.heard()}
         return {name: sending for name, sending in self._affirmed.items() if name not in heard}
 

@@ -35,7 +35,7 @@ async def run_damaged_store_drill(asked: DrillParameters, account: DrillLog) -> 
         await stage.play_over(asked.seconds / 2, scenario.blocks[half:])
         await stage.level()
         await stage.end(SP)
-        account.tell(f"bit {flip_bit(store, Random(asked.seed))} of the store of {SP} is flipped")  # noqa: S311 - chooses one
+        account.tell(f"bit {flip_bit(store, Random(asked.seed))} of the store of {SP} is flipped")  # noqa: S311 - test data
         await _check_restore(stage, "flipped bit")
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}")

@@ -205,7 +205,7 @@ class LifecycleSimulator:
         self._broker.write(deal.waits, raw)
 
     async def _settle(self, files: ExchangeFolders) -> None:
-        """Confirm each cancellation a little later."""
+        """Confirm each cancellation after a short delay."""
         async with asyncio.TaskGroup() as group:
             while True:
                 for raw in files.read_new():

@@ -21,7 +21,7 @@ def script_trades(
     told: Iterable[TradeScript], seed: int, ways: tuple[BrokerReporting, ...] = IN_ONE_MESSAGE
 ) -> Scenario:
     """Build a scenario of these trades, in order. ways: the broker's reporting styles to draw from."""
-    random = Random(seed)  # noqa: S311 - for play, and the same each time
+    random = Random(seed)  # noqa: S311 - reproducible test data
     book = DemoTradeGenerator(random)
     blocks = []
     for number, (manager, story, tell) in enumerate(told, start=1):

@@ -29,7 +29,7 @@ BACKUP: Final = replace(BROKER, sp=SECOND)
 
 async def run_failover_drill(asked: DrillParameters, account: DrillLog) -> None:
     """Trade for `asked.seconds`, killing the broker's first provider midway; check the failover."""
-    # these have most to be told of
+    # mismatches first: they produce the most answers
     told = sorted(plan_mixed_trades(ROUNDS), key=lambda trade: trade[1] != "mismatched")
     scenario = script_trades(
         told, asked.seed, (BrokerReporting.RECAP, BrokerReporting.REPORT, BrokerReporting.RECAP)
@@ -48,7 +48,7 @@ async def run_failover_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.play_over(asked.seconds / 2, morning)
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_over(0, rush), name="rush")
-            while broker.count_unanswered() < UNHEARD_MIN:  # noqa: ASYNC110 - what has been heard is looked up, not told
+            while broker.count_unanswered() < UNHEARD_MIN:  # noqa: ASYNC110 - there is no event for answers
                 await asyncio.sleep(RUSH_LOOK_SECONDS)
             await stage.kill(FIRST, ProviderProcess.DAEMON, ProviderProcess.LEDGER)
             account.tell(f"kill -9: daemon and nats-server of {FIRST}, in the midst of a rush")
@@ -78,7 +78,7 @@ class FailoverBroker(DemoFixClient):
     async def send(self, sending: DemoPayload) -> None:
         """Send through the first provider, or through the second after the failover."""
         if self._turned.is_set() or not await self._sent_through_first(sending):
-            await self._has_repeated.wait()  # what came before goes first
+            await self._has_repeated.wait()  # earlier messages go first
             await super().send(sending)
 
     async def _sent_through_first(self, sending: DemoPayload) -> bool:
@@ -88,7 +88,7 @@ class FailoverBroker(DemoFixClient):
         for task in left:
             task.cancel()
         if self._turned.is_set():
-            self.repeated.add(_reference(sending))  # its engine may have it already, and sends it in the end
+            self.repeated.add(_reference(sending))  # its engine may have queued it, and will send it later
             return False
         self._carried.append(sending)
         return True
@@ -114,7 +114,7 @@ class FailoverBroker(DemoFixClient):
 
 @asynccontextmanager
 async def _with_two_sessions(stage: DrillNetwork) -> AsyncIterator[FailoverBroker]:
-    """Put the broker with two sessions in the place of the one with one."""
+    """Replace the single-session broker with one that has two sessions."""
     first = stage.clients[BROKER.client]
     assert isinstance(first, DemoFixClient), "the demo's broker speaks FIX"
     folder = stage.folder / "clients" / f"{BROKER.client}-{SECOND}"
@@ -198,5 +198,5 @@ def _said(client: DemoFixClient) -> list[ParsedAnswer]:
 
 
 def _reference(sending: DemoPayload) -> str:
-    """A FIX message's own reference, as the demo names what it sends: "AS-XB-B00001"."""
+    """Extract a FIX message's reference from its payload name, such as "AS-XB-B00001"."""
     return sending.name.partition("-")[2]

@@ -103,7 +103,7 @@ async def run_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
 def _scenario(seed: int) -> Scenario:
     """Build matched, mismatched, cancelled and replaced trades with clients of all providers."""
     told = plan_mixed_trades(ROUNDS)
-    Random(seed).shuffle(told)  # noqa: S311 - for play, and the same each time
+    Random(seed).shuffle(told)  # noqa: S311 - reproducible test data
     return script_trades(told, seed)
 
 

@@ -74,7 +74,7 @@ class PracticeSession:
     _began: datetime = field(default_factory=lambda: datetime.now(UTC))
 
     def __post_init__(self) -> None:
-        """Raise NoTrialError, NetworkError."""
+        """Load the network and check that it is a trial. Raises NoTrialError or NetworkError."""
         self._network = load_network(self.settings.network_file)
         check_trial(self.folder, self._network, load_current_network(self.settings))
         self._counterparty = PracticeCounterparty(self.folder)

@@ -164,7 +164,7 @@ def _off(heard: ClientMessages) -> str:
     first = copy_client_figures(heard)[0]
     unit, currency = minor_unit(first.net.currency), first.net.currency
     word = "less" if first.commission.amount >= unit else "more"
-    than = "you" if heard.funds else "usual"  # who affirms has sent no figures
+    than = "you" if heard.funds else "usual"  # an affirming client has sent no figures
     return f"{_amount(unit, currency)} {word} commission than {than} for {first.account.code}"
 
 

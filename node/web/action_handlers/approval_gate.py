@@ -49,10 +49,10 @@ class PreparedAction(NamedTuple):
 
 
 async def submit(tools: HandlerContext, person: User, dispatches: Sequence[PreparedAction]) -> ActionResponse:
-    """Send each dispatch, or propose it where the firm's rules ask for a second person.
+    """Send each prepared action, or propose it if the firm's rules require a second person's approval.
 
-    The caller holds the firm's lock for trades. more: "waiting", how many were proposed; or "too_large" where
-    one does not fit into a proposal, and nothing was done.
+    The caller holds the firm's trade lock. The response's `more` has "waiting" (the number proposed), or
+    "too_large" if an action does not fit into a proposal, in which case nothing was done.
     """
     institution = person.rights.institution
     rules = tools.settings.page.approvals if tools.settings.page is not None else ()
@@ -74,7 +74,7 @@ async def submit(tools: HandlerContext, person: User, dispatches: Sequence[Prepa
         return ActionResponse(ActionStatus.FORBIDDEN, {"too_large": True})
     free = [one for one, proposal in zip(dispatches, decided, strict=True) if proposal is None]
     records = [one.record for one in free]
-    await tools.store.write(partial(_queue, proposals=proposals, records=records))  # first: who has sent it
+    await tools.store.write(partial(_queue, proposals=proposals, records=records))  # record the user first
     tools.queued.set()
     await asyncio.gather(*(tools.receive(arrival) for one in free for arrival in one.arrivals))
     for deed in proposals:
@@ -101,9 +101,9 @@ def _queue(
 
 
 async def wait_for_intake(tools: HandlerContext, institution: str) -> bool:
-    """Wait until the node has read all that a firm's people have sent; False if that takes too long.
+    """Wait until the node has parsed all messages of a firm's users; return False on timeout.
 
-    Until then a row that corrects one of those messages would pass for a new trade.
+    Until then, a row that corrects one of those messages would be taken for a new trade.
     """
 
     def is_busy() -> bool:
@@ -120,5 +120,5 @@ async def wait_for_intake(tools: HandlerContext, institution: str) -> bool:
 
 
 def has_unread_messages(view: StoreReader, institution: str) -> bool:
-    """Tell whether something that a firm's people have sent is stored and not read yet."""
+    """Return whether a message from a firm's users is stored but not yet parsed."""
     return raw_table.is_unread(view.connection, staff_name(institution))

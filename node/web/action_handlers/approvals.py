@@ -48,7 +48,7 @@ from node.web.uploads.approval import WHOLE_UPLOAD, ProposedUpload, find_propose
 from node.web.uploads.arrivals import build_approved_arrival, is_approved_upload_stored
 from node.web.users.user import User
 
-ON_LEDGER_SECONDS = 10.0  # for which the person waits; the node waits without a limit
+ON_LEDGER_SECONDS = 10.0  # the user's wait; the node itself waits without a limit
 _POLL_SECONDS_MIN: Final = 0.02
 _POLL_SECONDS_MAX: Final = 1.0
 
@@ -56,7 +56,7 @@ log = structlog.get_logger(__name__)
 
 
 class _Release(NamedTuple):
-    """The result of an approval. arrivals: to be sent now. is_sent: False where the approval has lapsed."""
+    """The messages that an approval releases for sending; is_sent is False if it has lapsed."""
 
     arrivals: tuple[Arrival, ...]
     is_sent: bool
@@ -90,7 +90,7 @@ async def handle_approval(tools: HandlerContext, person: User, what: Mapping[str
 def _build_answer(
     tools: HandlerContext, person: User, name: str, did: UserActionKind, words: str
 ) -> UserAction | ActionStatus:
-    """Return the person's answer, or the same one given before; else why there can be none."""
+    """Return the user's decision, or the identical earlier one, or a status that rejects it."""
     institution = person.rights.institution
     with tools.view() as view:
         if (earlier := _find_answer(view, institution, name)) is not None:
@@ -114,7 +114,7 @@ def _build_answer(
 
 
 def _find_answer(view: StoreReader, institution: str, proposal: str) -> StoredUserAction | None:
-    """Return the answer that counts, or else the one that waits for the ledger."""
+    """Return the effective decision on a proposal, or else the one pending on the ledger."""
     known = iter_user_actions(view.connection, institution, trade=proposal_trade(proposal))
     return next((one for one in known if one.deed.id == build_decision_id(proposal)), None)
 
@@ -140,7 +140,7 @@ def _list_unfinished(tools: HandlerContext) -> list[UserAction]:
 
 
 def _follow(tools: HandlerContext, institution: str, proposal: str) -> asyncio.Task[UserAction | None]:
-    """Return the one task that completes the answer to a proposal. It outlives the person's request."""
+    """Return the single task that completes a decision. It outlives the user's request."""
     key = (institution, proposal)
     if key not in tools.completions:
         tools.completions[key] = asyncio.create_task(_complete(tools, *key), name="approval")
@@ -148,7 +148,7 @@ def _follow(tools: HandlerContext, institution: str, proposal: str) -> asyncio.T
 
 
 async def _complete(tools: HandlerContext, institution: str, proposal: str) -> UserAction | None:
-    """Wait for the ledger, and send what was approved. Return the answer that counts; None if it lapsed."""
+    """Wait for the ledger and send what was approved. Return the effective decision; None if lapsed."""
     pause = _POLL_SECONDS_MIN
     try:
         while True:
@@ -168,7 +168,7 @@ async def _complete(tools: HandlerContext, institution: str, proposal: str) -> U
 
 
 def _check(tools: HandlerContext, institution: str, proposal: str) -> tuple[UserAction, _Release] | None:
-    """Return the answer that counts and what follows from it here; None while that is not known."""
+    """Return the effective decision and what this node must send; None while that is unknown."""
     with tools.view() as view:
         known = _find_answer(view, institution, proposal)
         if known is None or known.position is None:
@@ -191,7 +191,7 @@ async def _send(tools: HandlerContext, approval: UserAction, release: _Release) 
 
 
 def _release(view: StoreReader, approval: UserAction) -> _Release | None:
-    """Decide what an approval sends; None while the firm's own messages on their way may change that."""
+    """Decide what an approval sends; None while the firm's pending messages may change that."""
     if is_lapse_recorded(view.connection, approval):
         return _Release((), is_sent=False)
     return (_release_list if approval.trade == WHOLE_UPLOAD else _release_action)(view, approval)
@@ -214,7 +214,7 @@ def _release_action(view: StoreReader, approval: UserAction) -> _Release | None:
 
 
 def _is_changing(view: StoreReader, proposal: ActionProposal) -> bool:
-    """Tell whether a message of the firm about the trade waits for the ledger."""
+    """Return whether the firm has a message about the trade that is not yet on the ledger."""
     institution = proposal.deed.institution
     standing = load_party_state(view, institution, proposal.deed.trade)
     names = {one.reference for group in standing.said for one in group} if standing is not None else ()

@@ -40,7 +40,7 @@ async def _resume(tools: HandlerContext) -> None:
     """Send what was approved before the node stopped."""
     try:
         await approvals.resume_approvals(tools)
-    except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
+    except Exception as error:  # noqa: BLE001 - no error may stop the node
         consequence = "It is sent at the next start of the node"
         report_error(tools.settings.data_folder, "sending what was approved", consequence, error)
 

@@ -36,7 +36,7 @@ from node.web.users.user import User
 
 log = structlog.get_logger(__name__)
 
-# All but the end of a line, and what has a text read in the other direction than it was typed.
+# Control characters other than newline, and Unicode's text direction controls.
 _CONTROLS = re.compile("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
 
@@ -97,7 +97,7 @@ def build_note(institution: str, wanted: NoteRequest, spoken: NoteThread) -> Tra
     is_turn = wanted.saying in (Saying.TAKEN, Saying.HANDED_BACK)
     now = case.turn if is_turn else case.last
     if is_turn and wanted.after not in (None, now):
-        return ActionStatus.CHANGED  # somebody was faster
+        return ActionStatus.CHANGED  # another user changed it first
     if wanted.saying is Saying.HANDED_BACK and (case.hand is None or case.hand.institution != institution):
         return ActionStatus.CHANGED
     return TradeNoteRecord(

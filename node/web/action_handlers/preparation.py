@@ -27,7 +27,7 @@ class ChosenAction(NamedTuple):
 
 
 def build_dispatch(person: User, one: ChosenAction) -> PreparedAction:
-    """Prepare an action for the gate."""
+    """Build a chosen action's messages, audit record and proposal for the approval gate."""
     arrivals = build_arrivals(person.rights.institution, person.name, one)
     about = {"trade": one.trade, "position": one.position, "offer": one.offer.name}
     record = build_user_action(
@@ -44,7 +44,7 @@ def build_dispatch(person: User, one: ChosenAction) -> PreparedAction:
 
 
 def build_arrivals(institution: str, person: str, one: ChosenAction) -> tuple[Arrival, ...]:
-    """Write an action's messages as a client's arrive. The node stores the same origin once."""
+    """Encode an action's messages as inbound client messages. The node stores each origin once."""
     offer = one.offer
     return tuple(
         Arrival(

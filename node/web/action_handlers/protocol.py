@@ -21,7 +21,7 @@ from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.users.user import User
 
-LOCK_SECONDS = 12.0  # less than the page waits for an answer
+LOCK_SECONDS = 12.0  # shorter than the page's request timeout
 REQUEST_BYTES_MAX = 2 * 1024 * 1024  # the largest form, with each byte escaped for JSON
 
 
@@ -41,7 +41,7 @@ class ActionStatus(StrEnum):
     """The status of a user's request."""
 
     DONE = "done"
-    CHANGED = "changed"  # the trade is not as the person has seen it
+    CHANGED = "changed"  # the trade changed after the user saw it
     FORBIDDEN = "forbidden"
     PROPOSED = "proposed"  # it waits for a colleague's approval
     LATER = "later"  # the node is unavailable; retry
@@ -71,7 +71,7 @@ class LockScope(StrEnum):
 
 
 class LockTimeoutError(Exception):
-    """A firm's earlier requests have held its lock for too long."""
+    """A request timed out waiting for the lock that the firm's earlier requests hold."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -46,7 +46,7 @@ async def handle_upload(tools: HandlerContext, person: User, what: Mapping[str, 
 def _build_dispatch(
     tools: HandlerContext, person: User, what: Mapping[str, Any]
 ) -> PreparedAction | ActionStatus:
-    """Prepare a spreadsheet for the gate, or tell why there is nothing to send."""
+    """Prepare an upload for the approval gate, or return a status if there is nothing to send."""
     rights, told = person.rights, {str(to): str(text) for to, text in what["told"].items()}
     given = load_upload(tools.settings.data_folder, rights.institution, str(what["list"]))
     if given is None:
@@ -74,7 +74,6 @@ def _build_dispatch(
 
 
 def _build_proposal(record: UserAction, preview: Preview) -> UserAction:
-    """Propose the whole spreadsheet."""
     effect = preview.effect
     proposed = {
         "id": f"propose:{WHOLE_UPLOAD}:0:{effect}",

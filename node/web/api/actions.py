@@ -35,7 +35,7 @@ from node.web.users.user import User
 
 PATH: Final = "/v1/trades/{name:.+}/acts"
 BYTES_MAX: Final = 256 * 1024
-FIGURES_MAX: Final = 9_000  # of a trade with as many funds as there can be
+FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds
 Text = Annotated[str, Field(max_length=128)]
 Found = TypeVar("Found")
 

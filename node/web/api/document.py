@@ -1,4 +1,4 @@
-"""The API as an OpenAPI document, made from the models that the handlers use."""
+"""The API's OpenAPI document, generated from the handlers' models."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -329,7 +329,7 @@ def _reply(model: type[Model], operation: ApiOperation) -> dict[str, Any]:
 
 
 def _events(operation: ApiOperation) -> dict[str, Any]:
-    """x-events: the schema of each event's data, for which OpenAPI 3.1 has no word."""
+    """Describe an event stream. x-events gives each event's schema, which OpenAPI 3.1 cannot express."""
     by_name = {name: {"$ref": REF.format(model=model.__name__)} for name, model in operation.events.items()}
     return {
         "description": _EVENTS,
@@ -357,7 +357,7 @@ def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
             "description": operation.named,
             "schema": text,
         }
-    if operation.takes not in (None, ActWanted):  # an act counts once by itself
+    if operation.takes not in (None, ActWanted):  # actions are already idempotent
         told = "A submission that is sent again with the same key is processed only once."
         yield {"name": "Idempotency-Key", "in": "header", "description": told, "schema": text}
     if operation.events:

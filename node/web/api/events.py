@@ -27,20 +27,19 @@ from node.web.api.trades import load_listed_trade
 
 ANSWER_EVENT, TRADE_EVENT = "answer", "trade"
 EVENTS_AT_ONCE = 100
-_LOOKED_AT_MAX = 20_000  # deliveries, of whomever, in one question
+_LOOKED_AT_MAX = 20_000  # deliveries (to any client) scanned per query
 _BUSY_SECONDS = 1.0
 
 
 @dataclass(frozen=True, slots=True)
 class _Follower:
-    """A client, and all clients whose deliveries say how its trades stand, itself among them."""
+    """A subscribed client, and all clients (itself included) whose deliveries report on its trades."""
 
     rights: AccessRights
     clients: frozenset[str]
 
     @property
     def client(self) -> str:
-        """Its name."""
         return self.rights.client
 
 
@@ -74,12 +73,12 @@ class EventEndpoint:
 
     async def _events(self, client: str, number: int) -> AsyncGenerator[bytes, None]:
         """Yield the events after a delivery, with heartbeats while there are none."""
-        while (rights := self._readers().get(client)) is not None:  # they may change, or end
+        while (rights := self._readers().get(client)) is not None:  # rights may change or be revoked
             follower = self._follower(rights)
             mark = self._mailbox.combined_mark(follower.clients)
             try:
                 found, reached = await self._questions.ask(partial(_next, follower=follower, number=number))
-            except HttpError:  # the store has too much to do
+            except HttpError:  # the store is busy
                 await asyncio.sleep(_BUSY_SECONDS)
                 continue
             for one in found:
@@ -133,7 +132,7 @@ def _written(view: StoreReader, follower: _Follower, rows: Sequence[Any]) -> lis
 
     A trade event before an answer has no id, so a client that disconnects between them gets both again.
     """
-    tells = (ANSWER,) if follower.rights.hears is None else (ANSWER, COPY)  # a third party hears by copies
+    tells = (ANSWER,) if follower.rights.hears is None else (ANSWER, COPY)  # third parties get copies
     last = {trade: number for number, _, _, kind, trade in rows if kind in tells and trade}
     found: list[bytes] = []
     for number, name, client, _, trade in rows:

@@ -95,7 +95,7 @@ class NodeMailbox:
     async def problems(self, client: str, raw: bytes) -> tuple[Problem, ...]:
         """Validate a client's submission as the inbound pipeline will, and return all problems."""
         served = self._clients.get(client)
-        if served is None:  # removed at this moment: what it has sent waits for it
+        if served is None:  # just removed: its submissions wait until it is added again
             return ()
         return await self._questions.ask(lambda _: self._problems(served, raw))
 

@@ -36,7 +36,7 @@ class QueryProcessPool:
         with self._changing:
             self._has_ended = True
             for process in self._busy:
-                process.kill()  # its thread sees to the rest
+                process.kill()  # its thread cleans up
             for process in self._idle:
                 _end(process)
 
@@ -78,7 +78,7 @@ class QueryProcessPool:
             return process
 
     def _started(self) -> Process:
-        # -P: nothing is imported from where the node was started
+        # -P: do not import from the working directory
         arguments = (sys.executable, "-P", "-m", "node.web.api.query_worker")
         process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         _send(process, (self._settings, self._network.model_dump_json(), self._seconds_max))
@@ -99,5 +99,5 @@ def _send(process: Process, said: object) -> None:
 
 def _end(process: Process) -> None:
     process.kill()
-    with suppress(OSError), process:  # which closes its pipes and waits for it
+    with suppress(OSError), process:  # on exit, closes the pipes and waits
         pass

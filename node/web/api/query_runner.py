@@ -14,7 +14,7 @@ from node.web.api.query_slots import QuerySlots
 from node.web.api.query_worker import Answer, StoreQuery, run_query
 
 THREADS_MAX = 16
-QUESTIONS_MAX = 32  # of one client, with those that wait
+QUESTIONS_MAX = 32  # per client, including queued ones
 
 
 class QueryRunner:
@@ -66,10 +66,10 @@ class QueryRunner:
         def leave(found: asyncio.Future[Answer]) -> None:
             places.release(client)
             if not found.cancelled():
-                found.exception()  # seen, also where nobody waits for it any more
+                found.exception()  # mark it as retrieved, even if the caller has gone
 
         found.add_done_callback(leave)
-        await asyncio.wait({found})  # where whoever asks goes away, the thread still has its place
+        await asyncio.wait({found})  # if the caller is cancelled, the thread keeps its slot
         return found.result()
 
     def _answered(self, question: StoreQuery[Answer]) -> Answer:

@@ -11,7 +11,7 @@ class QuerySlots:
         self._of_client = of_client
         self._of_all = of_all
         self._taken: Counter[str] = Counter()
-        self._waiting: dict[str, deque[asyncio.Future[None]]] = {}  # who is served next stands first
+        self._waiting: dict[str, deque[asyncio.Future[None]]] = {}  # in serving order
 
     def count(self, client: str) -> int:
         """Count a client's running and waiting queries."""
@@ -26,7 +26,7 @@ class QuerySlots:
             await place
         except asyncio.CancelledError:
             if place.cancelled():
-                self._fill()  # which forgets it
+                self._fill()  # drops the cancelled waiter
             else:
                 self.release(client)
             raise
@@ -34,7 +34,7 @@ class QuerySlots:
     def release(self, client: str) -> None:
         """Release a client's slot so that another query can start."""
         self._taken[client] -= 1
-        self._taken += Counter()  # who has no place is not kept
+        self._taken += Counter()  # drops zero counts
         self._fill()
 
     def _fill(self) -> None:
@@ -43,7 +43,7 @@ class QuerySlots:
             queue.popleft().set_result(None)
             self._taken[client] += 1
             if queue:
-                self._waiting[client] = queue  # behind the others
+                self._waiting[client] = queue  # move to the back
 
     def _next(self) -> str | None:
         """Pick the client with the fewest slots, and among those the one that has waited longest."""

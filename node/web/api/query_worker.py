@@ -28,7 +28,7 @@ from node.reporting.inspection.store_reader import StoreReader
 
 Answer = TypeVar("Answer")
 StoreQuery = Callable[[StoreReader], Answer]
-STEPS_BETWEEN_LOOKS = 20_000  # of SQLite's machine: about a millisecond
+STEPS_BETWEEN_LOOKS = 20_000  # SQLite VM instructions: about a millisecond
 _LESS_URGENT = 5
 
 log = structlog.get_logger(__name__)
@@ -64,10 +64,10 @@ def run_query(
 def main() -> None:
     """Run the pickled queries that the parent node writes to standard input."""
     configure_logging()
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # of a terminal: the node ends this process
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # ignore Ctrl-C: the node stops this process
     lower_priority(_LESS_URGENT)  # the node's own work comes first
     replies, sys.stdout = sys.stdout.buffer, sys.stderr
-    with suppress(EOFError):  # the node has ended
+    with suppress(EOFError):  # the node has stopped
         settings, network, seconds_max = pickle.load(sys.stdin.buffer)  # noqa: S301 - from the node
         given = settings, Network.model_validate_json(network), seconds_max
         while True:
@@ -83,7 +83,7 @@ def _reply(given: tuple[NodeSettings, Network, float], question: StoreQuery[Any]
             return True, run_query(settings, network, readers, question, seconds_max)
     except HttpError as error:
         return False, error.reply
-    except Exception as error:  # noqa: BLE001 - whatever it is, the next question has nothing to do with it
+    except Exception as error:  # noqa: BLE001 - no error may affect the next query
         log.error("a query failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
         report_request_error(settings.data_folder, "a query", error)
         return False, None

@@ -12,7 +12,7 @@ from node.web.api.document import build_openapi
 
 HTML = "text/html; charset=utf-8"
 HEADERS = {"Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"}
-_PATTERN_CHARACTERS_MAX = 60  # a longer one says nothing to people
+_PATTERN_CHARACTERS_MAX = 60  # longer patterns do not help readers
 _WORDS_MAX = 30
 _FORMS = {"decimal": "number as text", "date": "date", "date-time": "time with offset"}
 _TYPES = {"string": "text", "boolean": "true or false"}
@@ -80,7 +80,7 @@ def _operation(method: str, path: str, operation: Mapping[str, Any]) -> str:
 
 
 def _rejection(status: str, reply: Mapping[str, Any]) -> str:
-    """A status with what the node says, and the whole answer where that names problems."""
+    """Render an error status and its detail, with the whole example if that lists problems."""
     [example] = [one["example"] for one in reply["content"].values()]
     whole = _example(example) if example["problems"] else ""
     return f"<p><b>{status}</b> {escape(reply['description'])}: {_text(example['detail'])}</p>{whole}"
@@ -117,7 +117,7 @@ def _example(example: Any) -> str:
 
 
 def _command(method: str, path: str, operation: Mapping[str, Any]) -> str:
-    """The operation as it is typed into a shell."""
+    """Format the operation as a curl command."""
     parameters = {one["name"]: one for one in operation.get("parameters", ())}
     for name, one in parameters.items():
         path = path.replace(f"{{{name}}}", str(one["example"]))
@@ -179,5 +179,5 @@ def _link(name: str, shown: str = "") -> str:
 
 
 def _text(text: str) -> str:
-    """Prose, in which backticks mark what is code."""
+    """Escape text for HTML, turning backticks into <code>."""
     return re.sub("`([^`]+)`", r"<code>\1</code>", escape(text))

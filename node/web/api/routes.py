@@ -71,7 +71,7 @@ class QueryEndpoints:
             "/v1/scorecards": (Permission.INSTITUTION, self._scorecards),
             "/v1/rules/{name}": (Permission.INSTITUTION, self._rules),
         }
-        seconds = 2 * self._seconds_max + 1  # a question may have waited for one before it
+        seconds = 2 * self._seconds_max + 1  # a query may be queued behind another
         return (
             *(Endpoint(path, right, handler, seconds) for path, (right, handler) in own.items()),
             Endpoint(_NOTES, Permission.INSTITUTION, self._write, seconds, NOTE_BYTES_MAX),
@@ -165,7 +165,7 @@ def _client_bytes() -> bytes:
 
 
 def _name(call: HttpRequest) -> str:
-    """The variable part of the path."""
+    """Return the path's `name` parameter; 404 if it is too long or unprintable."""
     name = call.names["name"]
     if len(name) > NAME_CHARACTERS_MAX or not name.isprintable():
         raise http_error(

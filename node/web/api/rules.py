@@ -1,4 +1,4 @@
-"""The rules of one relationship over the API, in all versions that its two sides have agreed on."""
+"""API responses with every agreed version of a relationship's rules."""
 
 import datetime
 from collections.abc import Callable

@@ -40,10 +40,10 @@ PATTERNS = {
         (Remarks, rf"^([^{_CONTROLS}]|\n)*$"),
     )
 } | {VISIBLE.func: f"^[^{_CONTROLS}]*$"}
-"""By the check in canonical/identifiers.py. Check digits are in no pattern."""
+"""The regular expression for each validator in canonical/identifiers.py; check digits are not covered."""
 
 _NAMED = {name for kind in (Party, Instrument) for name in (kind.__name__, f"{_SENT}{kind.__name__}")}
-"""Each has at least one of its members."""
+"""Schemas that require at least one of their properties."""
 
 
 def build_schemas(told: Sequence[type[Model]], sent: Sequence[type[Model]]) -> dict[str, Any]:
@@ -76,22 +76,22 @@ class _Patterned(GenerateJsonSchema):
 
     @override
     def ser_schema(self, schema: Any) -> JsonSchemaValue | None:
-        """None where a value is written as the text that it is read from, which says more."""
+        """Return None for values serialized as text: their validation schema is more precise."""
         return None if schema["type"] == "to-string" else super().ser_schema(schema)
 
     @override
     def lax_or_strict_schema(self, schema: core_schema.LaxOrStrictSchema) -> JsonSchemaValue:
-        """Quantities, prices and amounts: exactly the texts that are taken."""
+        """Describe quantities, prices and amounts by exactly the strings that are accepted."""
         return {**self.generate_inner(schema["strict_schema"]), "format": "decimal"}
 
     @override
     def time_schema(self, schema: core_schema.TimeSchema) -> JsonSchemaValue:
-        """By the network's clock, without the offset that the format `time` has."""
+        """Describe a time in the network's zone; the format `time` would require an offset."""
         return {"type": "string", "pattern": f"^{CLOCK_TIME}$"}
 
     @override
     def function_after_schema(self, schema: core_schema.AfterValidatorFunctionSchema) -> JsonSchemaValue:
-        """A text that is checked, with what of the check a pattern can say."""
+        """Add the validator's pattern, if it has one."""
         found = super().function_after_schema(schema)
         pattern = PATTERNS.get(schema["function"]["function"])
         return {**found, "pattern": pattern} if pattern is not None else found
@@ -106,7 +106,7 @@ class _Form(_Patterned, ByteForm):
 
     @override
     def nullable_schema(self, schema: core_schema.NullableSchema) -> JsonSchemaValue:
-        """Null counts as left out where something is sent."""
+        """Allow null in requests, where it means omitted."""
         if self.mode == "validation":
             return GenerateJsonSchema.nullable_schema(self, schema)
         return super().nullable_schema(schema)
@@ -117,7 +117,7 @@ class _Form(_Patterned, ByteForm):
         field: core_schema.ModelField | core_schema.DataclassField | core_schema.TypedDictField,
         total: bool,
     ) -> bool:
-        """Whether it is always there, or must be."""
+        """Return whether a request must have the field, or a response always has it."""
         if self.mode == "validation":
             return GenerateJsonSchema.field_is_required(self, field, total)
         return super().field_is_required(field, total)

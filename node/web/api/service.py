@@ -1,4 +1,4 @@
-"""The API as a part of the running node: one server, its mailbox, and the threads that ask the store."""
+"""The node's API service: the HTTP server, its mailbox and the query threads."""
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
@@ -33,12 +33,12 @@ from node.web.api.notes import NoteSubmitter
 from node.web.api.query_runner import QueryRunner
 from node.web.api.routes import QueryEndpoints
 
-MAILBOX_QUESTIONS = 2  # of one client at once
+MAILBOX_QUESTIONS = 2  # concurrent queries per client
 MAILBOX_SECONDS = 10.0
-AGAIN_SECONDS = 5  # while the node reads the ledger after its start
+AGAIN_SECONDS = 5  # retry delay while the node catches up with the ledger at startup
 
 
-def build_api(  # noqa: PLR0917 - what the node has made
+def build_api(  # noqa: PLR0917 - the node passes in its components
     settings: NodeSettings,
     register: NetworkState,
     clients: Mapping[str, Client],
@@ -170,5 +170,5 @@ class ApiService(Reconfigurable):
         accounts = _accounts({name: link.token_sha256 for name, link in clients.items()})
         if self._link is not None:
             await self._link.change(accounts)
-        else:  # it is about to begin
+        else:  # not serving yet
             self._http.access.change(accounts)

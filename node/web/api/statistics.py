@@ -65,7 +65,7 @@ def build_statistics(view: StoreReader, institution: str, asked: ReportQuery) ->
         assert_served(view.connection, view.network, view.settings.sp, institution)
         return build_report(view.connection, view.network, StatsQuery(asked.by, asked.at, institution))
     except StatisticsError as error:
-        # it took too long: see node.web.api.query_runner
+        # The query timed out: see node.web.api.query_runner
         if isinstance(error.__cause__, sqlite3.OperationalError):
             raise error.__cause__ from None
         raise http_error(409, str(error)) from None

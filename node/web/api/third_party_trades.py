@@ -100,7 +100,7 @@ def _without_results(agreed: Result) -> Result:
 
 
 def _copied(view: StoreReader, hears: DropCopyScope, agreed: Result) -> Iterator[SaidOfTrade]:
-    """The other side's messages that an agreed trade rests on."""
+    """Yield the counterparty's messages behind an agreed trade, as far as the third party gets copies."""
     other = Role.BROKER if hears.role is Role.INVESTOR else Role.INVESTOR
 
     def wanted(messages: Sequence[Message]) -> Sequence[Message]:
@@ -127,7 +127,7 @@ def _without_digest(said: SaidOfTrade) -> SaidOfTrade:
 def _listed(
     view: StoreReader, hears: DropCopyScope, name: str, told: ReleasedState, said: tuple[SaidOfTrade, ...]
 ) -> ListedTrade:
-    """A trade in a list. Figures of the block are there as far as a copy has them."""
+    """Build a trade's list entry, with block figures only if a drop copy has them."""
     last = told.last
     terms = last.terms if last is not None else said[0].terms
     own, others = _references(hears, last)

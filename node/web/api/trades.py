@@ -33,7 +33,7 @@ from node.web.api.trade_models import (
 )
 from node.web.api.trade_walk import NO_POSITION, scan_trades
 
-LOOKED_AT_MAX = 2_000  # submissions, for one page
+LOOKED_AT_MAX = 2_000  # submissions scanned per page
 
 
 def load_trade_list(view: StoreReader, rights: AccessRights, asked: TradeListQuery) -> TradePage:
@@ -180,7 +180,7 @@ def _shown(lines: Iterable[Line], waits: OfAccount) -> Iterator[SaidLine]:
 
 
 def _lines(view: StoreReader, half: Half, statement: Statement) -> tuple[Line, ...]:
-    """The funds of a statement."""
+    """Load a statement's per-fund lines."""
     if not statement.funds:
         return ()
     found = view.record(lines_key(half.id, statement.source), Lines)

@@ -30,7 +30,7 @@ from node.web.trade_actions.offers import TradeAction
 
 PATH: Final = "/accept"
 TRADES_MAX: Final = 500
-CHANGED_MAX: Final = 20  # that are named afterwards
+CHANGED_MAX: Final = 20  # changed trades listed in the result
 FORM_BYTES_MAX: Final = 128 * 1024
 _ACCEPTING: Final = (Act.ACCEPT, Act.AFFIRM, Act.CONFIRM)
 
@@ -116,7 +116,7 @@ def _page(store: StoreReader, rights: AccessRights, cause: OpenCause | None) -> 
             break
         looked_at += 1
         now = find_available_actions(store, rights, row.trade)
-        if now.is_under_way:  # as all are that were accepted a moment ago
+        if now.is_under_way:  # true of every trade that was just accepted
             continue
         offer = next((one for one in now.offers if one.act in _ACCEPTING), None)
         if offer is None:
@@ -151,7 +151,7 @@ async def _act(asking: ActionClient | None, call: HttpRequest, reader: Viewer, f
 
 
 def _chosen(form: Form) -> Iterator[tuple[str, str]]:
-    """The trades with the offers that the reader has seen."""
+    """Yield the (trade, action) pairs that the user saw in the form."""
     for one in filter(None, form.get("offers", "").split("_")[:TRADES_MAX]):
         trade, _, offer = one.partition(".")
         yield trade, offer

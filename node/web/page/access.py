@@ -23,7 +23,7 @@ from node.web.users.sessions import SIGN_IN_PATH, PageSessions, Way
 from node.web.users.user import User
 
 FORM_BYTES_MAX = 64 * 1024
-FORM_FIELDS_MAX = 1_000  # a trade's figures, fund by fund
+FORM_FIELDS_MAX = 1_000  # enough for a trade's per-fund figures
 TOKEN = "token"  # noqa: S105 - the field's name
 _LOOKING = ("GET", "HEAD")
 _HSTS = {"Strict-Transport-Security": "max-age=31536000"}
@@ -161,7 +161,7 @@ class PageAccess:
     def authorize(self, call: HttpRequest, right: Permission | None) -> Viewer:
         """Return the request's user. Raises HttpError if they lack the right; None needs none."""
         entry = self.sign_ins.roster.entries.get(call.client)
-        if entry is None:  # removed in this moment
+        if entry is None:  # the user was just removed
             raise http_error(401, "the service provider does not know you any more: ask it")
         person = entry.person
         if right is not None and not person.may(right):

@@ -122,7 +122,7 @@ async def _act(asking: ActionClient | None, call: HttpRequest, reader: Viewer, f
     if asking is None:
         told = ActionStatus.LATER
     elif max(len(trade), len(offer)) > NAME_CHARACTERS_MAX:
-        told = ActionStatus.CHANGED  # there is none of such a name
+        told = ActionStatus.CHANGED  # no such action
     else:
         told, _ = await asking.ask(reader.person.name, "act", {"trade": trade, "offer": offer})
     place = f"/trades/{quote(trade, safe='')}?told={told}"

@@ -152,7 +152,7 @@ def routes(guard: PageAccess, asking: ActionClient | None) -> tuple[Route, ...]:
 
 
 async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
-    """Approve, or turn down, and show the trade again."""
+    """Approve or reject a proposal, and redirect to the trade."""
     told = await submit_approval(asking, reader, form.get("proposal", ""), form)
     place = f"/trades/{quote(call.names['name'], safe='')}?answered={told}"
     return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})

@@ -26,7 +26,7 @@ from node.web.page.trades_view import open_trades_url
 from node.web.page.views import PageView, Viewer, ViewResult
 
 DAYS_AHEAD = 30
-LATEST = 20  # trades, most of which settle on the day that people ask for
+LATEST = 20  # recent trades, whose most common settlement date is the default day
 SECONDS_MAX = 0.5  # for the index to catch up
 
 
@@ -281,7 +281,7 @@ async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> As
 
 
 def _row(of: DayCash, fund: FundCash) -> list[object]:
-    """A fund as cells. Figures are plain, so that a spreadsheet counts with them."""
+    """Format a fund as an export row, with plain numbers that a spreadsheet can calculate with."""
     agreed, still, whole = fund.agreed, fund.open, fund.whole
     amounts = (agreed.pays, still.pays, agreed.receives, still.receives, whole.net, fund.may_change)
     counts = (whole.trades, still.trades, whole.unstated)

@@ -16,9 +16,9 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.store.store import STORE_FILE, read_store
 from node.reporting.trade_index.pending_updates import LATE_SECONDS, LEFT_SECONDS
 
-LOOK_SECONDS = 0.1  # between two looks, at least: who asks meanwhile shares what was found
+LOOK_SECONDS = 0.1  # minimum between polls; callers in between share the last result
 AGAIN_SECONDS = 2.0
-SETTLED_SECONDS = (LATE_SECONDS + 0.1, LEFT_SECONDS + 0.5)  # after the last change: nothing is left then
+SETTLED_SECONDS = (LATE_SECONDS + 0.1, LEFT_SECONDS + 0.5)  # after a change, notify again at these delays
 
 log = structlog.get_logger(__name__)
 
@@ -78,7 +78,7 @@ class StoreChangeWatcher:
         now = time.monotonic()
         self._next_look = now + LOOK_SECONDS
         try:
-            # changes whenever somebody else has written, and costs no read of the file
+            # data_version changes when another connection writes, and needs no file read
             (version,) = self._connection.execute("PRAGMA data_version").fetchone()
         except sqlite3.Error as error:
             self._cannot_read(error)
@@ -94,6 +94,6 @@ class StoreChangeWatcher:
 
     def _cannot_read(self, error: Exception) -> None:
         log.warning("the store cannot be read", reason=type(error).__name__)
-        self.tell()  # pages say so
+        self.tell()  # so that pages show the error
         self._connection = None
         self._is_waited_for.set()  # so that `run` opens it again

@@ -85,7 +85,7 @@ class PageSupervisor:
             await stop_process(process)
 
     async def _hear(self, process: asyncio.subprocess.Process) -> None:
-        """Answer each request in a task of its own, until the process ends. A bad line is skipped."""
+        """Handle each request in its own task until the process exits. Skip invalid lines."""
         assert process.stdout is not None
         while True:
             try:
@@ -93,7 +93,7 @@ class PageSupervisor:
                     return
                 asked = ActionRequest.model_validate_json(line)
             except ValueError as error:
-                log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the question
+                log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the request
                 continue
             task = asyncio.create_task(self._reply(process, asked), name="page request")
             self._requests.add(task)
@@ -108,7 +108,7 @@ class PageSupervisor:
     async def _answer(self, asked: ActionRequest) -> ActionResponse:
         try:
             return await self.desk.answer(asked)
-        except Exception as error:  # noqa: BLE001 - whatever it is, the node goes on
+        except Exception as error:  # noqa: BLE001 - no error may stop the node
             log.error("an act on the page failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
             report_request_error(self._settings.data_folder, "an action on the page", error)
             return ActionResponse(ActionStatus.LATER)

@@ -68,7 +68,7 @@ class _Correcting:
         return self.framed(ViewResult("correct.html", {"page": found, "is_typed": True}), call, reader)
 
     async def _typed(self, call: HttpRequest, reader: Viewer, form: Form) -> TradeScreen:
-        """The trade, with what was typed over its figures."""
+        """Build the trade's screen with the figures that the user typed."""
         name, at, typed = call.names["name"], self.sources.now(), _figures(form)
 
         def question(store: StoreReader, index: TradeIndex) -> TradeScreen | None:

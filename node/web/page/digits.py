@@ -13,7 +13,7 @@ class FigureSegment:
 
 Pieces = tuple[FigureSegment, ...]
 
-_DIGITS = frozenset("0123456789.,-")  # of numbers and of days
+_DIGITS = frozenset("0123456789.,-")  # characters of numbers and dates
 
 
 def highlight_difference(one: str, other: str) -> tuple[Pieces, Pieces]:
@@ -27,7 +27,7 @@ def highlight_difference(one: str, other: str) -> tuple[Pieces, Pieces]:
 
 
 def _pieces(text: str, first: int, end: int) -> Pieces:
-    """A text, of which a part differs."""
+    """Split a text into segments, marking text[first:end] as different."""
     parts = (
         FigureSegment(text[:first]),
         FigureSegment(text[first:end], differs=True),

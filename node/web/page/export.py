@@ -18,7 +18,7 @@ from adapters.links.http.call import HttpResponse, current_client
 __all__ = ["csv_bytes", "csv_response", "text"]
 
 CSV = "text/csv; charset=utf-8"
-_MARK = "\ufeff"  # without it, Excel takes the file for one of its own old character sets
+_MARK = "\ufeff"  # byte order mark: without it, Excel assumes a legacy encoding
 
 log = structlog.get_logger(__name__)
 

@@ -28,7 +28,7 @@ _STEPS = {
     StepName.COMMISSION: "commission",
     StepName.CONSUMPTION_TAX: "consumption_tax",
 }
-_SUM = frozenset("0123456789.x+-/ ")  # the same in every language
+_SUM = frozenset("0123456789.x+-/ ")  # formula characters, which need no translation
 
 Texts = Mapping[str, str]
 

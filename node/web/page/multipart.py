@@ -10,7 +10,7 @@ from adapters.links.http.call import HttpRequest
 
 MULTIPART = "multipart/form-data"
 FIELDS_MAX = 20
-HEADER_BYTES_MAX = 2_048  # of one field: the time to parse headers grows faster than their length
+HEADER_BYTES_MAX = 2_048  # per field: parsing time grows faster than header length
 
 
 class MultipartField(NamedTuple):

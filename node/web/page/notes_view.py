@@ -112,7 +112,7 @@ async def _post_note(
     else:
         told, _ = await asking.ask(reader.person.name, "word", {"trade": trade, **what})
     if told is not ActionStatus.DONE and what["text"].strip():
-        place = f"/trades/{quote(trade, safe='')}"  # where the note goes along in another language
+        place = f"/trades/{quote(trade, safe='')}"  # the target of the language switch
         kept = {"trade": trade, "noted": told, "characters": TEXT_CHARACTERS, "path": place, **what}
         return framed(ViewResult("unsent_note.html", kept, HTTPStatus.CONFLICT), call, reader)
     place = f"/trades/{quote(trade, safe='')}?noted={told}#notes"

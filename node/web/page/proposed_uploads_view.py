@@ -98,7 +98,7 @@ async def _show_preview(sources: PageData, call: HttpRequest, reader: Viewer) ->
 
 
 async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
-    """Approve it, or turn it down, and show it again."""
+    """Approve or reject a proposed upload, and redirect to it."""
     name = call.names["name"]
     told = await submit_approval(asking, reader, name, form)
     return HttpResponse(

@@ -37,9 +37,9 @@ from node.web.users.roster import build_roster
 from node.web.users.sessions import PageSessions, session_lifetime
 
 AGAIN_SECONDS = 10.0
-# Strangers may send forms, too, and each open page follows a stream.
+# Anonymous users can post forms too, and each open page holds an event stream.
 LIMITS = HttpLimits(body_seconds=10.0, connections=2_000, streams=1_000)
-QUESTIONS = 4  # of one person at once
+QUESTIONS = 4  # concurrent queries per user
 ANSWER_SECONDS = 20.0
 _LESS_URGENT = 5
 
@@ -112,7 +112,7 @@ async def _run(asking: ActionClient) -> None:
         told = asyncio.create_task(given.get())
         await asyncio.wait({serving, told}, return_when=asyncio.FIRST_COMPLETED)
         if serving.done():
-            serving.result()  # raises what ended it
+            serving.result()  # re-raises the task's exception
         serving.cancel()
         with suppress(asyncio.CancelledError):
             await serving
@@ -120,7 +120,7 @@ async def _run(asking: ActionClient) -> None:
 
 
 def _write_all(pipe: int, line: bytes) -> None:
-    """Write a whole line: a signal may cut a long write short."""
+    """Write the whole line, even if a signal interrupts a write."""
     left = memoryview(line)
     while left:
         left = left[os.write(pipe, left) :]

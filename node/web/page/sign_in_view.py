@@ -76,7 +76,7 @@ class SignInPages:
         name, to = fold_name(form.get("name", "").strip()), safe_local_path(form.get("to", "/"))
         known = (
             name if name in self._sign_ins.roster.entries else None
-        )  # others may have typed a password there
+        )  # an unknown name may be a mistyped password
         try:
             cookie = await self._door.sign_in(
                 name,
@@ -170,9 +170,9 @@ class SignInPages:
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": SIGN_IN_PATH}, cookies=(ended,))
 
     def _leave_proxy(self, call: HttpRequest, proxy: AuthProxy) -> HttpResponse:
-        """Delete the cookie, and lead to the proxy's sign-out; without one, say that its session remains.
+        """Delete the cookie and go to the proxy's sign-out; if it has none, say its session remains.
 
-        A page leads there and no redirect: the content security policy keeps a form's redirects on this site.
+        Uses a page, not a redirect: the content security policy keeps a form's redirects on this site.
         """
         template = "redirect.html" if proxy.sign_out_url else "signed_out.html"
         shown = render_page(template, self._guard.choose_language(call.headers, None), to=proxy.sign_out_url)
@@ -186,7 +186,7 @@ class SignInPages:
         if not self._sign_ins.is_known_browser(self._guard.browser_cookie(call.headers), name):
             browser = self._sign_ins.remember_browser(name) or ""
             cookies += (self._guard.browser_cookie_header(call.headers, browser, BROWSER_SECONDS),)
-        if way is Way.PROXY:  # another site has led here
+        if way is Way.PROXY:  # redirected from another site
             return replace(
                 redirect_page(to, self._guard.choose_language(call.headers, None)), cookies=cookies
             )

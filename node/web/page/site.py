@@ -144,7 +144,7 @@ class PageSite:
             "path": call.path,
             "here": here,
             "market": self._sources.time_zone,
-            # third parties look for trades by day and state alone
+            # third parties can filter only by day and state
             "can_search": reader.rights.hears is None and any(one.path == "/trades" for one in tabs),
         }
         reply = render_page(

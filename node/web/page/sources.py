@@ -23,7 +23,7 @@ from node.web.api.query_runner import QueryRunner
 from node.web.page.change_watcher import StoreChangeWatcher
 
 FILLING_SECONDS, IDLE_SECONDS = 1.0, 60.0
-PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.5, 5.0  # what is new is to be seen within a second
+PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.5, 5.0  # changes should show within a second
 NEWS_SECONDS = 0.5
 LOOKS = 3  # the quickest of this many recent queries sets the pause
 PAUSE_RATIO = 20  # times a query's CPU time, so refreshes take at most a twentieth of a processor
@@ -52,7 +52,7 @@ class _QueryResources:
         mark = view.connection.execute(_ACTS).fetchone()
         if self.register is None or mark != self.mark:
             self.register, self.mark = view.register, mark
-        vars(view)["register"] = self.register  # where its cached property keeps it
+        vars(view)["register"] = self.register  # pre-fill the cached property
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,7 +142,7 @@ class PageData:
                 self._ask_after(kept.finding if kept else None, question, with_news=with_news)
             )
             kept = _CachedResult(when, finding)
-        self._kept[key] = kept  # the last one asked for is the last to be forgotten
+        self._kept[key] = kept  # the most recently used is evicted last
         while len(self._kept) > KEPT_MAX:
             del self._kept[next(iter(self._kept))]
         found: Answer = await asyncio.shield(kept.finding)
@@ -186,7 +186,7 @@ def pause_after(took: float) -> float:
 
 
 def _is_whole(view: StoreReader, index: TradeIndex) -> bool:
-    """Whether the index has all older trades, too."""
+    """Return whether the index is complete, including older trades."""
     with index.with_pending(view, 0) as filled:
         return filled.is_whole
 

@@ -35,7 +35,7 @@ from node.web.page.views import PageView, Viewer, ViewResult
 PATH = "/settlement"
 _ID_CHARACTERS = 64
 _WHERE = FIELDS.index("place")
-"""Before it stand the trades that an entry is for, and its day."""
+"""Index of the first settlement field. Earlier fields say which trades an SSI covers, and from when."""
 
 Framed = Callable[[ViewResult, HttpRequest, Viewer], HttpResponse]
 
@@ -95,7 +95,7 @@ async def _page(
     typed: Mapping[str, str] | None = None,
     wrong: Iterable[str] = (),
 ) -> ViewResult:
-    """like: the mark of an entry that the form begins with. wrong: fields of `typed` that cannot be read."""
+    """Build the SSI page. like: the mark of an SSI that pre-fills the form. wrong: invalid fields."""
     today = sources.now().astimezone(ZoneInfo(sources.time_zone)).date()
 
     def question(store: StoreReader, index: TradeIndex) -> dict[str, Any]:
@@ -201,7 +201,7 @@ async def _propose(
 
 
 async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
-    """Approve a change, or turn it down."""
+    """Approve or reject an SSI change."""
     del call
     change, told = form.get("change", ""), ActionStatus.LATER
     if len(change) > _ID_CHARACTERS:

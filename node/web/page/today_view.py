@@ -40,7 +40,7 @@ ROWS = 3  # shown of a break group until the user expands it
 WITH_ROWS = 5  # groups that show sample trades; more would hide the next group
 ROWS_MAX = 1_000
 DAYS_KEPT = 50
-DAYS_AHEAD = 14  # as long as no market is closed at a stretch
+DAYS_AHEAD = 14  # longer than any market closure
 ENDED_MAX = 50
 HANDS_FIRST = 10  # assigned trades shown at first
 WHOLE = 1_000  # width of the progress bar
@@ -205,7 +205,7 @@ async def _today(
         "hands_max": HANDS_MAX,
         "waiting": await load_pending_approvals(sources, reader),
         "headline": split_headline(found, reader.language),
-        "at": found.at.astimezone(zoned).replace(second=0, microsecond=0),  # nothing changes in between
+        "at": found.at.astimezone(zoned).replace(second=0, microsecond=0),  # constant within a minute
         "deadline": found.deadline and found.deadline.astimezone(zoned),
         "zone": zone,
         "parts": tuple(build_progress_bar(found)),
@@ -357,7 +357,7 @@ def build_progress_bar(found: Today) -> Iterator[ProgressSegment]:
     free, begins = WHOLE - LEAST * len(there), 0
     for name, count in there.items():
         width = LEAST + round(free * count / sum(there.values()))
-        told = found.needs_you if name == "need_you" else count  # as the headline has it
+        told = found.needs_you if name == "need_you" else count  # same count as the headline
         yield ProgressSegment(name, told, begins, width)
         begins += width
 

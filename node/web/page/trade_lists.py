@@ -18,7 +18,7 @@ from node.web.api.trade_models import TRADES_MAX, ListedTrade, TradeListQuery
 from node.web.api.trades import load_trade_list
 from node.web.page.sources import PageData
 
-_AT_ONCE = 2.0  # seconds
+_AT_ONCE = 2.0  # seconds of index catch-up per query
 
 
 @dataclass(frozen=True, slots=True)

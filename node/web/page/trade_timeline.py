@@ -22,7 +22,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import TracedMessage
 from node.reporting.inspection.trade_trace import list_trade_messages
 
-RAW_MAX = 20  # messages of which the bytes are shown
+RAW_MAX = 20  # messages shown with their raw bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,7 +142,7 @@ def _raws(said: TracedMessage, own: Sequence[str]) -> tuple[OriginalMessage, ...
 
 
 def _file(origin: str) -> str:
-    """The name of the file in which a message came; empty where it came in none."""
+    """Return the name of the file that a message came in, or "" if it was not a file."""
     name = format_origin(origin)
     return name if name != origin else ""
 
@@ -154,7 +154,7 @@ def _results(view: StoreReader, trade: str) -> Iterator[TimelineEvent]:
     ]
     last_of = {
         read_entry_time(view.connection, result.position): result for result in told
-    }  # a block is read in one moment
+    }  # entries of one ledger block share a time: keep the last
     for status, alike in groupby(last_of.items(), key=lambda one: one[1].status):
         at, result = list(alike)[-1]
         yield TimelineEvent(

@@ -119,7 +119,7 @@ async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen)
 
     told = await sources.ask(question)
-    if told is None:  # the same for what is not the reader's and for what there is not
+    if told is None:  # forbidden and unknown trades get the same response
         return ViewResult("no_trade.html", {"name": name}, HTTPStatus.NOT_FOUND)
     found, waiting, down = told
     acted, noted, answered = (

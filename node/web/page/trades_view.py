@@ -228,7 +228,7 @@ async def _rows(
 
 
 def _row(line: TradeLine, say: Translator) -> list[object]:
-    """A trade as cells. Figures are plain, so that a spreadsheet counts with them."""
+    """Format a trade as an export row, with plain numbers that a spreadsheet can calculate with."""
     return [
         line.trade_date.isoformat(),
         line.settlement_date.isoformat(),

@@ -16,7 +16,7 @@ from node.web.trade_actions.offers import TradeAction, build_actions
 from node.web.trade_actions.party_state import load_party_state
 from node.web.trade_actions.restatement import Group, figures_by_account
 
-DAYS_BACK = 7  # in which a proposal can be approved
+DAYS_BACK = 7  # how long a proposal can be approved
 _SAID: TypeAdapter[tuple[tuple[Message, ...], ...]] = TypeAdapter(tuple[tuple[Message, ...], ...])
 
 
@@ -28,7 +28,7 @@ class ActionProposal(NamedTuple):
 
 
 def needs_approval(rules: Iterable[ApprovalSettings], effect: ActionEffect) -> bool:
-    """Tell whether one of a firm's rules asks for a second person. An unknown amount counts as large."""
+    """Return whether a firm's rules require a second person. An unknown amount counts as large."""
     return any(
         (not rule.acts or not effect.acts.isdisjoint(rule.acts))
         and (effect.amount is None or effect.amount >= rule.above)
@@ -37,7 +37,7 @@ def needs_approval(rules: Iterable[ApprovalSettings], effect: ActionEffect) -> b
 
 
 def proposal_mark(proposal: str) -> str:
-    """Shorten a proposal's id to the mark by which its messages are known once they are sent."""
+    """Return a short hash of a proposal's id, which identifies its messages once they are sent."""
     return hashlib.sha256(proposal.encode()).hexdigest()[:16]
 
 

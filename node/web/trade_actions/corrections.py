@@ -24,7 +24,7 @@ from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_r
 from node.web.trade_actions.restatement import UNNAMED, Group, Stating, figures_by_account, last_block
 
 CHARACTERS_MAX = 40
-FEE = "fee "  # before the kind of a fee, as the page names it
+FEE = "fee "  # prefix of a fee's field name on the page
 _DIGITS: Final = re.compile(r"-?(?:[0-9]+\.?[0-9]*|\.[0-9]+)")
 _QUANTITY: Final = TypeAdapter[Decimal](Quantity)
 _MAY_BE_NOTHING = ("commission", "consumption_tax", "accrued")
@@ -199,7 +199,7 @@ def _checked(name: str, value: Decimal, currency: str) -> None:
 
 
 def _values(fund: FundFigures) -> dict[str, str]:
-    """The figures of a fund by name, in the order in which they are added up."""
+    """Return a fund's figures by name, in calculation order."""
     found = {"quantity": plain(fund.quantity), "price": plain(fund.price.value)}
     if fund.gross is not None:
         found["gross"] = plain(fund.gross.amount)

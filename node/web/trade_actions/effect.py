@@ -146,7 +146,7 @@ def _effect(view: StoreReader, institution: str, said: Sequence[Group]) -> Actio
 def _trade_before(
     view: StoreReader, institution: str, messages: Group, simulation: MatchSimulation
 ) -> _Trade:
-    """Find the trade that messages name by a reference, or that the matching would put them into."""
+    """Find the trade that the messages refer to, or that matching would assign them to."""
     connection, first = view.connection, messages[0]
     is_broker = institution == first.broker.lei
     role, other = (Role.BROKER, Role.INVESTOR) if is_broker else (Role.INVESTOR, Role.BROKER)
@@ -206,7 +206,7 @@ def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) 
 
 
 def _takes_their_figures(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> bool:
-    """Tell whether statements agree with the other side's where the sender has not agreed so far."""
+    """Return whether the messages adopt counterparty figures that the sender had not yet agreed to."""
     if trade.is_agreed:
         return False
     if all(isinstance(one, Cancellation) for one in messages):
@@ -242,7 +242,7 @@ def _amount(trade: _Trade, messages: Group) -> Decimal | None:
 
 
 def _value(messages: Iterable[Message]) -> Decimal:
-    """Sum the net amounts, by currency, and return the largest; without any, quantity times price."""
+    """Return the largest per-currency total of net amounts; without any, quantity times price."""
     every, nets = tuple(messages), defaultdict[str, list[Decimal]](list)
     for fund in chain.from_iterable(figures_by_account(every).values()):
         nets[fund.net.currency].append(abs(fund.net.amount))

@@ -39,7 +39,7 @@ from node.web.trade_actions.restatement import (
     restate_messages,
 )
 
-REFERENCE_CHARACTERS = 16  # SWIFT MT has room for no more
+REFERENCE_CHARACTERS = 16  # the limit in SWIFT MT
 ACT_MESSAGES_MAX = 1_000
 _NUMBERS = string.digits + string.ascii_uppercase
 

@@ -79,7 +79,7 @@ def build_confirmation(said: Sequence[Group], heard: Sequence[Message]) -> Group
         if own:
             return (figures,)
         return (ExecutionNotice(**both, links=links, block=block), figures) if block is not None else ()
-    except ValidationError:  # an account stands twice, as it may in several messages
+    except ValidationError:  # duplicate account, which is allowed across messages
         return ()
 
 
@@ -98,7 +98,7 @@ class _Restater:
         more = [key for key in self._theirs if key not in ours]
         self._takes_more = next((one.reference for one in own if one.block is not None), None)
         self._more = tuple(_nameless(fund) for key in more for fund in self._theirs[key])
-        self._first = dict[str, str]()  # in which own message a fund stands
+        self._first = dict[str, str]()  # fund -> our message that has it
         for message in own:
             for fund in message.funds:
                 self._first.setdefault(account_key(fund.account), message.reference)
@@ -182,7 +182,7 @@ def _nameless(fund: FundFigures) -> FundFigures:
 
 
 def _terms(own: Terms, theirs: Terms) -> Terms:
-    """The other side's terms, as far as both give them."""
+    """Return our terms with the counterparty's values, for fields that both sides give."""
     changes: dict[str, object] = {
         "side": theirs.side,
         "trade_date": theirs.trade_date,
@@ -199,7 +199,7 @@ def _terms(own: Terms, theirs: Terms) -> Terms:
 
 
 def _block(own: BlockFigures, theirs: BlockFigures) -> BlockFigures:
-    """The other side's block; a gross amount where one's own had one and it is known."""
+    """Return our block with the counterparty's figures; gross only if ours had one and it is known."""
     is_same = (own.quantity, own.price.value) == (theirs.quantity, theirs.price.value)
     gross = None if own.gross is None else theirs.gross or (own.gross if is_same else None)
     return own.model_copy(update={"quantity": theirs.quantity, "price": theirs.price, "gross": gross})

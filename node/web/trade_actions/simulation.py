@@ -46,7 +46,7 @@ def predict_result(
 
 
 def simulate(view: StoreReader, institution: str, said: Sequence[tuple[Message, ...]]) -> MatchSimulation:
-    """Run the matching on submissions of one relationship, in their order."""
+    """Run matching on one relationship's submissions, in order, without storing anything."""
     first, position = said[0][0], count_entries(view.connection)
     sides = (first.broker.lei or "", first.investor.lei or "")
     contract = VersionSelector(view.register.contracts, installed_contracts()).at(position)

@@ -10,8 +10,8 @@ from node.onboarding.mapping_tools.column_guess import is_number, parse_numbers
 from node.web.uploads.meanings import COMMISSION, NET, PRICE, QUANTITY, TAX
 
 _ORDER: Final = (QUANTITY, PRICE, COMMISSION, TAX, NET)
-_COLUMNS_MAX: Final = 8  # each is tried with each
-_TAX_MAX: Final = Decimal("0.2")  # of the commission
+_COLUMNS_MAX: Final = 8  # all combinations are tried
+_TAX_MAX: Final = Decimal("0.2")  # as a fraction of the commission
 
 
 def infer_amount_columns(

@@ -58,7 +58,7 @@ _THREE_DECIMALS: Final = re.compile(r"-?[1-9]\d{0,2}([.,])\d{3}")  # as a quanti
 _TAX_WORD: Final = re.compile(r"税|\b(?:tax(?:es)?|vat|jct|gst|mwst)\b", re.IGNORECASE)
 _BROKERS_SIDE: Final = re.compile(r"broker|dealer|street|counterparty|証券会社|業者|相手", re.IGNORECASE)
 _OWN_SIDE: Final = re.compile(r"\b(?:our|own|firm|house|we)\b|自社|当社|弊社|自己", re.IGNORECASE)
-_FUND_OPTIONS_MAX: Final = 200  # beyond that, a fund's column has to be named by the fund's code
+_FUND_OPTIONS_MAX: Final = 200  # with more funds, a fund's column must be headed by its code
 
 
 class Layout:

@@ -31,7 +31,7 @@ _TRADE_OF_FIRM: Final = re.compile(
     r"証券|アセットマネジメント|投信|\b(?:securities|asset management)\b", re.IGNORECASE
 )
 _GROUP: Final = re.compile(r"(?<=[^\x00-\x7f])(?:G|HD)$|(?<=.)(?:グループ|ホールディングス)$")
-_LETTERS_MIN: Final = 2  # of a part of a name that tells it from others
+_LETTERS_MIN: Final = 2  # shortest partial name that may match
 
 
 class NameCheck(StrEnum):
@@ -172,7 +172,7 @@ def _only(found: Iterable[str]) -> str:
 
 
 def _plain(name: str) -> str:
-    """A name without marks, and differences of width and letter case."""
+    """Normalize a name: remove punctuation and spaces, and fold width and case."""
     return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
 
 

@@ -12,7 +12,7 @@ from node.onboarding.mapping_tools.hints import FigureHints, find_cancel_word, f
 from node.web.uploads.meanings import SETTLEMENT_DATE, TRADE_DATE
 from node.web.uploads.table import texts_of
 
-_CHARACTERS_MAX: Final = 500  # of a row that is searched; a longer one is a disclaimer
+_CHARACTERS_MAX: Final = 500  # longer rows are disclaimers, and are not searched
 _DATE: Final = (
     r"(?:(?:令和|平成|[RH]) ?(?:元|\d{1,2})|\d{4}) ?[年./-] ?\d{1,2} ?[月./-] ?\d{1,2} ?日?"
     r"|\d{1,2}[./-]\d{1,2}[./-](?:\d{4}|\d\d)|\d{1,2}(?:st|nd|rd|th)?[ -][A-Za-z]{3,9}[ ,-]+\d{4}"

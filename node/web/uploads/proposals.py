@@ -58,7 +58,7 @@ _MONEY: Final = re.compile(
 )
 _CUMULATIVE: Final = re.compile(r"\bcum|累計", re.IGNORECASE)
 _RATE: Final = re.compile(r"rate|率", re.IGNORECASE)
-_COUNTER_SLACK: Final = 50  # by which the row numbers of a file may exceed its rows
+_COUNTER_SLACK: Final = 50  # how far a file's row numbers may exceed its row count
 
 
 def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) -> dict[int, str]:

@@ -12,8 +12,8 @@ from node.core.base.private_file import write_private
 from node.web.uploads.questions import Option, Questionnaire, Scope
 
 FOLDER: Final = "layouts"
-LAYOUTS_MAX: Final = 100  # of an institution; the one that was confirmed longest ago makes room
-ANSWERS_MAX: Final = 5_000  # of a layout; the oldest make room
+LAYOUTS_MAX: Final = 100  # per institution; the least recently confirmed is dropped
+ANSWERS_MAX: Final = 5_000  # per layout; the oldest are dropped
 _ID: Final = re.compile(r"[0-9a-f]{16}")
 
 log = structlog.get_logger(__name__)

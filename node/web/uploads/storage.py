@@ -28,7 +28,7 @@ from node.web.uploads.preview import Upload
 
 FOLDER: Final = "lists"
 KEPT_SECONDS: Final = 86_400
-FILES_MAX: Final = 50  # of an institution
+FILES_MAX: Final = 50  # per institution
 _ANSWERS: Final = ".answers"
 _DIGEST: Final = re.compile(r"[0-9a-f]{64}")
 _SENT: Final = (
@@ -106,7 +106,7 @@ def delete_uploads(data_folder: Path, institution: str) -> None:
 
 
 def _find_stored(data_folder: Path, institution: str, mark: str, day: date) -> Upload | None:
-    """Read a sent or proposed spreadsheet from the store. day: of its upload."""
+    """Read a sent or proposed spreadsheet from the store. day: its upload date."""
     if not _DIGEST.fullmatch(mark):
         return None
     with closing(read_store(data_folder / STORE_FILE)) as connection:

@@ -18,8 +18,8 @@ from node.web.uploads.values import is_blank, looks_numeric
 _HEADER_ROWS_MAX: Final = 50  # rows that are searched for the header
 _HEADER_HEIGHT_MAX: Final = 3
 _NAMES_MIN: Final = 2
-_FILLED_MIN: Final = 0.6  # of the columns: a title fills fewer
-TOTAL_FILLED_MAX: Final = 0.85  # of the fullest row: a total leaves cells empty
+_FILLED_MIN: Final = 0.6  # fraction of the columns: a title fills fewer
+TOTAL_FILLED_MAX: Final = 0.85  # fraction of the fullest row: a total leaves cells empty
 _NOTE_CELLS_MAX: Final = 2
 _TOTAL: Final = re.compile(
     r".{0,20}(?:合 *計|小 *計|総 *計|中計)(?:額|数量|株数|金額)?:?|(?:.{1,20}[ 付買売)])?計"

@@ -65,7 +65,7 @@ def load_user_settings(settings: NodeSettings) -> tuple[dict[str, PersonSettings
 
 
 def fold_name(name: str) -> str:
-    """Lower a sign-in name, in ASCII only: Unicode would turn the Kelvin sign into another person's k."""
+    """Lowercase a sign-in name if it is ASCII. Unicode would fold the Kelvin sign into another user's k."""
     return name.lower() if name.isascii() else name
 
 

@@ -16,10 +16,10 @@ from node.web.users.passwords import DEFAULT_COST, ScryptCost, hash_password, ve
 from node.web.users.second_factor import TotpStore
 from node.web.users.sessions import PageSessions, Way
 
-TRIES = 10  # at once, by address, and from a known browser
+TRIES = 10  # burst limit per address, and per known browser
 TRY_SECONDS = 30.0
-TRIES_FOR_PERSON = 30  # at once, from all browsers that are not known
-WAITING_MAX = 8  # for one lane
+TRIES_FOR_PERSON = 30  # burst limit per user, across all unknown browsers
+WAITING_MAX = 8  # queued hashes per lane
 BUSY_SECONDS = 5.0
 
 
@@ -36,7 +36,7 @@ class TotpNotEnrolledError(Exception):
 
 
 class _Lane:
-    """Computes one hash at a time."""
+    """A bounded queue that computes one password hash at a time."""
 
     def __init__(self, name: str) -> None:
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=name)
@@ -84,7 +84,7 @@ class PasswordLogin:
         )
         if seconds := max(tries.wait(who) for tries, who in counts):
             raise LoginThrottledError(seconds)
-        for tries, who in counts:  # before the hash is computed: many may come at once
+        for tries, who in counts:  # count before hashing: attempts may be concurrent
             tries.count(who)
         entry = self._sign_ins.roster.entries.get(name)
         kept = entry.password if entry else None

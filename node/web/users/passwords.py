@@ -52,7 +52,7 @@ def verify_password(password: str, kept: str) -> bool:
 
 def _derived(password: str, salt: bytes, cost: ScryptCost) -> bytes:
     rounds = 1 << cost.ln
-    plain = unicodedata.normalize("NFKC", password).encode("utf-8", "replace")  # however it was typed
+    plain = unicodedata.normalize("NFKC", password).encode("utf-8", "replace")  # same for any input method
     return hashlib.scrypt(plain, salt=salt, n=rounds, r=cost.r, p=cost.p, maxmem=_MEMORY_MAX, dklen=32)
 
 
@@ -64,7 +64,7 @@ def _checked(text: str) -> str:
 
 
 def _is_bearable(ln: int, r: int, p: int) -> bool:
-    return 1 <= ln <= 20 and r >= 1 and 1 <= p <= 16 and 128 * r * (1 << ln) < _MEMORY_MAX  # noqa: PLR2004 - bounds of a form
+    return 1 <= ln <= 20 and r >= 1 and 1 <= p <= 16 and 128 * r * (1 << ln) < _MEMORY_MAX  # noqa: PLR2004 - scrypt's bounds
 
 
 HASHED = AfterValidator(_checked)

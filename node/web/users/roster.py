@@ -87,7 +87,7 @@ def _person(
 
 
 class Roster:
-    """The people who may sign in to the page of the node that works on a data folder."""
+    """The users who may sign in to the node's page, read from a file in its data folder."""
 
     def __init__(self, data_folder: Path) -> None:
         self._file = data_folder / SIGN_INS / ROSTER_FILE
@@ -101,7 +101,7 @@ class Roster:
             version = status.st_ino, status.st_mtime_ns
             if self._read[0] != version:
                 self._read = version, _WRITTEN.validate_json(self._file.read_bytes())
-        except (FileNotFoundError, ValidationError):  # ValidationError: of another release
+        except (FileNotFoundError, ValidationError):  # ValidationError: written by another release
             self._read = (0, 0), {}
         return self._read[1]
 

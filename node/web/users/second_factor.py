@@ -18,7 +18,7 @@ from node.core.base.private_file import write_private
 from node.web.users.roster import SIGN_INS, Entries
 from node.web.users.user import User
 
-DIGITS, SECONDS = 6, 30  # as all apps have them, with SHA-1
+DIGITS, SECONDS = 6, 30  # supported by all authenticator apps, with SHA-1
 _BYTES = 20
 
 
@@ -47,7 +47,7 @@ def build_provisioning_uri(secret: str, name: str, issuer: str) -> str:
 
 def render_qr_code(address: str) -> str:
     """Render a provisioning URI as a QR code in inline SVG."""
-    import segno  # noqa: PLC0415 - few people ever open the form that has it
+    import segno  # noqa: PLC0415 - only the rarely opened setup form needs it
 
     return segno.make_qr(address).svg_inline(light="#fff", omitsize=True, svgclass=None, lineclass=None)
 
@@ -73,7 +73,7 @@ class TotpStore:
         return kept is not None and self._take(name, kept, code)
 
     def delete_except(self, names: Collection[str]) -> None:
-        """Delete the secrets of everybody but these people."""
+        """Delete the TOTP secrets of all users except these."""
         for file in self._folder.glob("*.json"):
             if file.stem not in names:
                 file.unlink(missing_ok=True)

@@ -23,17 +23,17 @@ from node.web.users.roster import SIGN_INS, Entries, Roster, RosterEntry
 from node.web.users.second_factor import TotpStore
 from node.web.users.user import User
 
-SIGN_IN_PATH = "/sign-in"  # of the page; a one-time address has its secret below it
+SIGN_IN_PATH = "/sign-in"  # a one-time sign-in link appends its secret to this path
 ADDRESS_SECONDS = 600.0
 BROWSER_SECONDS = 90 * 86_400.0
-SEEN_SECONDS = 60.0  # how exactly it is known when somebody was last seen
+SEEN_SECONDS = 60.0  # resolution of a session's last-seen time
 
 
 class Way(StrEnum):
     """The method by which a user signed in."""
 
     ADDRESS = "one-time address"
-    PASSWORD = "password"  # noqa: S105 - no password, but the word
+    PASSWORD = "password"  # noqa: S105 - a name, not a secret
     PROXY = "proxy"
 
 
@@ -89,9 +89,9 @@ class PageSessions:
                     file.unlink(missing_ok=True)
 
     def remove_except(self, names: Collection[str]) -> None:
-        """Sign out everybody but these people for good, and delete their second factor.
+        """Permanently sign out all users except these, and delete their second factor.
 
-        names: all who have a file. A file with a mistake costs nobody the second factor.
+        names: every user who has a file, even an invalid one, so that a typo deletes no second factor.
         """
         entries = self.roster.entries
         if any(name not in names for name in entries):
@@ -126,7 +126,7 @@ class PageSessions:
         return self._keep(self._begun, entry, way)
 
     def end(self, cookie: str) -> None:
-        """Sign out."""
+        """End the session that has this cookie."""
         (self._begun / _digest(cookie)).unlink(missing_ok=True)
 
     def remember_browser(self, name: str) -> str | None:
@@ -138,7 +138,7 @@ class PageSessions:
         return self._keep(self._browsers, entry, Way.PASSWORD)
 
     def is_known_browser(self, browser: str, name: str) -> bool:
-        """Whether a person has signed in before in a browser with this cookie."""
+        """Return whether the user has signed in before from the browser with this cookie."""
         kept = _read(self._browsers / _digest(browser))
         is_recent = kept is not None and self._clock() - kept.at < BROWSER_SECONDS
         return is_recent and kept is not None and kept.person == name and self._entry(kept) is not None
@@ -166,7 +166,7 @@ class PageSessions:
             return None
         try:
             (self._addresses / _digest(secret)).unlink()
-        except FileNotFoundError:  # somebody else was quicker
+        except FileNotFoundError:  # another request got there first
             return None
         return self.begin(person.name, Way.ADDRESS)
 
@@ -219,7 +219,7 @@ def _files(folder: Path) -> Iterator[Path]:
 def _read(file: Path) -> _SessionRecord | None:
     try:
         return _SessionRecord.model_validate_json(file.read_bytes())
-    except (FileNotFoundError, ValidationError):  # ValidationError: of another release
+    except (FileNotFoundError, ValidationError):  # ValidationError: written by another release
         return None
 
 

@@ -103,7 +103,7 @@ def with_new_terms(connection: sqlite3.Connection, said: Submission) -> Submissi
 
 
 def _as_consent(word: _Responding) -> Affirmation | ChangeResponse:
-    """The same word as one beside which a block may stand that the other side does not hear again."""
+    """Convert a response to a kind whose accompanying block is not copied to the counterparty."""
     if isinstance(word, Affirmation | ChangeResponse):
         return word
     return ChangeResponse(
@@ -117,7 +117,7 @@ def _as_consent(word: _Responding) -> Affirmation | ChangeResponse:
 
 
 def _split(notice: ExecutionNotice, funds: Sequence[FundFigures]) -> AllocationInstruction:
-    """The same block as an investor states it."""
+    """Restate a broker's block and funds as an investor's allocation instruction."""
     quantities = dict[FundAccount, Decimal]()
     for fund in funds:
         quantities[fund.account] = total((quantities.get(fund.account, Decimal(0)), fund.quantity))
@@ -133,7 +133,7 @@ def _split(notice: ExecutionNotice, funds: Sequence[FundFigures]) -> AllocationI
 
 
 def _with_changes(own: Terms, theirs: Half, change: Change) -> Terms | None:
-    """One's own terms with what the other side states anew; None where that is nothing."""
+    """Apply the counterparty's changed terms to one's own; None if none changed."""
     asked = next((one.terms for one in reversed(change.messages) if isinstance(one, _Stating)), theirs.terms)
     new = {
         name: getattr(asked, name)
@@ -146,7 +146,7 @@ def _with_changes(own: Terms, theirs: Half, change: Change) -> Terms | None:
 def _restated(
     split: AllocationInstruction, quantities: Mapping[FundAccount, Decimal], reference: str, terms: Terms
 ) -> AllocationInstruction:
-    """A split with the terms and the quantities that some funds have from now on."""
+    """Rebuild an allocation instruction with new terms and new quantities for some funds."""
     allocations = tuple(
         one.model_copy(update={"quantity": quantities.get(one.account, one.quantity)})
         for one in split.allocations

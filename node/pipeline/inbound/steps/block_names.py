@@ -25,13 +25,13 @@ def with_block_names(connection: sqlite3.Connection, submission: Submission) -> 
 def _with_links_of_both(connection: sqlite3.Connection, message: Message) -> Message:
     between = relationship(message.broker.lei or "", message.investor.lei or "")
     links = {each: None for link in message.links for each in _blocks_meant(connection, between, link)}
-    # Some name the message itself as the one that it replaces.
+    # Some clients make a message replace its own reference.
     replaces = message.replaces if message.replaces != message.reference else None
     return message.model_copy(update={"links": tuple(links), "replaces": replaces})
 
 
 def _blocks_meant(connection: sqlite3.Connection, between: str, link: Link) -> Iterator[Link]:
-    """A link, and what is called alike: the other side's block, and what that belongs with already."""
+    """Yield a link, the counterparty's block of the same name, and the links paired with that."""
     if link.kind not in _OTHER:
         yield link
         return
@@ -49,7 +49,7 @@ def _blocks_meant(connection: sqlite3.Connection, between: str, link: Link) -> I
 
 
 def _is_block(connection: sqlite3.Connection, between: str, name: str) -> bool:
-    """Whether either side has said something of a block that it calls so."""
+    """Return whether either side has used `name` as a block reference."""
     return any(find_sides_by_block(connection, between, Link(kind=kind, value=name)) for kind in _OTHER)
 
 
@@ -90,7 +90,6 @@ def _sender(message: Message, role: Role) -> str | None:
 
 
 def _accounts_of_side(connection: sqlite3.Connection, half: Half) -> set[str]:
-    """The accounts of which a side speaks."""
     sources = (statement.source for statement in half.statements)
     return {line.account for source in sources for line in iter_fund_lines(connection, half, source)}
 

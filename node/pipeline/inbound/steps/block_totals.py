@@ -54,11 +54,11 @@ def with_summed_block(connection: sqlite3.Connection, submission: Submission) ->
             known, links = [], tuple(link for link in links if link != block)
         else:
             known = _with_those_on_the_way(connection, notice, block, known)
-    else:  # the ledger says that it stands already
+    else:  # the ledger reports it as a duplicate
         known = []
     whole = _sum(notice.block, [*known, *own])
     told: list[Message] = [notice.model_copy(update={"block": whole, "links": links})]
-    # A confirmation with a block would speak for all of its funds: whoever affirms it, would affirm them all.
+    # Drop the block: affirming a confirmation that has one would affirm all of the block's funds.
     told += [message.model_copy(update={"block": None, "links": links}) for message in others]
     return submission.model_copy(update={"messages": tuple(told)})
 
@@ -93,7 +93,7 @@ def _between(message: Message) -> str:
 
 
 def _sum(block: BlockFigures, funds: list[ConfirmedFund]) -> BlockFigures:
-    """The block of these funds. block: of one of them."""
+    """Total the funds into block figures. block: one fund's block, used as the template."""
     gross, amounts = block.gross, [fund.gross for fund in funds if fund.gross is not None]
     if gross is not None:
         is_given = len(amounts) == len(funds)
@@ -114,7 +114,7 @@ def _confirmed(messages: tuple[Message, ...]) -> Iterator[ConfirmedFund]:
 
 
 def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[ConfirmedFund]:
-    """The funds of which a side has spoken."""
+    """Yield the funds that a trade side has confirmed on the ledger."""
     for statement in half.statements:
         for line in iter_fund_lines(connection, half, statement.source):
             gross = line.figures.values.get("gross", "")
@@ -127,7 +127,7 @@ def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[Confirmed
 def _with_those_on_the_way(
     connection: sqlite3.Connection, notice: ExecutionNotice, block: Link, known: list[ConfirmedFund]
 ) -> list[ConfirmedFund]:
-    """What is confirmed of a block once the ledger has all that waits for its place there."""
+    """Apply pending confirmations and cancellations to a block's `known` funds."""
     broker = notice.broker.lei or ""
     of_block = (
         said for messages in find_pending_by_name(connection, broker, block.value) for said in messages

@@ -63,7 +63,7 @@ def combine_consent(
 def _of_no_such_fund(
     connection: sqlite3.Connection, words: Sequence[Affirmation], funds: Sequence[FundAccount]
 ) -> Problem | None:
-    """What is wrong with words on funds that a change is not about. funds: those that it names."""
+    """Return a problem if affirmations name funds outside a change. funds: those it changes."""
     named = [word.account for word in words if word.account is not None]
     if not named or not is_about_change(connection, words[0]):
         return None
@@ -81,7 +81,7 @@ def _of_no_such_fund(
 
 
 def _funds_of_trade(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
-    """The funds of which the broker speaks in the trade that it asks to change."""
+    """List the broker's funds in the trade that it asks to change."""
     between = relationship(word.broker.lei or "", word.investor.lei or "")
     return [
         account_of(line.account)
@@ -98,9 +98,9 @@ def _text_of(fund: FundAccount) -> str:
 def _waiting_for(
     missing: list[str], ready: ParsedSubmission, said: Submission, funds: list[FundAccount]
 ) -> DirectReply:
-    """What a word hears that consents for some funds only.
+    """Build the reply to an affirmation that consents for only some funds.
 
-    Where its format gives it no reference, it goes by the name of the fund's confirmation.
+    If its format has no reference, it uses that of the fund's confirmation.
     """
     words = [word for word in said.messages if isinstance(word, Affirmation)]
     first, accounts = words[0], [word.account for word in words if word.account is not None]
@@ -122,7 +122,7 @@ def _waiting_for(
 def _as_one_refusal(
     connection: sqlite3.Connection, said: Submission, words: Sequence[Affirmation | AllocationResponse]
 ) -> Submission:
-    """A submission that refuses several funds of a change, as one refusal of the change."""
+    """Merge rejections of several funds of a change into one rejection of the change."""
     if len(words) == 1 or not is_about_change(connection, words[0]):
         return said
     refused = [word for word in words if not is_consent(word)]
@@ -156,7 +156,7 @@ def is_about_change(
 
 
 def _funds_to_be_changed(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
-    """The funds of a message that asks for a change of an agreed trade; none of another message."""
+    """List the funds of the change request that an affirmation answers; empty if it is none."""
     if not is_about_change(connection, word):
         return []
     said = next(find_ledger_submissions(connection, word.answers, word.broker.lei or "", word), ())
@@ -169,7 +169,7 @@ def _funds_to_be_changed(connection: sqlite3.Connection, word: Affirmation) -> l
 
 
 def _changed_by(connection: sqlite3.Connection, word: Affirmation) -> list[FundAccount]:
-    """The funds that have other figures than before; none where what all funds share has changed."""
+    """List the funds whose figures changed; empty if the terms or the block changed."""
     asking = find_confirmation(connection, word, word.answers)
     before = find_confirmation(connection, word, asking.replaces) if asking and asking.replaces else None
     if asking is None or before is None or (before.terms, before.block) != (asking.terms, asking.block):

@@ -98,7 +98,7 @@ def rewrite_fund_correction(
 def _cancelling_one_fund(
     messages: tuple[Message, ...], whole: str, account: FundAccount
 ) -> tuple[Message, ...]:
-    """Messages that take one fund out of another message, and say what they say of it themselves."""
+    """Rewrite messages to cancel one fund of message `whole`, then state its new figures, if any."""
     first = messages[0]
     if isinstance(first, Cancellation):
         return (first.model_copy(update={"cancels": whole, "account": account}), *messages[1:])
@@ -117,7 +117,6 @@ def _accounts(messages: Iterable[Message]) -> set[FundAccount]:
 
 
 def _funds(messages: Iterable[Message]) -> list[Allocation | FundFigures]:
-    """The funds that messages speak of."""
     return [part for m in messages for part in (*getattr(m, "allocations", ()), *getattr(m, "funds", ()))]
 
 
@@ -140,7 +139,7 @@ def cancel_recorded(
 def _fates(
     connection: sqlite3.Connection, client: Client, reference: str, parser: MessageParser
 ) -> frozenset[MessageState]:
-    """What became of messages with this reference of which nothing is on the ledger."""
+    """Return the states of messages with this reference that never reached the ledger."""
     if fates := find_local_states(connection, client.name, reference):
         return fates
     return frozenset(
@@ -155,7 +154,7 @@ def _fates(
 def _read_alone(
     client: Client, item: Item, parser: MessageParser
 ) -> Iterable[ParsedSubmission | DirectReply]:
-    """What a message says by itself."""
+    """Parse an item without store lookups or other parts."""
     found: Iterable[Item] = (item,)
     if isinstance(item, UnresolvedMessage):
         found = parser.read(client, item.name, (item.decoded,), item.source, None)

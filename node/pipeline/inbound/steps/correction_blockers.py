@@ -19,7 +19,7 @@ def find_correction_blocker(connection: sqlite3.Connection, said: Submission) ->
     role = Role.BROKER if said.sender == first.broker.lei else Role.INVESTOR
     between = relationship(first.broker.lei or "", first.investor.lei or "")
     if not name or find_message_records(connection, between, role, first.reference):
-        return None  # it is sent again
+        return None  # a resend
     for record in find_message_records(connection, between, role, name):
         text = _asks(connection, record, first, said.sender) if record.live else ""
         text = text or _consents(connection, record)
@@ -29,7 +29,7 @@ def find_correction_blocker(connection: sqlite3.Connection, said: Submission) ->
 
 
 def _asks(connection: sqlite3.Connection, record: MessageRecord, new: Message, sender: str) -> str:
-    """What to do where a change that the author has asked for waits for consent; empty where none does."""
+    """Return advice if the sender's own change request still awaits consent; else ""."""
     name = record.source.reference
     if record.asks:
         if isinstance(new, Cancellation):
@@ -47,9 +47,9 @@ def _asks(connection: sqlite3.Connection, record: MessageRecord, new: Message, s
 
 
 def _consents(connection: sqlite3.Connection, record: MessageRecord) -> str:
-    """What to do where a message is a consent, which stands for all that its author says of a trade.
+    """Return advice if the targeted message is a consent that is the sender's whole side; else "".
 
-    If it were taken back, the ledger would have the other side consent to that, and nothing would follow.
+    Cancelling it would only ask for the counterparty's consent, to no effect.
     """
     theirs = load_side(connection, record.half)
     own = load_side(connection, theirs.other) if theirs is not None else None

@@ -93,9 +93,9 @@ def _counterparty_by_trade(
     mapping: MappingFile,
     decoded: NativeMessage,
 ) -> tuple[str, NativeMessage] | None:
-    """The LEI of the other side, and the message with the reference that it lacks; None where unclear.
+    """Find the counterparty's LEI and fill in the message's missing reference; None if unclear.
 
-    partners: the LEIs of those that the client's institution trades with.
+    partners: the LEIs of the institution's counterparties.
     """
     wanted = mapping.looks_up or mapping.looks_up_own
     if text_at(decoded, wanted):
@@ -126,7 +126,7 @@ def _sides_named(
     mapping: MappingFile,
     decoded: NativeMessage,
 ) -> Iterator[Half]:
-    """The halves of a relationship that a message names: by the sender's own message, else by links."""
+    """Yield the trade sides that a message names: by the sender's own reference, else by links."""
     ours = text_at(decoded, mapping.looks_up_own) if mapping.looks_up_own else ""
     if ours:
         for messages in find_ledger_submissions(connection, ours, own.lei):
@@ -139,12 +139,12 @@ def _sides_named(
 
 
 def _sent_to(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
-    """The LEIs of those that have sent an institution something with a reference."""
+    """List the LEIs of counterparties that sent `own` a message with this reference."""
     return [lei for (lei,) in fetch_all(connection, _SENT_TO, reference, own.lei)]
 
 
 def _sent_by(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
-    """Those to whom it has. Also by what waits: a file may take back what stands before it in that file."""
+    """List the LEIs that `own` sent this reference to, even if pending: a file may cancel its own rows."""
     waiting = find_pending_messages(connection, reference, own.lei)
     others = [(said.investor if own.role is Role.BROKER else said.broker).lei or "" for said in waiting]
     return [*others, *(lei for (lei,) in fetch_all(connection, _SENT_BY, reference, own.lei))]
@@ -157,7 +157,7 @@ def _messages_meant(
     whose: Callable[[sqlite3.Connection, Institution, str], list[str]],
     shorter: tuple[str, str],
 ) -> set[tuple[str, str]]:
-    """What a reference may mean, in full, and whose it is: as it stands, in short, and as an alias."""
+    """Resolve a full, truncated or aliased reference to (full reference, counterparty LEI) pairs."""
     in_short, by_alias = shorter
     found: set[tuple[str, str]] = set()
     for name in dict.fromkeys((reference, whole_reference(reference)[0])):
@@ -169,7 +169,7 @@ def _messages_meant(
 
 
 def _in_full(decoded: NativeMessage, at: str, full: str) -> Fields:
-    """The fields of a message with the reference that its author could not write."""
+    """Return a message's fields with a shortened reference replaced by the full one."""
     return replace_text(decoded.fields, parse_path(at), text_at(decoded, at), full)
 
 
@@ -211,7 +211,7 @@ def _with_affirmed_account(connection: sqlite3.Connection, message: Message) -> 
 
 
 def _fund_called_by_broker(connection: sqlite3.Connection, message: Affirmation) -> Affirmation | None:
-    """An affirmation of the fund that the broker calls so, as a part of a message; None if of another."""
+    """Point an affirmation that names a fund's reference at its confirmation; else None."""
     for said in find_ledger_submissions(connection, message.answers, message.broker.lei or "", message):
         if any(one.reference == message.answers for one in said):
             return None

@@ -50,7 +50,7 @@ def link_earlier_report(connection: sqlite3.Connection, submission: Submission) 
 
 
 def _notice_in_force(connection: sqlite3.Connection, message: Message) -> BlockNotice | None:
-    """The notice in force about the order of a message: on its way to the ledger, else there."""
+    """Find the notice in force for a message's order: a pending one first, else on the ledger."""
     order = next((link.value for link in message.links if link.kind is LinkKind.BROKER_ORDER), None)
     if order is None:
         return None
@@ -69,7 +69,7 @@ def _notice_in_force(connection: sqlite3.Connection, message: Message) -> BlockN
 
 
 def _on_the_way(connection: sqlite3.Connection, message: Message, order: str) -> Iterator[Message]:
-    """What waits for its place in the ledger about an order, the latest first."""
+    """Yield the pending messages about an order, latest first."""
     for messages in find_pending_submissions(connection, order, message.broker.lei or "", message):
         for said in reversed(messages):
             if any(link.kind is LinkKind.BROKER_ORDER and link.value == order for link in said.links):

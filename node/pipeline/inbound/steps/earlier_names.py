@@ -39,7 +39,7 @@ def _named(connection: sqlite3.Connection, message: Message, sender: str) -> Mes
 def _names_before(
     connection: sqlite3.Connection, message: Message, sender: str, own: LinkKind
 ) -> Iterator[str]:
-    """What the message was called that another replaces, and what that had replaced."""
+    """Yield the reference that a message replaces, and that message's links of kind `own`."""
     replaced = message.replaces or ""
     yield replaced
     for before in next(find_ledger_submissions(connection, replaced, sender, message), ()):

@@ -48,7 +48,7 @@ def with_implied_block(connection: sqlite3.Connection, submission: Submission) -
 
 
 def _names_in_notice(connection: sqlite3.Connection, block: ExecutionNotice) -> tuple[Link, ...]:
-    """What the broker's own notice of a block names, if there is just one and no fund of it is confirmed."""
+    """Return the links of the broker's notice for a block, if it is unique and still unconfirmed."""
     found = [
         tuple(map(link_in, links_of(half)))
         for half in find_similar_sides(connection, block)
@@ -61,7 +61,7 @@ def _names_in_notice(connection: sqlite3.Connection, block: ExecutionNotice) -> 
 
 
 def _needs_block(connection: sqlite3.Connection, said: Confirmation, block: Link | None) -> bool:
-    """Whether nothing but the block's quantity can pair it. Once one fund has said that, the next ones do."""
+    """Return whether only a block quantity can pair a confirmation. If one fund adds it, all do."""
     if block is None:
         return not said.links and (not said.replaces or _had_notice(connection, said))
     between = relationship(said.broker.lei or "", said.investor.lei or "")
@@ -76,7 +76,7 @@ def _needs_block(connection: sqlite3.Connection, said: Confirmation, block: Link
 
 
 def _is_told_by_funds(connection: sqlite3.Connection, half: Half, said: Confirmation) -> bool:
-    """Whether a broker has stated a block beside what it says of single funds, and never by itself."""
+    """Return whether the broker stated the block only along with funds, never by itself."""
     names = [each.source.reference for each in half.statements if each.block is not None]
     messages = (
         next(find_ledger_submissions(connection, name, said.broker.lei or "", said), ()) for name in names
@@ -85,7 +85,7 @@ def _is_told_by_funds(connection: sqlite3.Connection, half: Half, said: Confirma
 
 
 def _had_notice(connection: sqlite3.Connection, said: Confirmation) -> bool:
-    """Whether the message that this one replaces has said a block, too."""
+    """Return whether the replaced message included an execution notice."""
     before = find_submissions(connection, said.replaces, said.broker.lei or "", said) if said.replaces else ()
     return any(
         isinstance(one, ExecutionNotice) and one.reference == said.replaces for one in next(iter(before), ())

@@ -48,7 +48,7 @@ def resolve_affirmed_fund(connection: sqlite3.Connection, message: Affirmation) 
 
 
 def _fund_called(connection: sqlite3.Connection, between: str, theirs: str, name: str) -> FundAccount | None:
-    """The fund that the investor calls so, in the trade that a broker's message is about."""
+    """Find a fund by the investor's name for it, in the trade of broker message `theirs`."""
     for half in _investor_sides(connection, between, theirs):
         for statement in half.statements:
             given = _names_given(connection, statement.source.raw)
@@ -59,7 +59,7 @@ def _fund_called(connection: sqlite3.Connection, between: str, theirs: str, name
 
 
 def _names_given(connection: sqlite3.Connection, source: str) -> Callable[[str], Iterator[str]]:
-    """What a client has called the parts of a message beside their references, by these."""
+    """Return a lookup from a fund's reference to the client's allocation ids for it."""
     echoes: list[dict[str, str]] = [json.loads(echo) for _, echo in find_senders(connection, source).values()]
 
     def names(reference: str) -> Iterator[str]:

@@ -13,7 +13,7 @@ from canonical.submission import Submission
 from node.pipeline.history.by_reference import find_pending_submissions, find_submissions
 from node.pipeline.history.sides import find_message_records
 
-_CHARACTERS = 59  # with room for "-1000" behind them
+_CHARACTERS = 59  # leaves room for "-1000"
 
 
 def rewrite_reupload(connection: sqlite3.Connection, submission: Submission) -> Submission | None:
@@ -47,5 +47,5 @@ def rewrite_reupload(connection: sqlite3.Connection, submission: Submission) -> 
 
 
 def _content(messages: Sequence[Message]) -> list[Message]:
-    """What is said, by whatever name."""
+    """Blank the references of messages, to compare their content."""
     return [one.model_copy(update={"reference": "-", "replaces": None}) for one in messages]

@@ -84,7 +84,7 @@ def _with_nothing_in_the_way(sent: RewriteContext, said: Submission) -> RewriteR
 
 
 def _cancelling_what_waits(sent: RewriteContext, said: Submission) -> RewriteResult:
-    """A cancellation of something that is not on the ledger: of parts that wait, or of what was recorded."""
+    """Handle a cancellation of something not on the ledger: held parts or a recorded message."""
     asked = extract_cancellation(sent.ready, sent.client.institution.role)
     if asked is None or is_reference_known(sent.connection, asked.cancels, said.sender):
         return said
@@ -106,7 +106,7 @@ def _what_other_funds_come_to(sent: RewriteContext, said: Submission) -> Rewrite
 
 
 def _stating_the_block(sent: RewriteContext, said: Submission) -> RewriteResult:
-    # Others name their orders, or belong to a notice; without any name only the quantity can pair them.
+    # Other formats link to an order or a notice; without any link, only the quantity can pair them.
     may_lack_one = sent.client.format.names_blocks_alike or not getattr(said.messages[0], "links", ())
     is_known = sent.parser.all_fields_known and may_lack_one
     return with_implied_block(sent.connection, said) if is_known else said

@@ -54,7 +54,7 @@ def _with_details(message: Message, role: Role, choose: _Choose) -> Message:
 
 
 def _filled(part: _Part, currency: str, terms: Terms, role: Role, choose: _Choose) -> _Part:
-    """A fund's part with its sender's details, where the sender has stated none, nor where to find them."""
+    """Add the sender's SSI to a fund, unless it already has details or an SSI reference."""
     said = part.settlement or Settlement()
     if getattr(said, role.value) is not None or said.standing is not None:
         return part

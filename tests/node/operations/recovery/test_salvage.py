@@ -67,7 +67,8 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
             "INSERT INTO unwritten VALUES (?, 'client', 'result', 's', 'long', 5)", (f"u{number}",)
         )
         connection.execute(
-            "INSERT INTO refused VALUES (?, 'client', 's', 'A1', '[]', 'send a price', 5, '[]')", (f"r{number}",)
+            "INSERT INTO refused VALUES (?, 'client', 's', 'A1', '[]', 'send a price', 5, '[]')",
+            (f"r{number}",),
         )
     connection.execute("INSERT INTO flight VALUES (1, 3, '[1, 2]', ?)", (bytes(30_000),))
     for name in ("network", "head", "seq/sp1"):
