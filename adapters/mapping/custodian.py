@@ -79,7 +79,7 @@ def read_custodian(mapping: MappingFile, decoded: NativeMessage, given: ReadCont
             before = said.settled.before if said.settled is not None else None
             return CustodianReadResult(answer, (), name, before, said.confirms)
         except ValidationError as error:
-            problems = tuple(_told(error))
+            problems = tuple(_validation_problems(error))
     return CustodianReadResult(None, problems[:PROBLEMS_PER_MESSAGE_MAX], name)
 
 
@@ -128,7 +128,7 @@ def _as_meant(status: dict[str, Any]) -> dict[str, Any]:
     return status
 
 
-def _told(error: ValidationError) -> Iterator[Problem]:
+def _validation_problems(error: ValidationError) -> Iterator[Problem]:
     for one in error.errors(include_url=False):
         place = ".".join(map(str, one["loc"]))
         missing = one["type"] == "missing"

@@ -11,12 +11,16 @@ def read_mt509_reasons(found: str | list[list[Any]], _: object) -> str | None:
     if isinstance(found, str):
         return found
     told = [
-        reason for place in found for entry in place if isinstance(entry, dict) for reason in _told(entry)
+        reason
+        for place in found
+        for entry in place
+        if isinstance(entry, dict)
+        for reason in _reason_texts(entry)
     ]
     return "\n".join(told) or None
 
 
-def _told(entry: dict[str, Any]) -> Iterator[str]:
+def _reason_texts(entry: dict[str, Any]) -> Iterator[str]:
     fields = [field for field in entry.values() if isinstance(field, dict)]
     texts = [field["text"] for field in fields if "text" in field]
     codes = [field["code"] for field in fields if field.get("code", NARRATIVE) != NARRATIVE]

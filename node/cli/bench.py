@@ -287,7 +287,7 @@ def _measure(subject: BenchSubject, runs: int, asked: dict[str, Any], *, as_json
     )
     options, run, usual = kinds[subject]
     try:
-        found = run(options.model_validate({**usual, **asked}), _tell)
+        found = run(options.model_validate({**usual, **asked}), _print_progress)
     except measurement.DemoError as error:
         raise SettingsError(str(error)) from error
     if as_json:
@@ -298,5 +298,5 @@ def _measure(subject: BenchSubject, runs: int, asked: dict[str, Any], *, as_json
         raise typer.Exit(FOUND)
 
 
-def _tell(step: str) -> None:
+def _print_progress(step: str) -> None:
     print(step, file=sys.stderr)

@@ -68,7 +68,7 @@ def delegate(
     elif network is not None and number is not None and founding is None:
         statement = sign_delegation(own, load_card(card), load_network(network), number, last)
         save_statement(statement, output)
-        _tell_keys(card, own)
+        _print_fingerprints(card, own)
     else:
         raise SetupError("give either --founding NAME, or --network FILE with --number N")
 
@@ -95,10 +95,10 @@ def _sign(path: Path, name: str, identity: InstitutionIdentity, until: date | No
     signed = sign_card(load_card(path), name, identity, until)
     write_toml(path, signed)
     make_console().print(f"Signed {path}: {identity.lei} lets {signed.member.sp} act for it in {name}.")
-    _tell_keys(path, identity)
+    _print_fingerprints(path, identity)
 
 
-def _tell_keys(path: Path, identity: InstitutionIdentity) -> None:
+def _print_fingerprints(path: Path, identity: InstitutionIdentity) -> None:
     """Print the fingerprints to compare before the file is passed on."""
     card = load_card(path)
     keys = card.delegation_fingerprint(identity.lei)

@@ -70,7 +70,7 @@ def drill(
     reports = []
     for one in [name] if name is not None else stage.DRILLS:
         folder = keep / one if keep is not None and name is None else keep
-        watcher = _quiet if as_json else _say
+        watcher = _quiet if as_json else _print_line
         options = stage.DrillOptions(one, seed, folder, seconds, count, program, watcher, processes)
         try:
             reports.append(stage.run_drill(options))
@@ -91,7 +91,7 @@ def _end(reports: "Sequence[DrillReport]") -> NoReturn:
     raise typer.Exit(0 if all(report.held for report in played) else FOUND)
 
 
-def _say(line: str) -> None:
+def _print_line(line: str) -> None:
     make_console().print(line)
 
 
@@ -101,15 +101,15 @@ def _quiet(_: str) -> None:
 
 def _conclude(report: "DrillReport") -> None:
     if report.skipped is not None:
-        _say(f"{report.drill}: not run: {report.skipped}")
+        _print_line(f"{report.drill}: not run: {report.skipped}")
     elif report.held:
-        _say(f"{report.drill}: all {len(report.promises)} promises held, in {report.seconds:.0f} s")
+        _print_line(f"{report.drill}: all {len(report.promises)} promises held, in {report.seconds:.0f} s")
     else:
         broken = sum(not promise.held for promise in report.promises)
         where = (
             f"; see {report.folder}" if report.folder is not None else "; --keep FOLDER keeps what led to it"
         )
-        _say(f"{report.drill}: {broken} of {len(report.promises)} promises did not hold{where}")
+        _print_line(f"{report.drill}: {broken} of {len(report.promises)} promises did not hold{where}")
 
 
 def _print_drills(drills: "Mapping[str, Drill]") -> None:

@@ -32,15 +32,15 @@ def practise(
     answer. After a restart it resumes. In any other network it does nothing and says why.
     """
     settings = load_lenient_settings(folder)
-    practice = PracticeSession(folder, settings, answer, _say)
+    practice = PracticeSession(folder, settings, answer, _print_line)
     is_new = practice.connect()
     if not is_running(settings.data_folder):
-        _say(f"No node runs yet: start it with `yakujo run {folder}` in another terminal.")
+        _print_line(f"No node runs yet: start it with `yakujo run {folder}` in another terminal.")
     elif is_new:
         for text in send_command(settings, OperatorCommand(word=READ_AGAIN)).refused:
-            _say(f"The node does not take the other side as a client: {text}")
+            _print_line(f"The node does not take the other side as a client: {text}")
             raise typer.Exit(1)
-    _say(
+    _print_line(
         "Send a trade from your system. The first one "
         f"{OUTCOME_TEXTS[practice.next_outcome]}. Ctrl-C ends this."
     )
@@ -50,8 +50,8 @@ def practise(
                 practice.poll()
             time.sleep(LOOK_SECONDS)
     except KeyboardInterrupt:
-        _say("Ended. Start it again to go on where you were.")
+        _print_line("Ended. Start it again to go on where you were.")
 
 
-def _say(text: str) -> None:
+def _print_line(text: str) -> None:
     print(text, flush=True)

@@ -109,14 +109,14 @@ async def _caught_up_in_sight(settings: NodeSettings, bar: Progress) -> LedgerHe
         heard = time.monotonic()
         bar.update(task, completed=done, total=total)
 
-    telling = asyncio.create_task(_tell_silence(lambda: heard, bar.console), name="telling silence")
+    telling = asyncio.create_task(_print_waiting_notice(lambda: heard, bar.console), name="telling silence")
     try:
         return await caught_up(settings, watch)
     finally:
         telling.cancel()
 
 
-async def _tell_silence(heard: Callable[[], float], console: Console) -> NoReturn:
+async def _print_waiting_notice(heard: Callable[[], float], console: Console) -> NoReturn:
     """Print what the command waits for while nothing arrives. heard: the time of the last progress."""
     while True:
         await asyncio.sleep(SILENT_SECONDS)

@@ -71,13 +71,13 @@ def print_trace_summary(console: Console, found: Trace, refusals: Mapping[str, s
     for said in found.messages:
         if told := refusals.get(said.source):
             _print_lines(
-                console, [("refused", f"{format_message_title(said)}. {_who_was_told(said)}: {told}")]
+                console, [("refused", f"{format_message_title(said)}. {_describe_recipients(said)}: {told}")]
             )
         if said.place is not None and said.place.corrected:
             _print_lines(console, [("corrected", words) for words in said.place.corrected])
 
 
-def _who_was_told(said: TracedMessage) -> str:
+def _describe_recipients(said: TracedMessage) -> str:
     """Say who was informed of a rejection; custodians' formats have no rejection message."""
     is_told = any(one.kind == "refusal" for one in said.deliveries)
     return "The client was told" if is_told else "The client gets no answer"
@@ -129,7 +129,7 @@ def _course(said: TracedMessage, clock: MarketClock) -> Iterator[Event]:
         yield begun, begun, f"{format_message_title(said)} ({', '.join(names)})"
     alike: dict[tuple[str, str, str, str], list[TracedDelivery]] = {}
     for one in said.deliveries:
-        alike.setdefault((one.client, one.kind, one.status, _why_not_told(one)), []).append(one)
+        alike.setdefault((one.client, one.kind, one.status, _describe_undelivered(one)), []).append(one)
     for (client, kind, status, why_not), parts in alike.items():
         what = f"{'copy of ' if kind == 'copy' else ''}{status.replace('_', ' ')}"
         times = f", {len(parts)} times" if len(parts) > 1 else ""
@@ -141,7 +141,7 @@ def _course(said: TracedMessage, clock: MarketClock) -> Iterator[Event]:
         )
 
 
-def _why_not_told(one: TracedDelivery) -> str:
+def _describe_undelivered(one: TracedDelivery) -> str:
     if one.held_back:
         return ", kept back: the client hears through another provider"
     return "" if one.delivered else ", waits for the client"

@@ -31,7 +31,7 @@ def serve(settings: NodeSettings) -> int:
     """Run a node until a signal or an error stops it, and return the process's exit code."""
     patch_wait_for()
     try:
-        asyncio.run(_until_told(settings))
+        asyncio.run(_run_until_stopped(settings))
     except asyncio.CancelledError:
         log.info("node ended", sp=settings.sp)
         return ENDED
@@ -42,7 +42,7 @@ def serve(settings: NodeSettings) -> int:
     return ENDED
 
 
-async def _until_told(settings: NodeSettings) -> None:
+async def _run_until_stopped(settings: NodeSettings) -> None:
     starting = asyncio.create_task(extend_start_timeout(), name="start")
 
     def ready() -> None:
@@ -115,5 +115,7 @@ def _part(error: BaseException) -> str:
     """Name the failed task by its outermost frame in the traceback, such as "replica.run"."""
     frames = traceback.extract_tb(error.__traceback__)
     ours = [frame for frame in frames if any(folder in Path(frame.filename).parents for folder in _OURS)]
-    first = next((frame for frame in ours if frame.name not in {"serve", "_until_told", "run_node"}), None)
+    first = next(
+        (frame for frame in ours if frame.name not in {"serve", "_run_until_stopped", "run_node"}), None
+    )
     return f"{Path(first.filename).stem}.{first.name}" if first else "start"

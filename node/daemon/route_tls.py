@@ -83,7 +83,7 @@ class RouteTlsManager:
     @asynccontextmanager
     async def alarm_while_isolated(self, store: Store) -> AsyncIterator[None]:
         """Within this context, raise alarms that say why the server cannot reach the others."""
-        telling = asyncio.create_task(self._tell_alone(store), name="alone")
+        telling = asyncio.create_task(self._monitor_isolation(store), name="alone")
         try:
             yield
         finally:
@@ -92,7 +92,7 @@ class RouteTlsManager:
                 await telling
         await store.write(partial(sync_alarms, about=_ABOUT, found={}))
 
-    async def _tell_alone(self, store: Store) -> None:
+    async def _monitor_isolation(self, store: Store) -> None:
         while True:
             await asyncio.sleep(ALONE_SECONDS)
             await store.write(partial(sync_alarms, about=_ABOUT, found=await self._alone()))

@@ -114,8 +114,8 @@ class WorkbookFile:
         ]
         if len({sheet.part.lower() for sheet in self.sheets}) < len(self.sheets):
             raise WorkbookUnreadableError(DAMAGED)  # one large part would be read again for each sheet
-        self.asks_to_calculate = _says(book, "calcPr", "fullCalcOnLoad")
-        self.since_1904 = _says(book, "workbookPr", "date1904")
+        self.asks_to_calculate = _read_flag(book, "calcPr", "fullCalcOnLoad")
+        self.since_1904 = _read_flag(book, "workbookPr", "date1904")
         beside = {kind: part for _, kind, part in related if part.lower() in self._names}
         self.looks = self._looks(beside["styles"]) if "styles" in beside else [CellStyle()]
         self.texts = self._texts(beside["sharedStrings"]) if "sharedStrings" in beside else []
@@ -163,7 +163,9 @@ class WorkbookFile:
         )  # conditional formats reuse the numbers
         codes = {parse_index(each.get("numFmtId")): each.get("formatCode", "") for each in formats}
         fonts = root.find(f"{{{MAIN}}}fonts")
-        struck = [_says(font, "strike", "val", otherwise=True) for font in (() if fonts is None else fonts)]
+        struck = [
+            _read_flag(font, "strike", "val", otherwise=True) for font in (() if fonts is None else fonts)
+        ]
         styles = root.find(f"{{{MAIN}}}cellXfs")
         found = []
         for style in () if styles is None else styles:
@@ -272,7 +274,7 @@ def parse_flag(text: str | None, *, otherwise: bool = False) -> bool:
     return word in _YES if word else otherwise
 
 
-def _says(tree: Any, name: str, attribute: str, *, otherwise: bool = False) -> bool:
+def _read_flag(tree: Any, name: str, attribute: str, *, otherwise: bool = False) -> bool:
     """Return a boolean attribute of the first element with this name. otherwise: its default."""
     found = next(tree.iter(f"{{{MAIN}}}{name}"), None)
     return found is not None and parse_flag(found.get(attribute), otherwise=otherwise)

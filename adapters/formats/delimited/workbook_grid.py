@@ -43,8 +43,8 @@ class GridSheetReader(SheetReader):
         super()._end_row()
 
     @override
-    def _said(self, place: int, name: str) -> str:
-        text = super()._said(place, name)
+    def _displayed_text(self, place: int, name: str) -> str:
+        text = super()._displayed_text(place, name)
         if text.strip():
             code = format_code(self._find_style(self._cell.get("s", "")))
             if code.lower() != "general":

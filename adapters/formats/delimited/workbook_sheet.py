@@ -149,7 +149,7 @@ class SheetReader(WorkbookPartReader):
         name = self._cell.get("r")
         place = column_index(name.rstrip("0123456789")) if name else self._place
         self._place = place + 1
-        text = self._said(place, name or f"number {place + 1} of row {self._line}")
+        text = self._displayed_text(place, name or f"number {place + 1} of row {self._line}")
         if not text or text.isspace():
             return
         self._held += 1
@@ -162,7 +162,7 @@ class SheetReader(WorkbookPartReader):
             raise WorkbookUnreadableError(DAMAGED)
         self._cells += [*[""] * missing, text]
 
-    def _said(self, place: int, name: str) -> str:
+    def _displayed_text(self, place: int, name: str) -> str:
         """Return the text that the current cell displays, from its value and format."""
         kind, text = "inlineStr" if self._is_inline else self._cell.get("t") or "n", self.text
         if self._formula is not None and not self._is_worked_out(place, name, text, kind):

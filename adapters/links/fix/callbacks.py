@@ -194,13 +194,13 @@ class DaemonBridge:
 
     def on_logon(self, book: FixSessionState) -> None:
         """Notify the daemon that a client has logged on."""
-        self._tell(book, connected=True)
+        self._report_logon(book, connected=True)
 
     def on_logout(self, book: FixSessionState) -> None:
         """Notify the daemon of a logout, once pending messages are stored: numbers may now reset."""
         self.handover.drain()
         book.left()
-        self._tell(book, connected=False)
+        self._report_logon(book, connected=False)
 
     def on_incoming(self, book: FixSessionState, raw: bytes) -> None:
         """Buffer an incoming message's raw bytes before the engine validates them."""
@@ -232,7 +232,7 @@ class DaemonBridge:
         if event.startswith(_EVENTS_WITHOUT_CONTENT):
             self._wire.write(FrameKind.EVENT, event=event[:200], client=book.client)
 
-    def _tell(self, book: FixSessionState, **words: Any) -> None:
+    def _report_logon(self, book: FixSessionState, **words: Any) -> None:
         book.incoming.clear()
         self._wire.write(FrameKind.LOGGED_ON, client=book.client, **words)
 

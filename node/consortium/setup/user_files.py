@@ -10,10 +10,10 @@ UserFiles = Mapping[Path, bytes]
 
 def read_user_files(settings_file: Path) -> UserFiles:
     """Return the bytes of each user's file in `people/` beside `settings_file`; empty if unreadable."""
-    return {file: _said(file) for file in toml_files(settings_file.parent / "people")}
+    return {file: _read_content(file) for file in toml_files(settings_file.parent / "people")}
 
 
-def _said(file: Path) -> bytes:
+def _read_content(file: Path) -> bytes:
     try:
         return file.read_bytes()
     except OSError:  # reported where the file is used

@@ -48,7 +48,7 @@ class _Script:
         self._stage.logon()
         yield self._scene("Both engines log on")
         if self._other is Role.BROKER:
-            self._other_speaks()
+            self._send_counterparty_side()
             yield self._scene("The broker reports the trade")
         for example in self._own("REF-1")[:1]:
             self._stage.send_from_client(self._misdated(example.decoded))
@@ -60,7 +60,7 @@ class _Script:
         mistake = "It rounds the consumption tax half up" if has_figures else "Its price is one yen too high"
         if self._other is Role.INVESTOR:
             yield self._scene(f"The client corrects it. {mistake}")
-            self._other_speaks()
+            self._send_counterparty_side()
             yield self._scene("The asset manager has other figures, and both sides hear the difference")
         else:
             yield self._scene(f"The client corrects it. {mistake}, unlike the broker")
@@ -72,7 +72,7 @@ class _Script:
         spoken, self._stage.spoken = tuple(self._stage.spoken), []
         return ConversationScene(title, spoken)
 
-    def _other_speaks(self) -> AnswerStatus | None:
+    def _send_counterparty_side(self) -> AnswerStatus | None:
         kinds = FIRST[self._other], FIGURES[self._other]
         return self._stage.send_from_counterparty(*(self._deal.message(kind, "OTHER-1") for kind in kinds))
 
@@ -85,22 +85,26 @@ class _Script:
         funds = deal.figures(rounded_up=mistaken)
         block = deal.message(FIRST[role], reference, **more)
         both = SampleSubmission("", (block, deal.message(FIGURES[role], reference, funds=funds, **more)))
-        if found := self._said(both):
+        if found := self._find_example(both):
             return [found]
-        each = [self._said(SampleSubmission("", both.messages[1:]))]
+        each = [self._find_example(SampleSubmission("", both.messages[1:]))]
         for number, fund in enumerate(funds, 1) if each == [None] else ():
             names = {name: f"{value}/{number}" for name, value in more.items()}
             one = {"block": None, "funds": [fund], **names}
             each.append(
-                self._said(
+                self._find_example(
                     SampleSubmission("", (deal.message(FIGURES[role], f"{reference}/{number}", **one),))
                 )
             )
         if mistaken and not any(each):
             block = deal.message(FIRST[role], reference, block=deal.block(dearer=True), **more)
-        return [found for found in (self._said(SampleSubmission("", (block,))), *each) if found is not None]
+        return [
+            found
+            for found in (self._find_example(SampleSubmission("", (block,))), *each)
+            if found is not None
+        ]
 
-    def _said(self, saying: SampleSubmission) -> FixExample | None:
+    def _find_example(self, saying: SampleSubmission) -> FixExample | None:
         found = (self._sampler.example(native, saying) for native in self._client.reads)
         return next((example for example in found if example is not None), None)
 

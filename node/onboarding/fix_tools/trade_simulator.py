@@ -81,7 +81,7 @@ class TradeSimulator:
         last: AnswerStatus | None = None
         for item in self._parser.read(self._client, name, (back,), source, self._deal.other.lei):
             if isinstance(item, DirectReply):
-                self._hear(self._client.answer(item.name, item.answer, item.echo))
+                self._record_answers(self._client.answer(item.name, item.answer, item.echo))
                 last = item.answer.status
             elif isinstance(item, ParsedSubmission):
                 self._said[source] = item.name, item.echo
@@ -103,22 +103,22 @@ class TradeSimulator:
         is_foreign = submission.sender != self._deal.own.lei
         if is_foreign and any(isinstance(outcome, Receipt) for outcome in decision.outcomes):
             for message in submission.messages:
-                self._hear(self._client.copy(message))
+                self._record_answers(self._client.copy(message))
         for outcome in decision.outcomes:
             for answer in answers(outcome, self._deal.own.role):
-                self._tell(answer)
+                self._deliver_answer(answer)
                 last = answer.status
         return last
 
-    def _tell(self, answer: Answer) -> None:
+    def _deliver_answer(self, answer: Answer) -> None:
         source = answer.to[0].raw
         if source in self._said:
             name, echo = self._said[source]
-            self._hear(self._client.answer(name, answer, echo))
+            self._record_answers(self._client.answer(name, answer, echo))
         elif answer.status is AnswerStatus.ALLEGED and self._client.alleged_with is not None:
-            self._hear(self._client.answer(self._client.alleged_with, answer, {}))
+            self._record_answers(self._client.answer(self._client.alleged_with, answer, {}))
 
-    def _hear(self, written: Iterable[bytes]) -> None:
+    def _record_answers(self, written: Iterable[bytes]) -> None:
         for raw in written:
             (decoded,) = self._speaking.codec.decode(raw)
             self._put(decoded, by_client=False)

@@ -128,7 +128,7 @@ class MappingDraft:
             if r.settings.get("required") and "when" not in r.settings
         ]
         groups = list(self._groups())
-        kinds = list(self._says())
+        kinds = list(self._message_kind_lines())
         reading = self._review()
         lines = [f"format = {format_toml(self._form)}", f"message = {format_toml(self._message)}"]
         for name in ("answer", "refusal"):
@@ -239,7 +239,7 @@ class MappingDraft:
         remark = f" # as {stated.where} says" if stated else "" if column else " # no field has it"
         return f"currency = {format_toml(setting)}{remark}"
 
-    def _says(self) -> Iterator[str]:
+    def _message_kind_lines(self) -> Iterator[str]:
         """Yield the [[says]] tables, which choose the message kind by the action column."""
         yield f"# Whoever sends this is {'a broker' if self.role is Role.BROKER else 'an asset manager'}."
         column = self._of(ACTION)

@@ -90,12 +90,14 @@ def instruction_grants(view: StoreReader, lei: str, grantee: KeyOfDay) -> list[K
     They are destroyed with their trades' days there too. Raises SetupError unless this node acts for it.
     """
     by_day = dict[datetime.date, list[HandoverInstruction]]()
-    for day, told in _told(view, lei):
+    for day, told in _list_handover_instructions(view, lei):
         by_day.setdefault(day, []).append(told)
     return [one for day, notes in by_day.items() for one in _sealed(view, lei, day, [grantee(day)], notes)]
 
 
-def _told(view: StoreReader, lei: str) -> Iterator[tuple[datetime.date, HandoverInstruction]]:
+def _list_handover_instructions(
+    view: StoreReader, lei: str
+) -> Iterator[tuple[datetime.date, HandoverInstruction]]:
     for raw, trade, account, number, position, latest, standing, text in fetch_all(
         view.connection, _TOLD, lei
     ):

@@ -70,10 +70,10 @@ class AlarmMonitor:
             self._ledger, settings.sp, [member.sp for member in network.members]
         )
         await self._store.write(
-            partial(self._tell, now=now, settings=settings, known=silent | ending, away=away)
+            partial(self._update_alarms, now=now, settings=settings, known=silent | ending, away=away)
         )
 
-    def _tell(
+    def _update_alarms(
         self,
         connection: sqlite3.Connection,
         now: datetime.datetime,

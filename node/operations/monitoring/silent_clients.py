@@ -54,7 +54,7 @@ class SilentClientDetector:
                 if _is_business_day(network, clock, there.date()):
                     habits = self._in_market.setdefault(market, _SendingHistory())
                     usual = habits.silent_ones(connection, network, clock, names, there.date())
-                    found |= _told(clock, {name: at for name, at in usual if there > at + late})
+                    found |= _build_alarms(clock, {name: at for name, at in usual if there > at + late})
         return found
 
 
@@ -77,7 +77,7 @@ class _SendingHistory:
     ) -> Iterator[tuple[str, datetime.datetime]]:
         """Yield the clients in `names` that have sent nothing today, each with its usual deadline."""
         usual = dict(_usual(self._last_days(connection, network, clock, today)))
-        spoke = self._spoke_today(connection, clock, today) if usual else frozenset[str]()
+        spoke = self._senders_today(connection, clock, today) if usual else frozenset[str]()
         for name, at in usual.items():
             if name in names - spoke:
                 yield name, datetime.datetime.combine(today, at)
@@ -96,7 +96,7 @@ class _SendingHistory:
                 return days
         return []
 
-    def _spoke_today(
+    def _senders_today(
         self, connection: sqlite3.Connection, clock: TradingClock, today: datetime.date
     ) -> frozenset[str]:
         """Return the clients that have sent something today, scanning only new arrivals."""
@@ -110,7 +110,7 @@ class _SendingHistory:
         return frozenset(self._spoke)
 
 
-def _told(clock: TradingClock, silent: dict[str, datetime.datetime]) -> dict[str, CodedText]:
+def _build_alarms(clock: TradingClock, silent: dict[str, datetime.datetime]) -> dict[str, CodedText]:
     where = f" ({clock.name})" if clock.name else ""
     return {
         f"client silent/{name}": CodedText(

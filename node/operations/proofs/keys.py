@@ -53,7 +53,7 @@ def derive_trusted_keys(
     The blocks must be in ledger order. Raises ProofInvalidError if one is not signed by a member of its time,
     and NonMemberKeyError for a vkey that does not belong to this network.
     """
-    told = _told(network, vkeys)
+    told = _keys_named_by_reader(network, vkeys)
     register = NetworkState(network)
     for number, raw in enumerate(acts):
         _vote(register, number, raw)
@@ -62,7 +62,7 @@ def derive_trusted_keys(
     return TrustedKeys({**current, **told}, {**ever, **told})
 
 
-def _told(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset[bytes]]:
+def _keys_named_by_reader(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset[bytes]]:
     """Validate the verifier keys that the user supplied, and group them by SP."""
     prefix = network_origin(network.name, network.id) + "/"
     told: dict[str, frozenset[bytes]] = {}

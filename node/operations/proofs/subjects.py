@@ -36,15 +36,15 @@ def find_subjects(view: StoreReader, asked: str, ring: KeyRing | None) -> list[P
     asked = escape_non_utf8(asked)
     kind, _, number = asked.partition(":")
     if kind == "position" and NUMBER.fullmatch(number):
-        return [ProofSubject(int(number), _said(view, int(number)) or "")]
+        return [ProofSubject(int(number), _content_at(view, int(number)) or "")]
     if kind == "decision":
         return _words(view, number)
     if isinstance(result := outcome_table.find(view.connection, asked), Result):
-        found = {result.position: _said(view, result.position) or "", **_attested(view, ring, result)}
+        found = {result.position: _content_at(view, result.position) or "", **_attested(view, ring, result)}
     else:
         traced = trace(view, asked)
         places = [said.place.position for said in traced.messages if said.place is not None]
-        found = {position: _said(view, position) or "" for position in places}
+        found = {position: _content_at(view, position) or "" for position in places}
         for trade in dict.fromkeys(one.trade for one in traced.results):
             last = [one for one in traced.results if one.trade == trade][-1]
             found |= _attested(view, ring, last)
@@ -72,7 +72,7 @@ def _attested(view: StoreReader, ring: KeyRing | None, result: Result) -> dict[i
     return {place.position: f"{place.sp} attests {told}" for place in places}
 
 
-def _said(view: StoreReader, position: int) -> str | None:
+def _content_at(view: StoreReader, position: int) -> str | None:
     """Describe the submission at a position; None if this node has decrypted none there."""
     for _, sender, _, fault, text, *_ in decrypted_table.rows_at(view.connection, position):
         if fault is not None:

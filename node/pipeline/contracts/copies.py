@@ -32,7 +32,7 @@ def find_released_copies(
     def before(key: str) -> Canonical | None:
         return kept[key] if key in kept else view(key)
 
-    said = partial(_said, connection, submission.messages[0])
+    said = partial(_source_messages, connection, submission.messages[0])
     return list(copies(view, decision, submission, said)), partial(unheard_of, before)
 
 
@@ -52,7 +52,7 @@ def is_change_request(decision: Decision) -> bool:
     return any(isinstance(each, Result) and each.change is not None for each in decision.outcomes)
 
 
-def _said(connection: sqlite3.Connection, like: Message, raw: str) -> tuple[Message, ...]:
+def _source_messages(connection: sqlite3.Connection, like: Message, raw: str) -> tuple[Message, ...]:
     """Return the messages from a raw message that have the same parties as `like`."""
     sides = like.broker.lei, like.investor.lei
     found = (message for one in decrypted_table.submissions_of(connection, raw) for message in one.messages)

@@ -98,7 +98,7 @@ class FinalityTracker:
             and self._is_attested_here(secret)
             and (not late or self.was_acting(secret, position))
         )
-        due = due and not _speaks_of_lost(connection, decision, position)
+        due = due and not _concerns_lost_trade(connection, decision, position)
         decided_table.insert(connection, position, secret.key_id, digest, contract, due=due)
         at_once = [outcome for outcome in decision.outcomes if not isinstance(outcome, Result)]
         self._answering.queue(connection, secret, at_once, Finality.FINAL, is_new=True)
@@ -242,7 +242,7 @@ class FinalityTracker:
             )
 
 
-def _speaks_of_lost(connection: sqlite3.Connection, decision: Decision, position: int) -> bool:
+def _concerns_lost_trade(connection: sqlite3.Connection, decision: Decision, position: int) -> bool:
     """Return whether a decision touches a trade of unknown state not opened at `position`."""
     opened = {record.opened for record in decision.changes.values() if isinstance(record, Half)} - {position}
     return any(decided_table.key_at(connection, one, UNKNOWN) is not None for one in opened)

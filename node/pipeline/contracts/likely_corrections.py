@@ -34,7 +34,7 @@ def find_agreed_duplicates(working: Working, half: Half) -> tuple[Reference, ...
 
     A trade with identical fund figures does not count: an order may be executed in equal parts.
     """
-    return _said_before(working, half, (Standing.AGREED,))
+    return _earlier_references(working, half, (Standing.AGREED,))
 
 
 def find_unpaired_duplicates(working: Working, half: Half) -> tuple[Reference, ...]:
@@ -42,10 +42,10 @@ def find_unpaired_duplicates(working: Working, half: Half) -> tuple[Reference, .
 
     A shared fund is required because some senders allocate an order with one message per fund.
     """
-    return _said_before(working, half, (Standing.ALONE, Standing.UNCLEAR), same_fund=True)
+    return _earlier_references(working, half, (Standing.ALONE, Standing.UNCLEAR), same_fund=True)
 
 
-def _said_before(
+def _earlier_references(
     working: Working, half: Half, standings: tuple[Standing, ...], *, same_fund: bool = False
 ) -> tuple[Reference, ...]:
     block = block_of(half)

@@ -50,9 +50,9 @@ def build_resend_answer(
     record = message_of(view, between, outcome.to, first.kind, first.reference)
     if record is None:
         return None
-    answer = _last_told(connection, view, record, network) or _received(outcome)
+    answer = _last_released_answer(connection, view, record, network) or _received(outcome)
     if answer.status is AnswerStatus.AMEND_ASKED and (consent := _consent_since(view, record)) is not None:
-        answer = _last_told(connection, view, consent, network) or answer
+        answer = _last_released_answer(connection, view, consent, network) or answer
     elif not record.live and answer.status not in _ENDS:
         answer = _not_in_force(connection, view, outcome)
     told = {"id": f"{outcome.id}-0", "outcome": outcome.id, "to": outcome.sources}
@@ -113,7 +113,7 @@ def _received(rejection: Rejection) -> Answer:
     )
 
 
-def _last_told(
+def _last_released_answer(
     connection: sqlite3.Connection, view: View, record: MessageRecord, network: str
 ) -> Answer | None:
     """Return the last released answer to a message."""

@@ -38,14 +38,14 @@ def find_partial_messages(connection: sqlite3.Connection, result: Result, role: 
     if is_split_in_part:
         parts = [raw for raw in parts if not _has_lost_a_fund(connection, result, raw, named[raw])]
     if parts and (is_split_in_part or _block_differed(connection, result)):
-        return {raw: tuple(_last_told(connection, result, named[raw])) for raw in parts}
+        return {raw: tuple(_unreported_fund_states(connection, result, named[raw])) for raw in parts}
     return dict.fromkeys(parts, ())
 
 
 def _has_lost_a_fund(connection: sqlite3.Connection, result: Result, raw: str, named: frozenset[str]) -> bool:
     """Return whether one fund of an allocation was cancelled, which keeps the allocation pending."""
     accounts = {FundAccount.model_validate_json(text) for text in named}
-    told = (*result.funds, *_last_told(connection, result, named))
+    told = (*result.funds, *_unreported_fund_states(connection, result, named))
     return len(accounts) > 1 and any(
         fund.account in accounts and not any(s.raw == raw for s in fund.sources) for fund in told
     )
@@ -57,7 +57,9 @@ def _block_differed(connection: sqlite3.Connection, result: Result) -> bool:
     return before is not None and before.block.status is Status.MISMATCHED
 
 
-def _last_told(connection: sqlite3.Connection, result: Result, named: frozenset[str]) -> Iterator[FundState]:
+def _unreported_fund_states(
+    connection: sqlite3.Connection, result: Result, named: frozenset[str]
+) -> Iterator[FundState]:
     """Yield the last reported state of the named funds that `result` omits."""
     missing = {FundAccount.model_validate_json(text) for text in named}
     missing -= {fund.account for fund in result.funds}

@@ -113,7 +113,9 @@ class PartAssembler:
                     else None
                 )
                 if found is not None:
-                    refused = _already_said(client, item, self._read_alone(client, item).said, *found)
+                    refused = _reply_to_repeated_part(
+                        client, item, self._read_alone(client, item).said, *found
+                    )
                     return [PartOutcome(raw, number, refused)]
         if not rule.last and part_table.list_held(connection, place.group, place.number):
             said, problems = self._own_faults(connection, client, place.group, place.number, item)
@@ -456,7 +458,7 @@ def _refusal_of_part(
     return build_rejection(client, item.name, said, item.source, echo, problems)
 
 
-def _already_said(
+def _reply_to_repeated_part(
     client: Client, item: UnresolvedMessage, said: MappingResult, account: str, earlier: str
 ) -> DirectReply:
     """Reject a lone part whose fund is already in the submitted trade."""

@@ -180,14 +180,12 @@ class DeliveryRouter:
         if answer.status is AnswerStatus.ALLEGED:
             self._queue_alleged(connection, lei, answer)
             return
-        queue = partial(
-            self._queue_unless_heard, connection, lei, waited=waited, is_lost=day >= self._first_day
-        )
+        queue = partial(self._queue_if_new, connection, lei, waited=waited, is_lost=day >= self._first_day)
         heard = queue(answer, again, {})
         for own in readdress_to_replaced(connection, answer):
             queue(own, None, heard)
 
-    def _queue_unless_heard(
+    def _queue_if_new(
         self,
         connection: sqlite3.Connection,
         lei: str,
@@ -345,7 +343,7 @@ class DeliveryRouter:
         """Return the custodians that hold an instruction's fund, or got the instruction it cancels."""
         every, account = self.list_custodians(instruction.owner.lei or ""), instruction.account.code
         if instruction.cancels is not None:
-            told = [one for one in every if _was_told(connection, one, instruction.cancels)]
+            told = [one for one in every if _was_instructed(connection, one, instruction.cancels)]
             if told:
                 return told
         return [one for one in every if not one.settings.funds or account in one.settings.funds]
@@ -399,7 +397,7 @@ class DeliveryRouter:
         return due
 
 
-def _was_told(connection: sqlite3.Connection, custodian: Client, reference: str) -> bool:
+def _was_instructed(connection: sqlite3.Connection, custodian: Client, reference: str) -> bool:
     """Whether a custodian was given an instruction here. The names are those of PendingDelivery.queue."""
     return delivery_table.exists(connection, f"{reference}-0-{custodian.name}")
 

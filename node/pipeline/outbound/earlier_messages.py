@@ -47,7 +47,7 @@ def add_ended_funds(connection: sqlite3.Connection, lei: str, answer: Answer) ->
     if not answer.trade or answer.status not in _ENDED:
         return answer
     if answer.funds:
-        said = (message for source in answer.to for message in _said(connection, lei, source))
+        said = (message for source in answer.to for message in _source_messages(connection, lei, source))
         names = (message.cancels for message in said if isinstance(message, Cancellation))
         return answer.model_copy(update={"cancels": next(names, None)})
     found: dict[str, FundAnswer] = {}
@@ -66,7 +66,7 @@ def _messages(
 ) -> Iterator[tuple[Message, FundAccount | None]]:
     """Yield the answered messages, or those that they cancel, with the cancelled fund if any."""
     for source in answer.to:
-        for message in _said(connection, lei, source):
+        for message in _source_messages(connection, lei, source):
             if isinstance(message, Cancellation):
                 for taken in _taken_back(connection, lei, message, answer):
                     yield taken, message.account
@@ -74,7 +74,7 @@ def _messages(
                 yield message, None
 
 
-def _said(connection: sqlite3.Connection, lei: str, source: Source) -> Iterator[Message]:
+def _source_messages(connection: sqlite3.Connection, lei: str, source: Source) -> Iterator[Message]:
     for submission in decrypted_table.submissions_of(connection, source.raw):
         for message in submission.messages if submission.sender == lei else ():
             if (message.kind, message.reference) == (source.kind, source.reference):
@@ -139,31 +139,34 @@ def build_cancellation_copies(
         told: dict[str, CancellationCopy] = {}  # by the mapping that writes it, which several kinds may share
         for earlier in _earlier(connection, message.cancels, sender, message):
             if client.can_copy_cancellation(earlier):
-                every, heard = dump_accounts(earlier), _heard(earlier, waited)
+                every, heard = dump_accounts(earlier), _copied_fund_numbers(earlier, waited)
                 gone = [
                     n for n in heard if message.account is None or every[n] == message.account.model_dump()
                 ]
                 if gone or not every:
                     told.setdefault(
-                        client.settings.copies[earlier.kind], _told(client, earlier, message, gone)
+                        client.settings.copies[earlier.kind],
+                        _build_cancellation_copy(client, earlier, message, gone),
                     )
         yield from told.values()
         return
     before = find_replaced_message(connection, message, sender)
     if before is not None and client.can_copy_cancellation(before):
         kept = match_replaced_allocations(get_fund_lines(message), get_fund_lines(before))
-        gone = [number for number in _heard(before, waited) if number not in kept]
+        gone = [number for number in _copied_fund_numbers(before, waited) if number not in kept]
         if gone:
-            yield _told(client, before, message, gone)
+            yield _build_cancellation_copy(client, before, message, gone)
 
 
-def _heard(message: Message, waited: WithheldCheck) -> list[int]:
+def _copied_fund_numbers(message: Message, waited: WithheldCheck) -> list[int]:
     """Return the indexes (from 0) of a message's funds that were copied, not withheld."""
     accounts, waits = dump_accounts(message), waited(message)
     return [number for number, a in enumerate(accounts) if not waits("{scheme}:{code}".format(**a))]
 
 
-def _told(client: Client, earlier: Message, by: Message, gone: list[int]) -> CancellationCopy:
+def _build_cancellation_copy(
+    client: Client, earlier: Message, by: Message, gone: list[int]
+) -> CancellationCopy:
     name = f"{digest(by)[:32]}-{earlier.kind.value}-end"
     return CancellationCopy(name, partial(client.copy_of_cancellation, earlier, by, gone))
 

@@ -68,7 +68,7 @@ def build_drop_copies(
         for message in agreed:
             name = f"{digest(message)[:32]}-copy"
             yield ThirdPartyCopy(name, message.kind.value, partial(client.copy, message))
-    if _has_spoken(connection, client, known):
+    if _has_affirmed(connection, client, known):
         return  # it is answered
     answer = _as_copied(build_third_party_answer(hears, known, network), agreed)
     yield ThirdPartyCopy(answer.id, answer.status.value, partial(client.result_for_third_party, answer))
@@ -149,7 +149,7 @@ def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
     return was_agreed or result.status is TradeStatus.CANCEL_AGREED
 
 
-def _has_spoken(connection: sqlite3.Connection, client: Client, result: Result) -> bool:
+def _has_affirmed(connection: sqlite3.Connection, client: Client, result: Result) -> bool:
     """Return whether a result depends on the client's own affirmation, and its format answers it."""
     raws = dict.fromkeys(source.raw for fund in result.funds for source in fund.sources)
     is_answered = bool(client.settings.reads) and client.alleged_with is not None
@@ -172,7 +172,7 @@ def iter_agreed_messages(
     theirs = [source for source in sources if source.author is not hears.role]
     for raw in dict.fromkeys(source.raw for source in theirs):
         named = {(source.kind, source.reference) for source in theirs if source.raw == raw}
-        said = [m for m in _said(connection, raw) if (m.kind, m.reference) in named]
+        said = [m for m in _source_messages(connection, raw) if (m.kind, m.reference) in named]
         for message in wanted(said):
             if not hears.funds:
                 yield from _that_holds(message, result) if isinstance(message, Confirmation) else (message,)
@@ -181,7 +181,7 @@ def iter_agreed_messages(
             yield from (restrict_message(part, message, hears.funds) for part in parts)
 
 
-def _said(connection: sqlite3.Connection, raw: str) -> tuple[Message, ...]:
+def _source_messages(connection: sqlite3.Connection, raw: str) -> tuple[Message, ...]:
     return next((submission.messages for submission in decrypted_table.submissions_of(connection, raw)), ())
 
 

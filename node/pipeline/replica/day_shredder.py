@@ -58,7 +58,7 @@ class DayShredder:
         leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
         sides = {(one.broker, one.investor) for one in self._secrets.for_institution(lei)}
         idle = [both for both in sides if self._secrets.is_idle_since(*both, day)]
-        self._tell_what_stands(connection, of_the_day, idle, leaned)
+        self._queue_standing_state(connection, of_the_day, idle, leaned)
         waiting = list_deferred_shreds(connection)  # later orders, applied in their turn
         gone = [one for one in of_the_day if self._is_for_nobody_here(one, waiting)]
         self._custodians.forget(connection, lei, day)
@@ -70,7 +70,7 @@ class DayShredder:
         self._secrets.forget(connection, gone)
         log.info("a day is destroyed", day=day.isoformat(), secrets=len(gone))
 
-    def _tell_what_stands(
+    def _queue_standing_state(
         self,
         connection: sqlite3.Connection,
         of_the_day: Iterable[DaySecret],

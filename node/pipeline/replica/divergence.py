@@ -50,7 +50,7 @@ class DivergenceFinder:
             for sp, size in await self._store.write(_to_find):
                 with suppress(LedgerUnavailableError, PeerResponseError):  # retried shortly
                     position = await self.first_difference(sp, size)
-                    await self._store.write(partial(_tell, sp=sp, position=position))
+                    await self._store.write(partial(_add_position_to_alarm, sp=sp, position=position))
             await asyncio.sleep(LOOK_SECONDS)
 
     async def first_difference(self, sp: str, size: int) -> int | None:
@@ -108,7 +108,7 @@ def _to_find(connection: sqlite3.Connection) -> list[tuple[str, int]]:
     )
 
 
-def _tell(connection: sqlite3.Connection, sp: str, position: int | None) -> None:
+def _add_position_to_alarm(connection: sqlite3.Connection, sp: str, position: int | None) -> None:
     """Add the first differing position to an SP's alarm."""
     key, code = f"diverged/{sp}", "alarm_diverged_state" if position is None else "alarm_diverged_at"
     for alarm in active_alarms(connection, key):

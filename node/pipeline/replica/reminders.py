@@ -46,7 +46,7 @@ class DeadlineMonitor:
         new = [reminder for reminder in due if reminder not in self._said]
         self._said = due  # already queued
         for reminder in new:
-            self._say(connection, reminder)
+            self._send_reminder(connection, reminder)
         if not due and told < now and any(True for _ in self._due(connection, now)):
             self._move_on(connection, now)
         else:
@@ -67,7 +67,7 @@ class DeadlineMonitor:
             if self._secrets.is_complete(broker, investor) and self._sender(broker, investor):
                 yield reminder
 
-    def _say(self, connection: sqlite3.Connection, reminder: Reminder) -> None:
+    def _send_reminder(self, connection: sqlite3.Connection, reminder: Reminder) -> None:
         broker, investor = _parties(reminder)
         sender = self._sender(broker, investor)
         assert sender is not None, "it is not due where this node speaks for nobody"

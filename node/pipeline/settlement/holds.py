@@ -132,7 +132,7 @@ def raise_hold_alarms(
             unfiled.setdefault(lei, set()).update(
                 code for (code,) in fetch_all(connection, _ACCOUNT, reference)
             )
-    _tell_missing_custodians(connection, sp, network, known, unfiled)
+    _raise_missing_custodian_alarms(connection, sp, network, known, unfiled)
     unlisted = {lei for _, lei, hold in waiting if hold.doubt not in (None, KindDoubt.PRICE)}
     found = {
         f"{_KIND_ALARM}{lei}": CodedText("alarm_security_kind", name=network.by_lei[lei].name)
@@ -141,7 +141,7 @@ def raise_hold_alarms(
     sync_alarms(connection, _KIND_ALARM, found)
 
 
-def _tell_missing_custodians(
+def _raise_missing_custodian_alarms(
     connection: sqlite3.Connection,
     sp: str,
     network: Network,

@@ -109,7 +109,7 @@ class SettlementInstructor:
     def _go_on_with_trade(
         self, connection: sqlite3.Connection, lei: str, trade: str, span: InstructingRange
     ) -> None:
-        told = _told(connection, trade)
+        told = _last_final_result(connection, trade)
         if told is None or lei not in (told.broker, told.investor):
             return
         before = load_instructions(connection, lei, trade)
@@ -120,7 +120,7 @@ class SettlementInstructor:
         said = _submissions(connection, told) if _is_agreed(told) else ()
         if said is None:
             return  # depends on a destroyed day: the sent instructions stay in force
-        due = dict(self._due(lei, told, said, self._said_before(connection, told))) if said else {}
+        due = dict(self._due(lei, told, said, self._earlier_submissions(connection, told))) if said else {}
         for key in sorted(due.keys() | before.keys()):
             instruct = partial(
                 self._go_on_with_fund, connection, told, key, due.get(key), before.get(key, [])
@@ -194,7 +194,7 @@ class SettlementInstructor:
         elif self._dispatcher.send(connection, told, held.instruction):
             clear_hold(connection, reference)
 
-    def _said_before(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
+    def _earlier_submissions(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
         """Return the still available submissions behind the trade's earlier results, in order."""
         raws = self._sources_before(connection, result)
         return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]
@@ -321,7 +321,7 @@ def _movement(role: Role, side: Side) -> Movement:
     return Movement.RECEIVE if (role is Role.INVESTOR) is (side is Side.BUY) else Movement.DELIVER
 
 
-def _told(connection: sqlite3.Connection, trade: str) -> Result | None:
+def _last_final_result(connection: sqlite3.Connection, trade: str) -> Result | None:
     """Return the last result that gives a trade's state; None while a later one is not final."""
     for outcome, finality in outcome_table.results_with_finality(connection, trade):
         if finality != "final":

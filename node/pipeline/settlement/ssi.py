@@ -99,7 +99,7 @@ def build_ssi_entry(
 
 def list_ssi_changes(connection: sqlite3.Connection, institution: str) -> tuple[SsiChange, ...]:
     """Return all SSI changes of an institution in order of decision, undecided ones last."""
-    said = dict(_said(connection, institution))
+    said = dict(_read_proposals(connection, institution))
     answers = sorted(
         ((one.number, name, one) for name, one in said.items() if isinstance(one, SsiDecision)),
         key=lambda found: found[:2],
@@ -147,7 +147,7 @@ def has_ssis(connection: sqlite3.Connection, institution: str) -> bool:
     )
 
 
-def _said(
+def _read_proposals(
     connection: sqlite3.Connection, institution: str
 ) -> Iterator[tuple[str, SsiProposal | SsiDecision]]:
     query = "SELECT id, content FROM standing_change WHERE institution = ? ORDER BY position"

@@ -36,7 +36,7 @@ def enrich_instruction(
     before: all earlier instructions for the fund, the latest last.
     """
     if before and before[-1].standing is not Standing.CANCELLED:
-        as_told = _as_told(due, before[-1].instruction)
+        as_told = _keep_recorded_details(due, before[-1].instruction)
         if before[-1].standing not in _UNTOLD or (
             _is_unchanged(as_told, before[-1]) and may_be_settled_manually(connection, before[-1], time_zone)
         ):
@@ -55,7 +55,7 @@ def enrich_instruction(
     return found if find_disputes(found) else replace(found, claim=None)
 
 
-def _as_told(due: SettlementInstruction, told: SettlementInstruction) -> SettlementInstruction:
+def _keep_recorded_details(due: SettlementInstruction, told: SettlementInstruction) -> SettlementInstruction:
     """Keep the recorded details, unless the owner's own messages have changed them.
 
     Earlier releases preferred the broker's place to the owner's: such an instruction stands as well.

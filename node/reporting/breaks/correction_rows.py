@@ -46,7 +46,7 @@ def build_correction_rows(
     if came is None or changed is None:
         return ()
     raw = came.client.format.codec(came.mapping.message, came.mapping.layout).encode((changed,))
-    if not _says_it(came, raw, correction):
+    if not _matches_correction(came, raw, correction):
         return ()
     header, *rows = raw.decode(came.mapping.layout.get("encoding", "utf-8")).splitlines()
     return (CorrectionRow(file=came.file, header=header, row="\n".join(rows)),)
@@ -129,10 +129,10 @@ def _unused(view: StoreReader, institution: str, reference: str) -> str:
         number += 1
 
 
-def _says_it(came: _Original, raw: bytes, correction: SuggestedCorrection) -> bool:
+def _matches_correction(came: _Original, raw: bytes, correction: SuggestedCorrection) -> bool:
     """Return whether the rows, parsed again, equal the original apart from the correction."""
-    before = _told(came, (came.native,))
-    after = _told(came, came.client.decode(raw))
+    before = _parse_to_canonical(came, (came.native,))
+    after = _parse_to_canonical(came, came.client.decode(raw))
     if not before or len(before) != len(after):
         return False
     wanted = {each.fee or each.field: each.value.replace(",", "") for each in correction.figures}
@@ -153,7 +153,7 @@ def _says_it(came: _Original, raw: bytes, correction: SuggestedCorrection) -> bo
     return True
 
 
-def _told(came: _Original, native: Sequence[NativeMessage]) -> list[dict[str, Any]]:
+def _parse_to_canonical(came: _Original, native: Sequence[NativeMessage]) -> list[dict[str, Any]]:
     """Parse native messages to canonical data; empty if they have any problem."""
     if len(native) != 1 or native[0].problems:
         return []

@@ -62,7 +62,7 @@ class _Word(NamedTuple):
 def _last(view: StoreReader, index: TradeIndex, institution: str, other: str, day: date) -> _Word | None:
     """Return when the counterparty sent its last message for a trade date, if on that same day."""
     position = index.find_position(institution, other, day)
-    found = _last_said(view, position, other) if position is not None else None
+    found = _last_message_of_day(view, position, other) if position is not None else None
     if found is None:
         return None
     at, isin = found
@@ -71,7 +71,7 @@ def _last(view: StoreReader, index: TradeIndex, institution: str, other: str, da
     return _Word(clock, shown.time()) if shown.date() == day else None
 
 
-def _last_said(view: StoreReader, position: int, sender: str) -> tuple[datetime, str | None] | None:
+def _last_message_of_day(view: StoreReader, position: int, sender: str) -> tuple[datetime, str | None] | None:
     """Return the time and ISIN, if any, of a sender's last message of a position's day."""
     row = decrypted_table.last_of_day(view.connection, position, sender, LOOKED_AT_MAX)
     return (read_entry_time(view.connection, row[0]), row[1]) if row is not None else None

@@ -244,7 +244,7 @@ class _Rematcher:
         state: dict[str, Canonical | None] = {}
         at = datetime.combine(result.terms.trade_date, time(9), self._zone)
         last: Result | None = None
-        for position, said in enumerate(self._said(result)):
+        for position, said in enumerate(self._source_submissions(result)):
             entry = Entry(
                 position, said, at, self._view.register.now.calendars, markets=self._view.register.now.markets
             )
@@ -253,7 +253,7 @@ class _Rematcher:
             last = next((one for one in decision.outcomes if isinstance(one, Result)), last)
         return last is not None and last.status is TradeStatus.MATCH_AGREED
 
-    def _said(self, result: Result) -> list[Submission]:
+    def _source_submissions(self, result: Result) -> list[Submission]:
         """Return the submissions behind a result, in order, with corrections turned into new messages."""
         named = defaultdict[tuple[str, str], set[tuple[str, str]]](set)
         for one in (*result.block.sources, *(one for fund in result.funds for one in fund.sources)):

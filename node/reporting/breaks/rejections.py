@@ -86,7 +86,9 @@ class RejectionFinder:
                 refusal = RejectionSummary(
                     reference if called == origin else called, from_microseconds(at), told
                 )
-                known[name] = ScannedRejection(refusal, reference, at, *_said(rows[raw], reference.encode()))
+                known[name] = ScannedRejection(
+                    refusal, reference, at, *_words_and_amounts(rows[raw], reference.encode())
+                )
             found[name] = known[name]
         self._known[institution] = found if len(known) > KEPT_MAX else known | found
         return list(found.values())
@@ -97,7 +99,7 @@ def _rows(view: StoreReader, raw: int) -> list[bytes]:
     return bytes(text).splitlines()
 
 
-def _said(rows: Sequence[bytes], reference: bytes) -> tuple[frozenset[bytes], frozenset[bytes]]:
+def _words_and_amounts(rows: Sequence[bytes], reference: bytes) -> tuple[frozenset[bytes], frozenset[bytes]]:
     """Extract a message's words and amounts; in a multi-row file, only from rows with its reference."""
     own = [row for row in rows if reference in row] if len(rows) > 1 else rows
     words = frozenset(word for row in own for word in _WORDS.findall(row))

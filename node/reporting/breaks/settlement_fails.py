@@ -86,7 +86,7 @@ def find_settlement_issues(
             )
             acts = Acts.BOTH if knows_best(field) is None else Acts.THEY
             yield SettlementIssue(trade, held.account, field, acts, said, yours, theirs)
-    for account, one in _told_alone(view, trade) if is_agreed and not is_late else ():
+    for account, one in _reported_ssi_differences(view, trade) if is_agreed and not is_late else ():
         if (account, one.field) not in lacks:
             yield _of_detail(trade, account, one, reader.role, other)
     for each_fund in (one for one in instructed if is_agreed or one.standing is Standing.KEPT):
@@ -98,7 +98,9 @@ def _outlasts_its_day(one: FundSettlementStatus) -> bool:
     return one.standing is Standing.INSTRUCTED or one.is_second or bool(one.discrepancies)
 
 
-def _told_alone(view: StoreReader, trade: IndexedTrade) -> Iterator[tuple[str | None, Difference]]:
+def _reported_ssi_differences(
+    view: StoreReader, trade: IndexedTrade
+) -> Iterator[tuple[str | None, Difference]]:
     """Yield the differing or missing SSI details reported with the trade's result."""
     if (result := find_current_result(view.connection, trade.id)) is not None:
         yield from ((None, one) for one in result.block.differences if is_told_alone(one))

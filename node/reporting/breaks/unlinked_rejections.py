@@ -71,7 +71,7 @@ class UnlinkedRejections:
             if (ends is None or one.at < ends) and is_new and one.refusal not in placed:
                 last.setdefault(one.reference or one.refusal.called, one)
         # Oldest first, so that later submissions are read only once.
-        unsaid = [one for one in reversed(last.values()) if not self._is_said_since(view, institution, one)]
+        unsaid = [one for one in reversed(last.values()) if not self._is_resent(view, institution, one)]
         left = [one.refusal for one in self._not_again(view, institution, unsaid, last.keys())]
         faults = sorted(((_fault(refusal), refusal) for refusal in reversed(left)), key=itemgetter(0))
         alike = groupby(faults, key=itemgetter(0))
@@ -79,10 +79,10 @@ class UnlinkedRejections:
             _cause(view, institution, fault, [refusal for _, refusal in group]) for fault, group in alike
         )
 
-    def _is_said_since(self, view: StoreReader, institution: str, refused: ScannedRejection) -> bool:
+    def _is_resent(self, view: StoreReader, institution: str, refused: ScannedRejection) -> bool:
         """Return whether a later message has one of the rejected message's identifiers."""
         since = self._position_after(view, refused.at)
-        names = self._said(view, institution, since).last
+        names = self._identifiers_since(view, institution, since).last
         own = names.get(refused.reference.encode(), -1)
         return own >= since or any(names.get(word, -1) >= since for word in refused.words)
 
@@ -100,7 +100,7 @@ class UnlinkedRejections:
         found = set[str]()
         for one in refused:
             since, words = self._position_after(view, one.at), one.words | one.amounts
-            deals = self._said(view, institution, since).deals
+            deals = self._identifiers_since(view, institution, since).deals
             likely = (deal for word in deals.keys() & words for deal in deals[word])
             again = (
                 deal.reference
@@ -125,7 +125,7 @@ class UnlinkedRejections:
             self._begins[at] = found
         return self._begins[at]
 
-    def _said(self, view: StoreReader, institution: str, since: int) -> _Names:
+    def _identifiers_since(self, view: StoreReader, institution: str, since: int) -> _Names:
         known = self._names.get(institution)
         if known is None or since < known.since:
             known = _Names(since, since, {}, {})

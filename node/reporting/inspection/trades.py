@@ -164,7 +164,9 @@ def _trades_where(view: StoreReader, where: str, *values: object) -> list[str]:
         f" WHERE {where} ORDER BY position DESC"
     )
     rows = fetch_all(view.connection, query, *values)
-    records = [_said_by(view, sender, other, Kind(kind), name) for sender, other, kind, name in rows]
+    records = [
+        _find_sent_message(view, sender, other, Kind(kind), name) for sender, other, kind, name in rows
+    ]
     halves = dict.fromkeys(record.half for record in records if record is not None and record.half)
     told = (
         "SELECT trade FROM reference JOIN said USING (position) JOIN outcome USING (position)"  # noqa: S608 - constants
@@ -181,7 +183,7 @@ def message_record(
     return message_of(lambda key: view.record(key, Messages), between, role, kind, reference)
 
 
-def _said_by(
+def _find_sent_message(
     view: StoreReader, sender: str, counterparty: str, kind: Kind, reference: str
 ) -> MessageRecord | None:
     role = view.register.now.by_lei[sender].role

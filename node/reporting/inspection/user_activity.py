@@ -54,7 +54,9 @@ def list_trade_activity(view: StoreReader, trades: Iterable[str]) -> tuple[UserA
     served = sorted(view.register.now.served_by(view.settings.sp))
     found = (iter_user_actions(view.connection, lei, trade=name) for lei in served for name in names)
     done = [_did(view, one) for some in found for one in some]
-    return _ordered([*done, *_said(view, fetch_all(view.connection, _OF_TRADES, json.dumps(names)))])
+    return _ordered(
+        [*done, *_build_activities(view, fetch_all(view.connection, _OF_TRADES, json.dumps(names)))]
+    )
 
 
 def list_user_activity(
@@ -65,7 +67,7 @@ def list_user_activity(
         _did(view, one) for one in iter_user_actions(view.connection, institution, first=first, last=last)
     ]
     rows = fetch_all(view.connection, _OF_DAYS, institution, first.isoformat(), last.isoformat())
-    return _ordered([*done, *_said(view, rows)])
+    return _ordered([*done, *_build_activities(view, rows)])
 
 
 def _did(view: StoreReader, known: StoredUserAction) -> UserActivity:
@@ -87,7 +89,7 @@ def _did(view: StoreReader, known: StoredUserAction) -> UserActivity:
     )
 
 
-def _said(view: StoreReader, rows: Iterable[tuple[str, int, str]]) -> Iterator[UserActivity]:
+def _build_activities(view: StoreReader, rows: Iterable[tuple[str, int, str]]) -> Iterator[UserActivity]:
     for raw, position, sp in rows:
         word = TradeNoteRecord.model_validate_json(raw)
         yield UserActivity(

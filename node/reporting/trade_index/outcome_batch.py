@@ -37,7 +37,7 @@ class OutcomeBatch:
         known: messages to skip, from `list_sources`, because their trades were read already.
         """
         unknown = (text for text in self._receipts if not known.issuperset(_sources(text)))
-        return dict.fromkeys(_halves_spoken_of(store, unknown))
+        return dict.fromkeys(_referenced_halves(store, unknown))
 
     def list_sources(self, agreed: Iterable[ResultKey]) -> set[str]:
         """Return the source messages of the last results of agreed trades.
@@ -53,7 +53,7 @@ def _sources(outcome: str) -> Sequence[str]:
     return after[: after.index(_SOURCES_END)].split(_NEXT_SOURCE) if found else ()
 
 
-def _halves_spoken_of(store: sqlite3.Connection, receipts: Iterable[str]) -> Iterator[str]:
+def _referenced_halves(store: sqlite3.Connection, receipts: Iterable[str]) -> Iterator[str]:
     keys = {
         messages_key(
             relationship(told["broker"], told["investor"]), source["author"], source["reference"]

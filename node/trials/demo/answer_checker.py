@@ -100,7 +100,7 @@ class AnswerChecker:
             yield f"sent {expected.again + 1} times, heard {_statuses(answers)}"
         if expected.final and _final(answers) != expected.final:
             yield f"{expected.final} is due, heard {_statuses(answers)}"
-        told = _told(answers)
+        told = _reported_differences(answers)
         if expected.final == MISMATCHED and not any(answer.cut for answer in answers):
             for scope, name in expected.differences.keys() - told.keys():
                 if _is_shown(scope, told):
@@ -117,7 +117,7 @@ def _statuses(answers: list[ParsedAnswer]) -> str:
     return ", ".join(answer.status for answer in answers) or "nothing"
 
 
-def _told(answers: list[ParsedAnswer]) -> dict[tuple[str, str], tuple[str, str]]:
+def _reported_differences(answers: list[ParsedAnswer]) -> dict[tuple[str, str], tuple[str, str]]:
     return {key: values for answer in answers for key, values in answer.differences.items()}
 
 
@@ -151,7 +151,7 @@ def _unequal(expected: ExpectedAnswers, answers: list[ParsedAnswer]) -> Iterator
     """Describe reported differences that are unexpected or have wrong values."""
     if expected.passing:
         return
-    for key, values in _told(answers).items():
+    for key, values in _reported_differences(answers).items():
         due = expected.differences.get(key)
         if due != values:
             scope, name = key

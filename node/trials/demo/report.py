@@ -191,7 +191,7 @@ def _fields(demo: Demo) -> Iterator[FieldCount]:
     """Count the mismatched fields, once per trade and fund although both sides are notified."""
     told: dict[str, set[tuple[str, str]]] = {}
     examples: dict[str, str] = {}
-    for client, answer in _all_heard(demo):
+    for client, answer in _all_received_answers(demo):
         if answer.status == MISMATCHED and client != BROKER.client:
             for (scope, name), (ours, theirs) in answer.differences.items():
                 told.setdefault(name, set()).add((answer.reference, scope))
@@ -203,7 +203,7 @@ def _fields(demo: Demo) -> Iterator[FieldCount]:
 
 
 def _refusals(demo: Demo) -> Iterator[DemoRejection]:
-    for client, answer in _all_heard(demo):
+    for client, answer in _all_received_answers(demo):
         if answer.status == REFUSED:
             yield DemoRejection(
                 client=client,
@@ -219,7 +219,9 @@ def _client(demo: Demo, firm: DemoFirm, kept: Path | None) -> ClientCount:
         name=firm.name,
         format=FORMATS[firm.client],
         provider=firm.sp,
-        answers=dict(Counter(heard.status for client, heard in _all_heard(demo) if client == firm.client)),
+        answers=dict(
+            Counter(heard.status for client, heard in _all_received_answers(demo) if client == firm.client)
+        ),
         copies=demo.verdict.copies[firm.client],
         where=tuple(str(path) for path in demo.clients[firm.client].answers) if kept is not None else (),
         example=_example(demo, firm),
@@ -228,7 +230,7 @@ def _client(demo: Demo, firm: DemoFirm, kept: Path | None) -> ClientCount:
 
 def _example(demo: Demo, firm: DemoFirm) -> str:
     """Return a raw answer on one line, preferably a mismatch; FIX fields are separated by "|"."""
-    told = [heard for client, heard in _all_heard(demo) if client == firm.client]
+    told = [heard for client, heard in _all_received_answers(demo) if client == firm.client]
     told.sort(key=lambda heard: heard.status != MISMATCHED)
     raw = next((n.raw for n in demo.clients[firm.client].heard() if told and n.id == told[0].id), b"")
     text = raw.decode(csv_messages.ENCODING if firm is MANAGER_A else "utf-8", "backslashreplace")
@@ -257,7 +259,7 @@ def _secrecy(demo: Demo) -> Iterator[PlaintextSearch]:
         )
 
 
-def _all_heard(demo: Demo) -> Iterator[tuple[str, ParsedAnswer]]:
+def _all_received_answers(demo: Demo) -> Iterator[tuple[str, ParsedAnswer]]:
     for (client, _), answers in demo.verdict.heard.items():
         for heard in answers:
             yield client, heard

@@ -98,7 +98,7 @@ class FailoverBroker(DemoFixClient):
         return len(self._unheard())
 
     def _unheard(self) -> list[DemoPayload]:
-        told = {heard.reference for heard in _said(self.first)}
+        told = {heard.reference for heard in _received_answers(self.first)}
         return [sending for sending in self._carried if _reference(sending) not in told]
 
     async def turn(self) -> int:
@@ -179,7 +179,7 @@ def _allow_repetitions(stage: DrillNetwork, broker: FailoverBroker) -> None:
 def _other_words(broker: FailoverBroker, expected: dict[tuple[str, str], ExpectedAnswers]) -> Iterator[str]:
     """Report where the first provider's last status is not the final one, or a receipt came too often."""
     said: dict[str, list[str]] = {}
-    for heard in _said(broker.first):
+    for heard in _received_answers(broker.first):
         said.setdefault(heard.reference, []).append(heard.status)
     for reference, statuses in said.items():
         due, times = expected[BROKER.client, reference], 2 if reference in broker.repeated else 1
@@ -193,7 +193,7 @@ def _lines(stage: DrillNetwork) -> list[str]:
     return [f"{' '.join(key)}: {text}" for key, texts in found.items() for text in texts]
 
 
-def _said(client: DemoFixClient) -> list[ParsedAnswer]:
+def _received_answers(client: DemoFixClient) -> list[ParsedAnswer]:
     return [parse_answer(BROKER.client, native) for native in client.heard()]
 
 

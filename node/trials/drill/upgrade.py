@@ -80,7 +80,7 @@ async def run_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
         return providers
 
     async with DrillNetwork(asked, account, _scenario(asked.seed), prepared) as stage:
-        await stage.wait_for(lambda: _have_said_what_they_have(stage), "all have said what they have")
+        await stage.wait_for(lambda: _all_announced_versions(stage), "all have said what they have")
         account.tell(f"{BEHIND} runs a release without {TO}")
         phases, enough = DrillPhases(account), asyncio.Event()
         async with asyncio.TaskGroup() as group:
@@ -162,7 +162,7 @@ def _is_at_rest(stage: DrillNetwork, behind: DemoProvider, size: int) -> bool:
     return all(client.is_ready() for client in own) and not has_overdue_answer(FRESH_SECONDS, behind)
 
 
-def _have_said_what_they_have(stage: DrillNetwork) -> bool:
+def _all_announced_versions(stage: DrillNetwork) -> bool:
     query = "SELECT COUNT(DISTINCT sp) FROM act WHERE json_extract(act, '$.act') = 'installed'"
     return all(query_store(provider, query)[0][0] == len(PROVIDERS) for provider in stage.providers.values())
 

@@ -120,7 +120,7 @@ class PracticeSession:
             is_told = told != known.before and not trade.now.awaited
             if not is_told and time.monotonic() - known.since < RESULT_SECONDS:
                 return False
-            self._say_done(trade, *known.spoken, is_told=is_told)
+            self._report_step(trade, *known.spoken, is_told=is_told)
             known.spoken = None
         before = self._counterparty.of(trade.now.trade)
         turn = before[0].turn if before else self.next_outcome
@@ -143,7 +143,7 @@ class PracticeSession:
         answered = [one for one in self._counterparty.taken if one.step.startswith((CONSENT, REFUSE))]
         return len(answered) % 2 == 0
 
-    def _say_done(
+    def _report_step(
         self, trade: PracticeTrade, step: PracticeStep, turn: PracticeOutcome, *, is_told: bool
     ) -> None:
         so = STATUS_TEXTS.get(trade.told) if is_told and trade.told is not None else None

@@ -75,18 +75,18 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
         if change.is_by(person.name, person.full_name):
             return ActionStatus.FORBIDDEN
         if change.answer is not None:
-            return _told(change.answer, person, approves=approves)
+            return _status_for_user(change.answer, person, approves=approves)
         number = max((one.answer.number for one in known if one.answer is not None), default=0) + 1
         return SsiDecision(**_by(person), about=name, approves=approves, number=number)
 
     def found(known: tuple[SsiChange, ...]) -> ActionStatus | None:
         answers = (one.answer for one in known if one.id == name and one.answer is not None)
-        return next((_told(one, person, approves=approves) for one in answers), None)
+        return next((_status_for_user(one, person, approves=approves) for one in answers), None)
 
     return ActionResponse(await _write(tools, person, say, found))
 
 
-def _told(counts: SsiDecision, person: User, *, approves: bool) -> ActionStatus:
+def _status_for_user(counts: SsiDecision, person: User, *, approves: bool) -> ActionStatus:
     """Return DONE if the answer that counts is this user's; a colleague may have been faster."""
     return (
         ActionStatus.DONE

@@ -60,8 +60,8 @@ class TradeNotes(OutputModel):
 
 def load_trade_notes(view: StoreReader, rights: AccessRights, reference: str) -> TradeNotes | None:
     """Load the notes of the latest trade with this reference or id; None if there is no such trade."""
-    spoken = _spoken(view, rights, reference)
-    return _told(spoken) if spoken is not None else None
+    spoken = _find_thread(view, rights, reference)
+    return _build_trade_notes(spoken) if spoken is not None else None
 
 
 async def write_note(
@@ -69,7 +69,7 @@ async def write_note(
 ) -> TradeNotes | None:
     """Submit the posted note and return all of the trade's notes. Raises RefusedError if rejected."""
     sent = parse_body(call, WrittenNote)
-    spoken = await questions.ask(lambda view: _spoken(view, rights, name))
+    spoken = await questions.ask(lambda view: _find_thread(view, rights, name))
     if spoken is None:
         return None
     who = f"{rights.client} {call.key}" if call.key else rights.client
@@ -86,12 +86,12 @@ async def write_note(
     return await questions.ask(lambda view: load_trade_notes(view, rights, spoken.trade))
 
 
-def _spoken(view: StoreReader, rights: AccessRights, reference: str) -> NoteThread | None:
+def _find_thread(view: StoreReader, rights: AccessRights, reference: str) -> NoteThread | None:
     names = find_trade_ids(view, reference, rights.institution)
     return next((one for name in names if (one := load_note_thread(view, rights.institution, name))), None)
 
 
-def _told(spoken: NoteThread) -> TradeNotes:
+def _build_trade_notes(spoken: NoteThread) -> TradeNotes:
     case = spoken.case
     return TradeNotes(
         trade=spoken.trade,

@@ -36,7 +36,7 @@ def build_third_party_trade(
 
     standing: the counterparty's current messages, for a third party that gets its copies immediately.
     """
-    told, agreed = _told(view, hears, name)
+    told, agreed = _reported_state(view, hears, name)
     if hears.at_once:
         said = tuple(_without_digest(one) for one in standing if one.message.kind in hears.copies)
     else:
@@ -73,7 +73,9 @@ def is_known_reference(view: StoreReader, shown: TradeShown, reference: str) -> 
     return not heard.isdisjoint((reference, *find_aliased_references(view.connection, reference)))
 
 
-def _told(view: StoreReader, hears: DropCopyScope, name: str) -> tuple[ReleasedState, Result | None]:
+def _reported_state(
+    view: StoreReader, hears: DropCopyScope, name: str
+) -> tuple[ReleasedState, Result | None]:
     """Return the state reported to a third party, and the last result while the sides agree.
 
     A party that gets only copies learns of the agreement from them, and sees nothing once it ends.

@@ -70,15 +70,15 @@ def load_listed_trade(view: StoreReader, rights: AccessRights, name: str) -> Lis
     if not _is_own(view, rights, name):
         return None
     if rights.hears is not None:
-        heard = _heard(view, rights.hears, name)
+        heard = _third_party_trade(view, rights.hears, name)
         return heard.trade if heard is not None else None
     stored = read_trade(view.connection, name)
     return _listed(view, stored, read_released_state(view, name)) if stored is not None else None
 
 
-def _heard(view: StoreReader, hears: DropCopyScope, name: str) -> TradeShown | None:
+def _third_party_trade(view: StoreReader, hears: DropCopyScope, name: str) -> TradeShown | None:
     other = Role.BROKER if hears.role is Role.INVESTOR else Role.INVESTOR
-    standing = _said(view, _halves(view, name), other, hears.role) if hears.at_once else ()
+    standing = _visible_messages(view, _halves(view, name), other, hears.role) if hears.at_once else ()
     return build_third_party_trade(view, hears, name, standing)
 
 
@@ -95,7 +95,7 @@ def _listed(view: StoreReader, trade: StoredTrade, told: ReleasedState) -> Liste
 def load_trade_details(view: StoreReader, rights: AccessRights, reference: str) -> TradeShown | None:
     """Load the latest trade with this reference or id; None if the client may see no such trade."""
     if rights.hears is not None:
-        return _heard_by_name(view, rights, rights.hears, reference)
+        return _third_party_trade_by_reference(view, rights, rights.hears, reference)
     own = (
         name for name in find_trade_ids(view, reference, rights.institution) if _is_own(view, rights, name)
     )
@@ -109,8 +109,8 @@ def load_trade_details(view: StoreReader, rights: AccessRights, reference: str) 
     return TradeShown(
         trade=trade,
         terms=last.terms if last is not None else halves[0].terms,
-        broker_said=_said(view, halves, Role.BROKER, reader),
-        investor_said=_said(view, halves, Role.INVESTOR, reader),
+        broker_said=_visible_messages(view, halves, Role.BROKER, reader),
+        investor_said=_visible_messages(view, halves, Role.INVESTOR, reader),
         block_differences=told.block_differences,
         funds=list_fund_states(told, view.network.id.hex()),
         calculation=told.calculation,
@@ -122,7 +122,7 @@ def load_trade_details(view: StoreReader, rights: AccessRights, reference: str) 
     )
 
 
-def _heard_by_name(
+def _third_party_trade_by_reference(
     view: StoreReader, rights: AccessRights, hears: DropCopyScope, reference: str
 ) -> TradeShown | None:
     own = (
@@ -130,7 +130,7 @@ def _heard_by_name(
         for name in find_candidate_trades(view, reference, rights.institution)
         if _is_own(view, rights, name)
     )
-    heard = (trade for name in own if (trade := _heard(view, hears, name)) is not None)
+    heard = (trade for name in own if (trade := _third_party_trade(view, hears, name)) is not None)
     found = [trade for trade in heard if is_known_reference(view, trade, reference)]
     also = tuple(other.trade.trade for other in found[1:])
     return found[0].model_copy(update={"also": also}) if found else None
@@ -147,7 +147,9 @@ def _halves(view: StoreReader, trade: str) -> list[Half]:
     return [one for one in (half, other) if one is not None]
 
 
-def _said(view: StoreReader, halves: Sequence[Half], role: Role, reader: Role) -> tuple[SaidOfTrade, ...]:
+def _visible_messages(
+    view: StoreReader, halves: Sequence[Half], role: Role, reader: Role
+) -> tuple[SaidOfTrade, ...]:
     """Return one side's messages as the reader's side may see them."""
     return tuple(
         SaidOfTrade(

@@ -155,7 +155,8 @@ class PageAccess:
             return reply
         is_file = reply.content_type != EVENT_STREAM
         return replace(
-            reply, events=self._heard(reply.events, self.session_cookie(call.headers), is_file=is_file)
+            reply,
+            events=self._stream_events(reply.events, self.session_cookie(call.headers), is_file=is_file),
         )
 
     def authorize(self, call: HttpRequest, right: Permission | None) -> Viewer:
@@ -176,7 +177,7 @@ class PageAccess:
         named = self.proxy.user_name(headers, peer)
         return named == person.name or (not named and self.sign_ins.sign_in_method(cookie) is not Way.PROXY)
 
-    async def _heard(
+    async def _stream_events(
         self, events: AsyncGenerator[bytes, None], cookie: str, *, is_file: bool
     ) -> AsyncGenerator[bytes, None]:
         async with aclosing(events):

@@ -78,13 +78,13 @@ class PageSupervisor:
             with suppress(ConnectionError):
                 process.stdin.write(pickle.dumps((self._settings, self._network.model_dump_json())))
                 await process.stdin.drain()
-                await self._hear(process)
+                await self._serve_requests(process)
             return await process.wait()
         finally:
             self._process = None
             await stop_process(process)
 
-    async def _hear(self, process: asyncio.subprocess.Process) -> None:
+    async def _serve_requests(self, process: asyncio.subprocess.Process) -> None:
         """Handle each request in its own task until the process exits. Skip invalid lines."""
         assert process.stdout is not None
         while True:

@@ -70,7 +70,7 @@ def build_timeline(
     said = (
         event
         for one in list_trade_messages(view, trade, tuple(references))
-        for event in _said(view, one, rights, own)
+        for event in _submission_events(view, one, rights, own)
     )
     events = chain(said, _results(view, trade), _refused(view, references, own))
     ordered = sorted(_one_after_the_other(events), key=_when)
@@ -109,7 +109,7 @@ def _joined(alike: list[TimelineEvent]) -> TimelineEvent:
     )
 
 
-def _said(
+def _submission_events(
     view: StoreReader, said: TracedMessage, rights: AccessRights, own: Sequence[str]
 ) -> Iterator[TimelineEvent]:
     """Yield the event of one submission, if it is on the ledger."""

@@ -68,7 +68,7 @@ def simulate(view: StoreReader, institution: str, said: Sequence[tuple[Message, 
             if isinstance(outcome, Rejection):
                 return MatchSimulation(PredictedResult.REFUSED)
             if isinstance(outcome, Result):
-                last = _told(outcome)
+                last = _classify_result(outcome)
                 agrees |= last is PredictedResult.AGREES
         changed |= decision.changes
     halves = (one for one in changed.values() if isinstance(one, Half))
@@ -80,7 +80,7 @@ def _holds_simulated(half: Half) -> bool:
     return any(source.raw == _NOWHERE for source in sources)
 
 
-def _told(result: Result) -> PredictedResult:
+def _classify_result(result: Result) -> PredictedResult:
     if result.status is TradeStatus.MATCH_AGREED or result.waiting is not None:
         return PredictedResult.AGREES
     differences = (*result.block.differences, *(each for fund in result.funds for each in fund.differences))

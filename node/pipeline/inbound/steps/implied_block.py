@@ -67,7 +67,7 @@ def _needs_block(connection: sqlite3.Connection, said: Confirmation, block: Link
     between = relationship(said.broker.lei or "", said.investor.lei or "")
     halves = find_sides_by_block(connection, between, block)
     if any(block_of(half) is not None for half in halves):
-        return all(_is_told_by_funds(connection, half, said) for half in halves)
+        return all(_is_block_implied_by_funds(connection, half, said) for half in halves)
     waiting = find_pending_submissions(connection, block.value, said.broker.lei or "", said)
     if any(_is_notice(messages, block) for messages in waiting):
         return False
@@ -75,7 +75,7 @@ def _needs_block(connection: sqlite3.Connection, said: Confirmation, block: Link
     return all(half.role is Role.BROKER for found in linked for half in found)
 
 
-def _is_told_by_funds(connection: sqlite3.Connection, half: Half, said: Confirmation) -> bool:
+def _is_block_implied_by_funds(connection: sqlite3.Connection, half: Half, said: Confirmation) -> bool:
     """Return whether the broker stated the block only along with funds, never by itself."""
     names = [each.source.reference for each in half.statements if each.block is not None]
     messages = (

@@ -318,7 +318,7 @@ async def test_what_was_agreed_on_a_destroyed_day_is_never_called_open(
 ):
     """The broker's report is of the day before. Members of earlier releases put no statuses on the ledger."""
     if not is_told:
-        monkeypatch.setattr(DayShredder, "_tell_what_stands", lambda *_: None)
+        monkeypatch.setattr(DayShredder, "_queue_standing_state", lambda *_: None)
     async with running(scene):
         await scene.settled()
         for name in ("AGREED", "ALONE"):
@@ -339,7 +339,7 @@ async def test_what_was_agreed_on_a_destroyed_day_is_never_called_open(
 async def test_what_leans_on_a_day_destroyed_before_members_told_of_it_is_unknown(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr(DayShredder, "_tell_what_stands", lambda *_: None)
+    monkeypatch.setattr(DayShredder, "_queue_standing_state", lambda *_: None)
     async with running(scene):
         await over_midnight(scene)
         await say(scene, scene.sp2, shred(INVESTOR))

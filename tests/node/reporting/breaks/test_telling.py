@@ -22,7 +22,7 @@ from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.counterparty_timing import (
     CounterpartyTiming,
     TimingTracker,
-    _last_said,
+    _last_message_of_day,
     describe_timing,
 )
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
@@ -313,8 +313,8 @@ async def test_when_the_other_side_spoke_last_is_on_the_ledger(scene: Scene):
         position = index.find_position(BROKER, INVESTOR, DAY)
         assert position is not None
         assert index.find_position(BROKER, RIVAL, DAY) is None
-        assert _last_said(view, position, INVESTOR) is not None
-        assert _last_said(view, position, RIVAL) is None
+        assert _last_message_of_day(view, position, INVESTOR) is not None
+        assert _last_message_of_day(view, position, RIVAL) is None
 
 
 async def test_an_agreed_trade_that_is_corrected_by_a_new_one(scene: Scene):
