@@ -55,8 +55,7 @@ def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
     """With pages, too, all is as expected; each address signs one in, until Ctrl-C."""
     said = tmp_path / "said.txt"
     with said.open("wb") as output:
-        command = [*COMMAND, "--stay", "--blocks", "20"]
-        demo = subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT)
+        demo = started_as_by_hand("--stay", "--blocks", "20", stdout=output, stderr=subprocess.STDOUT)
         try:
             deadline = time.monotonic() + SECONDS_MAX
             while "Ctrl-C ends the demo" not in (told := said.read_text()):
@@ -78,7 +77,7 @@ def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
 def test_nothing_is_left_behind_when_it_is_ended(number: signal.Signals, tmp_path: Path):
     """Ctrl-C or a `kill` ends the demo with all that it has started."""
     folder = tmp_path / "kept"
-    demo = started_as_by_hand(folder)
+    demo = started_as_by_hand("--json", "--keep", str(folder), stdout=subprocess.DEVNULL)
     try:
         deadline = time.monotonic() + SECONDS_MAX
         while len(processes_in(folder)) < 6:  # three daemons and three nats-servers
@@ -118,11 +117,11 @@ def wrong_instructions(folder: Path) -> dict[str, list[str]]:
     return {name: texts for name, texts in found.items() if texts}
 
 
-def started_as_by_hand(folder: Path) -> subprocess.Popen[bytes]:
+def started_as_by_hand(*options: str, **streams: Any) -> subprocess.Popen[bytes]:
     """The demo as a terminal starts it: a shell's background job, as these tests may be, ignores Ctrl-C."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        return subprocess.Popen([*COMMAND, "--json", "--keep", str(folder)], stdout=subprocess.DEVNULL)
+        return subprocess.Popen([*COMMAND, *options], **streams)
     finally:
         signal.signal(signal.SIGINT, before)
 
