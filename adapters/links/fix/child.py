@@ -118,7 +118,7 @@ class EngineChild:
 
     async def release(self, client: str) -> None:
         """Log a client out, and return when its session's files are free for another engine."""
-        del self.sessions[client]  # if the process dies meanwhile, its successor omits this session
+        del self.sessions[client]  # if the process dies meanwhile, its successor omits the client
         try:
             await self.order(client, RELEASE, 0)
         except SessionCommandError:

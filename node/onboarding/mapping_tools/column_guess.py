@@ -99,7 +99,7 @@ def is_bic(text: str) -> bool:
 
 def is_lei(text: str) -> bool:
     """Return whether a text is an LEI with valid check digits."""
-    return len(text) == 20 and lei.is_valid(text)  # noqa: PLR2004 - ISO 17442
+    return len(text) == 20 and lei.is_valid(text)  # noqa: PLR2004 - length in ISO 17442
 
 
 def is_isin(text: str) -> bool:
