@@ -249,7 +249,7 @@ def _check(subject: BenchSubject, given: Mapping[str, Any]) -> None:
 
 
 def _measure(subject: BenchSubject, runs: int, asked: dict[str, Any], *, as_json: bool) -> None:
-    from node.trials import bench as measurement  # noqa: PLC0415 - what it imports takes a while and serves it alone
+    from node.trials.bench import runner as measurement  # noqa: PLC0415 - slow to import
 
     configure_logging(level=LogLevel.WARNING)  # to stderr: stdout is for the report only
     kinds: dict[BenchSubject, tuple[type[BaseModel], Callable[..., Any], dict[str, Any]]] = {

@@ -19,7 +19,7 @@ def held(name: str, **options: Any) -> DrillReport:
     judged = [promise for promise in report.promises if not promise.is_timed]
     assert judged
     broken = {promise.text: promise.deviations for promise in judged if not promise.held}
-    assert broken == {}, f"seed {report.seed}"
+    assert broken == {}, f"seed {report.seed}: {broken}"
     return report
 
 

@@ -19,7 +19,14 @@ from canonical.contracts.state import Record
 from node.core.ledger.block import BLOCK_BYTES_MAX
 from node.core.store.store import Store, fetch_all, read_store
 from node.pipeline.publishing.publisher import Publisher
-from node.trials.bench import (
+from node.trials.bench.diagnosis_report import FUNDS_TIMED
+from node.trials.bench.files import MEMORY_MEGABYTES_MAX
+from node.trials.bench.market import TradeGenerator
+from node.trials.bench.matching_report import PARTS as MATCHING_PARTS
+from node.trials.bench.open_state import create_open_state
+from node.trials.bench.pure import PARTS, SUMS
+from node.trials.bench.report import ALL, STEPS
+from node.trials.bench.runner import (
     ApiBenchReport,
     BenchOptions,
     BenchReport,
@@ -36,13 +43,6 @@ from node.trials.bench import (
     print_any_report,
     run_bench,
 )
-from node.trials.bench.diagnosis_report import FUNDS_TIMED
-from node.trials.bench.files import MEMORY_MEGABYTES_MAX
-from node.trials.bench.market import TradeGenerator
-from node.trials.bench.matching_report import PARTS as MATCHING_PARTS
-from node.trials.bench.open_state import create_open_state
-from node.trials.bench.pure import PARTS, SUMS
-from node.trials.bench.report import ALL, STEPS
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, Messages
 from node.trials.bench.soak_report import compare_windows
 from node.trials.bench.soak_samples import LatencySummary, ProcessSample, SoakSample
