@@ -55,6 +55,8 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
         daemon.drop("broker-files", node / "samples" / "report.fix")
         daemon.drop("manager-cp932", node / "samples" / "one_yen_off.csv")
         until(lambda: statuses() == ["MISM"])
+        # The page names causes only once the result is final, which is when clients are answered.
+        until(lambda: "to broker-files: funds mismatched" in said("trace", "B20261120-1", node))
         page: Any = SimpleNamespace(
             settings=load_settings(node / "node.toml"), network=load_network(node / "network.toml")
         )
