@@ -68,7 +68,7 @@ def test_by_mouse_from_a_cause_to_its_trade_and_to_cash(today: Page):
     figures = today.get_by_role("table", name="Figures of ").first
     expect(figures.get_by_role("columnheader", name=BROKER)).to_be_visible()
     today.get_by_role("link", name="Cash").click()
-    expect(today.get_by_role("heading", level=1)).to_contain_text("25 November")
+    expect(today.get_by_role("heading", level=1)).to_contain_text("25 Nov 2026")
 
 
 def test_by_keyboard_alone(today: Page):

@@ -17,7 +17,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import CashLine, CashTotals, DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
-from node.web.api.parameters import Day
+from node.web.page.day_fields import TypedDay
 from node.web.page.export import Rows, csv_response, text
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
@@ -33,7 +33,7 @@ SECONDS_MAX = 0.5  # for the index to catch up
 class CashQuery(OutputModel):
     """The cash screen's URL parameters. day: the settlement date; by default the latest trades'."""
 
-    day: Day | None = None
+    day: TypedDay | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,8 @@ from node.reporting.breaks.models import Words
 
 HTML = "text/html; charset=utf-8"
 _FOLDER = Path(__file__).parent
-_DAY = re.compile(r"\d{4}-\d\d-\d\d")
+_DAY = re.compile(r"(?<![\w/-])(\d{4})([-/])(\d\d)\2(\d\d)(?![\w/-]|\.\w)", re.ASCII)
+_QUOTED_OR_DAY = re.compile(rf"\"[^\"]*\"|「[^」]*」|{_DAY.pattern}", re.ASCII)
 _FRAME = {"reader": None, "tabs": (), "path": "/", "here": "", "can_search": False}
 HEADERS = {
     "Content-Security-Policy": (
@@ -73,15 +74,28 @@ class Translator:
         return self.texts["seconds"]
 
     def day(self, day: date) -> str:
-        """Format a date with its weekday."""
-        weekday = self.texts["weekdays"].split()[day.weekday()]
+        """Format a date in the language's one format: 20 Nov 2026, or 2026/11/20."""
         month = self.texts["months"].split()[day.month - 1]
-        return self.texts["day"].format(weekday=weekday, day=day.day, month=month, year=day.year)
+        return self.texts["day"].format(day=day.day, month=month, year=day.year)
 
     def cell(self, value: date | str) -> str:
-        """Format a table cell: a date without its weekday, and any other text unchanged."""
+        """Format a date, or one in ISO text; return any other text unchanged."""
         text = str(value)
-        return text.replace("-", self.texts["day_stroke"]) if _DAY.fullmatch(text) else text
+        return self.with_days(text) if _DAY.fullmatch(text) else text
+
+    def moment(self, at: datetime) -> str:
+        """Format a date and time, which the caller has put in the market's time zone."""
+        return f"{self.day(at.date())} {format_time(at)}"
+
+    def with_days(self, sentence: str) -> str:
+        """Reformat the dates in a sentence that was written for answers or the terminal. Quotations stay."""
+        return _QUOTED_OR_DAY.sub(self._found_day, sentence)
+
+    def _found_day(self, found: re.Match[str]) -> str:
+        try:
+            return self.day(date(int(found[1]), int(found[3]), int(found[4]))) if found[1] else found[0]
+        except ValueError:  # such as 2026-02-30
+            return found[0]
 
 
 def _label_amounts(language: str) -> dict[str, str]:
@@ -137,8 +151,8 @@ def format_time(at: datetime) -> str:
 
 
 def in_language(words: Words, language: str) -> str:
-    """Pick the English or the Japanese version of a text."""
-    return words.ja if language == "ja" else words.en
+    """Pick the English or the Japanese version of a text, with dates in the page's format."""
+    return get_translator(language).with_days(words.ja if language == "ja" else words.en)
 
 
 def render_page(

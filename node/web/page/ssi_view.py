@@ -28,6 +28,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
+from node.web.page.day_fields import to_iso_day
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
@@ -186,6 +187,7 @@ async def _propose(
     form: Form,
 ) -> HttpResponse:
     """Propose an SSI change, or show the form again with its invalid fields."""
+    form = {**form, "since": to_iso_day(form.get("since", ""))}
     typed = normalize_ssi_fields(form)
     try:
         detail = parse_ssi(form)

@@ -11,6 +11,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
+from node.web.page.day_fields import to_iso_day
 from node.web.page.multipart import MULTIPART, find_uploaded_file
 from node.web.page.node_client import ActionClient
 from node.web.page.renderer import get_translator
@@ -103,9 +104,10 @@ async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> 
 async def _answer(sources: PageData, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
     """Keep the answers for this file, and those about its layout for the firm's later files."""
     name, institution, folder = call.names["name"], reader.rights.institution, sources.settings.data_folder
+    days = {key: to_iso_day(text) for key, text in form.items() if key.startswith(_DATE_QUESTIONS)}
 
     def save(store: StoreReader, _: TradeIndex) -> None:
-        preview = _preview(store, institution, name, form)
+        preview = _preview(store, institution, name, {**form, **days})
         if preview is None or preview.layout is None:
             return
         answers = {**load_answers(folder, institution, name), **preview.form.answers}

@@ -26,7 +26,6 @@ def parameters_of(text: str) -> set[str]:
 
 def test_both_languages_have_the_same_codes_and_parameters():
     en, ja = ({code: parameters_of(text) for code, text in TEXTS[one].items()} for one in LANGUAGES)
-    assert en.pop("day") < ja.pop("day"), "Japanese days have their year"
     # The English of these is the problem's own text.
     for code in tomllib.loads((FOLDER / "problem_rules.ja.toml").read_text(encoding="utf-8")):
         assert not ja.pop(code)

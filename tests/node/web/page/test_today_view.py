@@ -47,7 +47,7 @@ def words_of(text: str) -> str:
 async def test_today_says_what_is_open_and_who_must_act(seen: PageViewer):
     shown = words_of(await seen.text("/"))
     assert "2 of 3 trades are open. 2 need you" in shown
-    assert "Friday 20 November, 15:36 in Tokyo." in shown
+    assert "20 Nov 2026, 15:36 in Tokyo." in shown
     assert "6,910 yen apart" in shown
     assert re.search(
         r"Need you, by cause 1 Commission.*reported by the other side only 1 Broker reports", shown
@@ -72,7 +72,7 @@ async def test_japanese_is_written_by_itself(seen: PageViewer):
     shown = await seen.text("/", language="ja")
     assert '<html lang="ja">' in shown
     assert "3件のうち2件が照合未了です。" in words_of(shown)
-    assert "2026/11/20（金） 15:36現在（東京）" in words_of(shown)
+    assert "2026/11/20 15:36現在（東京）" in words_of(shown)
 
 
 async def test_what_others_write_is_text(seen: PageViewer):

@@ -132,7 +132,7 @@ async def test_cash_is_what_each_fund_pays_agreed_and_open(seen: PageViewer):
     assert rows["F1"]["To pay, agreed"] == "56972601"
     assert rows["F1"]["To pay, open"] == str(56972591 + 56972601)
     html = await seen.text("/cash")
-    assert "On Wednesday 25 November you pay" in html
+    assert "On 25 Nov 2026 you pay" in html
     assert "56,972,601" in html
     assert rows["F1"]["May change by"] == "-10"
 
@@ -204,9 +204,9 @@ async def test_a_trust_bank_sees_what_is_agreed_of_its_funds(seen: PageViewer):
     (row,) = await table(seen, "/cash.csv?day=2026-11-25", bank)
     assert (row["Fund"], row["To pay, agreed"], row["To pay, open"]) == ("F1", "56972601", "0")
     first, cash = await seen.text("/", bank), await seen.text("/cash", bank)
-    assert "The only trade of Friday 20 November is agreed." in first
+    assert "The only trade of 20 Nov 2026 is agreed." in first
     for html in (first, cash):
-        assert "On Wednesday 25 November the funds pay 56,972,601 yen net." in html
+        assert "On 25 Nov 2026 the funds pay 56,972,601 yen net." in html
         assert not any(others in html for others in ("B2", "R1", "A2", "F2", "85,458,901"))
     without = held.model_copy(update={"copies": {}})
     blind = person("ueda", client=Client(without, network(), None))
