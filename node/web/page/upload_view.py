@@ -31,6 +31,7 @@ from node.web.uploads.template import COLUMNS, write_template
 PATH: Final = "/send"
 _WORKBOOK: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 _RESULTS: Final = frozenset((*ActionStatus, "too_large"))
+_DATE_QUESTIONS = ("trade_date-", "settlement_date-")
 _ANSWERS_BYTES_MAX: Final = 256 * 1024
 
 
