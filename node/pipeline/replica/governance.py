@@ -100,7 +100,7 @@ class GovernanceHandler:
                 day = entry.first_day + datetime.timedelta(days=number)
                 self._register.announce(sp, entry.delegation, day, key)
                 connection.execute(
-                    "INSERT OR REPLACE INTO announced VALUES (?, ?, ?, ?)",
+                    "INSERT OR REPLACE INTO announced (sp, delegation, day, key) VALUES (?, ?, ?, ?)",
                     (sp, entry.delegation, day.isoformat(), key),
                 )
         except (ActRejectedError, OverflowError) as error:
