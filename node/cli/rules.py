@@ -1,5 +1,7 @@
-"""`yakujo rules`: show, check, compare and try the rules that a broker and an investor agree on."""
+"""`yakujo rules`: show, check, compare, try and sign the rules between a broker and an investor."""
 
+import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -7,19 +9,31 @@ import typer
 from pydantic import ValidationError
 from rich.table import Table
 
+from adapters.secret_files import read_secret
 from canonical.calendar import Calendar
 from canonical.market import Market
 from canonical.rules.spread import Remainder
 from canonical.security import SecurityTerms
-from node.cli.options import AsJson, load_node_settings, make_console, print_json
+from node.cli.options import (
+    AsJson,
+    IdentityFolder,
+    PassphraseFile,
+    load_node_settings,
+    make_console,
+    print_json,
+)
 from node.cli.rules_tables import COLOURS, build_amounts_table, build_rules_table, build_steps_table
+from node.consortium.setup.cards import SetupError
 from node.core.base.exit_codes import FOUND
+from node.core.base.private_file import write_private
 from node.core.base.toml_files import explain_errors
-from node.core.rules.description import describe_document, diff_rules
+from node.core.keys.identity import load_identity
+from node.core.rules.description import RuleDifference, describe_document, diff_rules
 from node.core.rules.document import RulesDocument, RulesDocumentError, load_rules, read_rules_toml
 from node.core.rules.lint import lint_rules
 from node.core.rules.trial import SampleTradeResult, calculate_sample_trade
 from node.daemon.preflight import CheckSeverity, PreflightCheck
+from node.operations.governance.signing_requests import read_signing_request, sign_request
 from node.reporting.inspection.store_reader import open_reader
 
 Document = Annotated[
@@ -40,14 +54,10 @@ rules = typer.Typer(
 def show(file: Document, *, as_json: AsJson = False) -> None:
     """Show a document's rules in words, including the defaults for omitted rules."""
     document = load_rules(file)
-    found = describe_document(document)
     if as_json:
-        print_json(found)
-        return
-    console = make_console()
-    console.print(f"broker {document.broker}, investor {document.investor}")
-    console.print(f"version {document.version}, for trades from {document.from_trade_date} on")
-    console.print(build_rules_table(found.rules))
+        print_json(describe_document(document))
+    else:
+        _print_rules(document)
 
 
 @rules.command()
@@ -79,15 +89,8 @@ def diff(
     found = diff_rules(load_rules(old), load_rules(new))
     if as_json:
         print_json(found)
-    elif not found:
-        make_console().print("no differences")
     else:
-        table = Table(box=None, pad_edge=False)
-        for name in ("rule", "before", "after"):
-            table.add_column(name, overflow="fold")
-        for one in found:
-            table.add_row(one.place, one.before or "-", one.after or "-")
-        make_console().print(table)
+        _print_differences(found)
     raise typer.Exit(FOUND if found else 0)
 
 
@@ -129,6 +132,60 @@ def try_(
     else:
         _print_trial(found)
     raise typer.Exit(FOUND if found.problems else 0)
+
+
+@rules.command()
+def sign(
+    identity: IdentityFolder,
+    request: Annotated[
+        Path,
+        typer.Argument(metavar="REQUEST", help="The signing request from the page.", show_default=False),
+    ],
+    *,
+    output: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE", help="The file to write. By default REQUEST.signed.json.", show_default=False
+        ),
+    ] = None,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Sign a rule change that the page has prepared. It needs no node and no network.
+
+    The command prints all rules and the changes, and at a terminal asks before it writes the signed file.
+    Upload that file on the page, or give it to your SP for `yakujo submit`.
+    """
+    found = read_signing_request(request)
+    signed = sign_request(load_identity(identity, read_secret(passphrase_file)), found)
+    _, document = found.open_document()
+    console = make_console()
+    _print_rules(document)
+    if found.replaced is not None:
+        console.print("\nChanges from the current rules, as your SP has them:")
+        _print_differences(diff_rules(found.replaced, document))
+    if sys.stdin.isatty():
+        typer.confirm(f"Sign these rules as {found.institution}?", abort=True, err=True)
+    path = output or request.with_suffix(".signed.json")
+    if output is not None and output.exists():
+        raise SetupError(f"{output} exists and is not overwritten: name another file with --output")
+    write_private(path, signed.model_dump_json().encode() + b"\n")
+    console.print(f"\n{path}: signed. Upload it on the page.", soft_wrap=True)
+
+
+def _print_rules(document: RulesDocument) -> None:
+    console = make_console()
+    console.print(f"broker {document.broker}, investor {document.investor}")
+    console.print(f"version {document.version}, for trades from {document.from_trade_date} on")
+    console.print(build_rules_table(describe_document(document).rules))
+
+
+def _print_differences(found: Sequence[RuleDifference]) -> None:
+    table = Table(box=None, pad_edge=False)
+    for name in ("rule", "before", "after"):
+        table.add_column(name, overflow="fold")
+    for one in found:
+        table.add_row(one.place, one.before or "-", one.after or "-")
+    make_console().print(table if found else "no differences")
 
 
 def _checks_of_document(path: Path) -> list[PreflightCheck]:

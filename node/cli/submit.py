@@ -8,6 +8,7 @@ import typer
 from node.cli.governance_submit import submit_all_and_exit
 from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.consortium.network.loader import load_network
+from node.operations.governance.signing_requests import open_signed_document, read_signed_rules
 from node.operations.governance.statements import read_opening, read_statements
 
 
@@ -34,6 +35,10 @@ def submit(
     Any member can submit it: the institution's signature counts, not the member's. Exit code 1: the statement
     does not count, or is not on the ledger yet.
     """
-    settings, acts = load_node_settings(folder), read_statements(file)
-    opened = read_opening(document, load_network(settings.network_file).id) if document is not None else None
+    settings, signed = load_node_settings(folder), read_signed_rules(file)
+    acts = read_statements(file) if signed is None else [signed.statement]
+    network = load_network(settings.network_file).id
+    opened = open_signed_document(signed, network) if signed is not None else None
+    if document is not None:
+        opened = read_opening(document, network)
     submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json, document=opened)

@@ -61,7 +61,7 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
             settings=load_settings(node / "node.toml"), network=load_network(node / "network.toml")
         )
         async with viewing(page, lambda: datetime.now(UTC)) as seen:
-            reader = person("tanaka", MANAGER)
+            reader = person("tanaka", MANAGER, "act")
             today = await seen.text("/?day=2026-11-20", reader)
             found = re.search(r'href="(/habits/[^"?]+)\?day=2026-11-20"', today)
             assert found, today
@@ -71,12 +71,15 @@ async def test_both_sides_agree_on_a_habit_and_the_next_trades_match(
             kept = re.search(r'href="([^"]+rules.toml[^"]+)"', shown)
             assert kept, shown
             reply = await seen.reply(kept[1].replace("&amp;", "&"), reader)
-        [signing, submitting] = re.findall(r"<pre[^>]*>(yakujo (?:propose|submit).*)</pre>", shown)
+            link = re.search(r'href="([^"]+request.json[^"]+)"', shown)
+            assert link, shown
+            request = await seen.reply(link[1].replace("&amp;", "&"), reader)
+        [command] = re.findall(r"<pre[^>]*>(yakujo .*)</pre>", shown)
         monkeypatch.chdir(tmp_path)
-        (tmp_path / "rules-2.toml").write_bytes(reply.body)
-        signing = signing.replace("IDENTITY", str(node / "institutions" / MANAGER))
-        said(*signing.replace("network.toml", str(node / "network.toml")).split()[1:])
-        assert "1 more vote" in said(*submitting.split()[1:], node)
+        (tmp_path / "rules-2.json").write_bytes(request.body)
+        printed = said(*command.replace("IDENTITY", str(node / "institutions" / MANAGER)).split()[1:])
+        assert "compare.fund.net" in printed.partition("Changes from the current rules")[2]
+        assert "1 more vote" in said("submit", "rules-2.signed.json", node)
         proposal = as_data("decisions", node)["decisions"][-1]["id"]
         other = ("--identity", node / "institutions" / BROKER, "--output", tmp_path / "agreed.json")
         said("approve", proposal, node, *other)

@@ -105,13 +105,10 @@ def submit_acts(
 ) -> list[ActOutcome]:
     """Submit governance acts in order and return their outcomes. If one would fail, submit none."""
     with open_reader(settings) as view:
-        _check(view, acts)
-        before = [entry for act in acts for entry in document_entries(view, act, document)]
+        entries = build_act_entries(view, acts, document)
         (after,) = view.connection.execute("SELECT COALESCE(MAX(position), -1) FROM act").fetchone()
-        entries = [ActEntry(encode_act(act)) for act in acts]
-        new = [entry for entry in entries if not is_queued(view.connection, entry)]
-    if new:
-        _queue(settings, [*before, *new])
+    if entries:
+        _queue(settings, entries)
     found: list[ActOutcome] = []
 
     def landed() -> bool | None:
@@ -123,6 +120,20 @@ def submit_acts(
 
     _awaited(settings, landed, wait_seconds)
     return [*found, *(ActOutcome(act=describe_act(act)) for act in acts[len(found) :])]
+
+
+def build_act_entries(
+    view: StoreReader, acts: Sequence[GovernanceAct], document: PrivateDocument | None
+) -> list[Entry]:
+    """Check acts, and return the entries that submit them; none if the outbox has them all.
+
+    Raises ActSubmissionError, DocumentSubmissionError.
+    """
+    _check(view, acts)
+    before = [entry for act in acts for entry in document_entries(view, act, document)]
+    entries = [ActEntry(encode_act(act)) for act in acts]
+    new = [entry for entry in entries if not is_queued(view.connection, entry)]
+    return [*before, *new] if new else []
 
 
 def submit_entries(settings: NodeSettings, entries: Sequence[Entry], wait_seconds: float) -> bool:

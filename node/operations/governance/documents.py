@@ -76,12 +76,15 @@ def _check_is_named(act: DocumentAgreement, document: PrivateDocument) -> None:
         )
 
 
-def read_proposed_document(view: StoreReader, act: DocumentAgreement) -> PrivateDocument:
+def read_proposed_document(
+    view: StoreReader, act: DocumentAgreement, ring: KeyRing | None = None
+) -> PrivateDocument:
     """Decrypt and check the document that a proposed act names, for review before approval.
 
+    ring: the running node's keys; a command loads them.
     Raises SetupError if this node cannot read it or it does not match the act; KeyFileError.
     """
-    ring = KeyRing.load(view.settings.keys_folder, load_key_protection(view.settings))
+    ring = ring or KeyRing.load(view.settings.keys_folder, load_key_protection(view.settings))
     document = load_document(view.connection, view.network.id, ring, bytes.fromhex(act.document))
     if document is None:
         raise SetupError(

@@ -63,7 +63,7 @@ class ToleranceProposal:
     """A proposed change of rules that ends a recurring difference. title: describes the difference.
 
     called: the counterparty's name. holder: the name of the side whose figures would prevail. currency: of
-    the tolerances. document: the new rules. number: of the viewer's next statement. days: latest first.
+    the tolerances. document: the new rules. days: latest first.
     """
 
     title: Words
@@ -72,7 +72,6 @@ class ToleranceProposal:
     holder: str
     currency: str
     document: RulesDocument
-    number: int
     days: tuple[RematchedDay, ...]
 
 
@@ -147,9 +146,6 @@ def _ended(
         holder=view.name_of(trade.broker if holder is Role.BROKER else trade.investor),
         currency=currency,
         document=document,
-        number=view.register.next_number(
-            trade.broker if group.reader.role is Role.BROKER else trade.investor
-        ),
         days=tuple(one for one in days if one.trades),
     )
 
