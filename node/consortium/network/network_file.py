@@ -7,6 +7,7 @@ ledger (node.consortium.network.act, node.consortium.network_state.state).
 
 import datetime
 import hashlib
+import re
 from functools import cached_property
 from typing import Annotated, Any, Literal, LiteralString
 
@@ -32,6 +33,7 @@ Name = Annotated[str, Field(max_length=140), VISIBLE]
 
 
 FIRST_CONTRACT = "matching/1"
+_JAPANESE = re.compile(r"[\u3040-\u30ff\u3400-\u9fff\uff66-\uff9f]")  # kana and kanji
 
 
 class Member(Canonical):
@@ -71,6 +73,8 @@ class Institution(Canonical):
     """A broker or an investor, with the identifiers that messages may use for it.
 
     identity_key: the Ed25519 key with which it authorises SPs (node.core.keys.identity); no SP holds it.
+    name: it may end with an English name, as in "約定証券 / Yakujo Securities". A field of its own would
+    make older nodes reject the master data.
     """
 
     lei: Lei
@@ -80,6 +84,17 @@ class Institution(Canonical):
     bic: Bic | None = None
     codes: tuple[LocalCode, ...] = ()
     delegations: tuple[Delegation, ...] = ()
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The name as it is stated, followed by its Japanese and its English part if it has both."""
+        local, _, english = self.name.partition(" / ")
+        is_bilingual = _JAPANESE.search(local) and english.strip() and not _JAPANESE.search(english)
+        return (self.name, local.strip(), english.strip()) if is_bilingual else (self.name,)
+
+    def name_in(self, language: str) -> str:
+        """Return the name for readers of a language, "en" or "ja"."""
+        return self.names[-1] if language == "en" else self.names[:2][-1]
 
 
 class Relationship(Canonical):

@@ -15,6 +15,7 @@ import structlog
 from adapters.crash_report import error_location
 from adapters.errors import YakujoError
 from adapters.links.http.call import HttpError, http_error
+from node.consortium.network.network_file import Institution
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.reporting.inspection.store_reader import StoreReader
@@ -64,7 +65,10 @@ class _CachedResult:
 
 
 class PageData:
-    """Runs the views' queries on the store and the trade index. time_zone: the market's, for display."""
+    """Runs the views' queries on the store and the trade index. time_zone: the market's, for display.
+
+    institutions: as the latest query saw them, so that a view's names can be shown in its language.
+    """
 
     def __init__(
         self,
@@ -81,6 +85,7 @@ class PageData:
         self._desks: list[_QueryResources] = []
         self._kept: dict[Hashable, _CachedResult] = {}
         self._took = deque([0.0], LOOKS)
+        self.institutions: tuple[Institution, ...] = ()
 
     def close(self) -> None:
         """Close the index connections, once no query runs any more."""
@@ -116,6 +121,7 @@ class PageData:
         def answer(view: StoreReader) -> Answer:
             with self._desk() as desk:
                 desk.lend(view)
+                self.institutions = view.register.now.institutions
                 return question(view, desk.index)
 
         try:

@@ -98,14 +98,14 @@ class MasterDataLookup:
         if text not in self._parties:
             by_code = _only(one.lei for one in self.partners if text.upper() in _codes(one))
             name = _without_legal_form(text)
-            by_name = _only(one.lei for one in self.partners if name == _without_legal_form(one.name))
+            by_name = _only(one.lei for one in self.partners if name in map(_without_legal_form, one.names))
             self._parties[text] = by_code or by_name
         return self._parties[text]
 
     def similar_party(self, text: str) -> str:
         """Return the only counterparty whose name resembles a text, for the person to confirm."""
         short = _short(text)
-        names = ((one.lei, _short(one.name)) for one in self.partners)
+        names = ((one.lei, _short(name)) for one in self.partners for name in one.names)
         return _only(
             lei
             for lei, name in names
@@ -114,7 +114,9 @@ class MasterDataLookup:
 
     def is_own_name(self, text: str) -> bool:
         """Tell whether a text names the institution itself."""
-        return text in _codes(self.own) or _without_legal_form(text) == _without_legal_form(self.own.name)
+        return text in _codes(self.own) or _without_legal_form(text) in map(
+            _without_legal_form, self.own.names
+        )
 
     def security(self, text: str) -> str:
         """Return the ISIN that a code, a code with a name, or a name identifies; empty for none."""
