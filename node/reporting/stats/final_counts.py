@@ -66,7 +66,7 @@ class FinalStateCounter:
 
     def count_all(self) -> None:
         """Tally the final trade states, remaining mismatches, unmatched funds and amendments."""
-        for standing in self._halves.end_states():
+        for _, standing in self._halves.end_states():
             self._stands(standing, self._counted.tally(standing.group))
         for number, fund, name, is_open in self._halves.mismatches():
             tally, place = self._counted.tally(number), mismatch_level(fund)
@@ -82,14 +82,33 @@ class FinalStateCounter:
 
     def _stands(self, standing: TradeEndState, tally: Tally) -> None:
         tally.add_trade(standing)
-        holds = standing.agreed_at is not None and standing.finality is not DecisionFinality.DISPUTED
-        agreed = self._times.at(standing.agreed_at) if holds and standing.agreed_at is not None else None
-        if agreed is not None:
-            tally.counts["on_time" if agreed <= standing.until else "late"] += 1
-        if standing.broker is None or standing.investor is None:
-            return
-        first, second = (self._times.at(at) for at in sorted((standing.broker, standing.investor)))
-        answers = Role.BROKER if standing.broker > standing.investor else Role.INVESTOR
-        tally.response[answers].append(second - first)
-        if agreed is not None:
-            tally.to_match.append(agreed - second)
+        timing = measure_trade(standing, self._times)
+        if timing.agreed is not None:
+            tally.counts["on_time" if timing.agreed <= standing.until else "late"] += 1
+        if timing.response is not None:
+            role, took = timing.response
+            tally.response[role].append(took)
+        if timing.to_match is not None:
+            tally.to_match.append(timing.to_match)
+
+
+class TradeTiming(NamedTuple):
+    """A trade's times, in microseconds. agreed: the ledger time since which it is agreed.
+
+    to_match: from the second side's first message until then. response: that side, and how long it took.
+    """
+
+    agreed: int | None
+    to_match: int | None = None
+    response: tuple[Role, int] | None = None
+
+
+def measure_trade(standing: TradeEndState, times: LedgerTimeline) -> TradeTiming:
+    """Return when a trade was agreed and how long that took. A disputed trade is not agreed."""
+    holds = standing.agreed_at is not None and standing.finality is not DecisionFinality.DISPUTED
+    agreed = times.at(standing.agreed_at) if holds and standing.agreed_at is not None else None
+    if standing.broker is None or standing.investor is None:
+        return TradeTiming(agreed)
+    first, second = (times.at(at) for at in sorted((standing.broker, standing.investor)))
+    answers = Role.BROKER if standing.broker > standing.investor else Role.INVESTOR
+    return TradeTiming(agreed, agreed - second if agreed is not None else None, (answers, second - first))

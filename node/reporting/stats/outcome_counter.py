@@ -7,9 +7,9 @@ entries gets the same statistics.
 
 import datetime
 import sqlite3
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from contextlib import closing
-from typing import Any
+from typing import Any, NamedTuple
 
 from adapters.errors import YakujoError
 from canonical.message import Kind, Role
@@ -17,16 +17,18 @@ from canonical.problems import Rule
 from canonical.result import TradeStatus
 from node.consortium.network.network_file import Network
 from node.core.store import outcome_table
+from node.core.store.bundle_names import NUMBER_MAX
 from node.core.store.history import include_archived
-from node.reporting.stats.final_counts import FinalStateCounter, MatchCutoffs, load_timeline
+from node.reporting.stats.final_counts import FinalStateCounter, MatchCutoffs, load_timeline, measure_trade
 from node.reporting.stats.finality import DecisionFinality, FinalitySnapshot, read_finality
-from node.reporting.stats.outcomes import ANSWER_OUTLINE, RESULT_OUTLINE, AnswerOutline, ResultOutline
+from node.reporting.stats.outcomes import ANSWER_OUTLINE, RESULT_OUTLINE, AnswerOutline, Cause, ResultOutline
 from node.reporting.stats.tally import TallyKey, TallySet, mismatch_level
 from node.reporting.stats.temp_tables import HalfTables, TradeEndState
 from node.reporting.stats.trade import AGREED, BLOCK, STATEMENTS, TradeStats, filter_statements, other_side
 
 _SPEAKING = (*STATEMENTS, Kind.AFFIRMATION, Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
 
+_CANCELLED = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 _MAY_BE_ALONE = (TradeStatus.UNMATCHED, TradeStatus.CANCELLED)
 
 
@@ -55,6 +57,40 @@ def count_outcomes(
     return counted
 
 
+class TradeCount(NamedTuple):
+    """One trade's part in the statistics. agreed, to_match: as in TradeTiming.
+
+    causes: of all its mismatches; None if the sides never differed.
+    """
+
+    is_cancelled: bool
+    agreed: int | None
+    to_match: int | None
+    causes: tuple[Cause, ...] | None
+
+
+def count_each_trade(connection: sqlite3.Connection, network: Network) -> dict[str, TradeCount]:
+    """Count as `count_outcomes` does, and return each trade by id. Raises StatisticsError.
+
+    It keeps all trades in memory, so give it an extract (node.reporting.stats.store_extract).
+    """
+    counted, found = TallySet(), dict[str, TradeCount]()
+    finality, times = read_finality(connection, NUMBER_MAX), load_timeline(connection)
+    with HalfTables(connection) as halves:
+        _Answers(halves, counted).take_all(connection, NUMBER_MAX)
+        results = _Results(halves, counted, finality, MatchCutoffs(network, datetime.time.max))
+        causes = {
+            name: tuple(trade.causes)
+            for name, trade in results.take_each(connection, NUMBER_MAX)
+            if trade.has_differed
+        }
+        for name, end in halves.end_states():
+            timing = measure_trade(end, times)
+            is_cancelled = end.status in _CANCELLED and end.finality is not DecisionFinality.DISPUTED
+            found[name] = TradeCount(is_cancelled, timing.agreed, timing.to_match, causes.get(name))
+    return found
+
+
 def _order(group: TallyKey) -> tuple[str, str, str]:
     return (group.trade_date.isoformat() if group.trade_date else "", group.broker, group.investor)
 
@@ -69,7 +105,7 @@ class _Answers:
     def take_all(self, connection: sqlite3.Connection, upto: int) -> None:
         with closing(outcome_table.iter_answers(connection, upto)) as rows:
             for position, text, replaces in rows:
-                answered = _read(ANSWER_OUTLINE, text, position)
+                answered = read_outcome(ANSWER_OUTLINE, text, position)
                 if answered.kind == "receipt":
                     self._accepted(answered, position, replaces=bool(replaces))
                 elif all(word.kind is not Kind.REMINDER for word in answered.sources):
@@ -116,10 +152,16 @@ class _Results:
         self._on_time = on_time
 
     def take_all(self, connection: sqlite3.Connection, upto: int) -> None:
+        for _ in self.take_each(connection, upto):
+            pass
+
+    def take_each(self, connection: sqlite3.Connection, upto: int) -> Iterator[tuple[str, TradeStats]]:
+        """Count the trades that have results, and yield each with its id."""
         with closing(self._trades(connection, upto)) as trades:
             for name, trade, partner in trades:
                 if trade.told is not None:
                     self._note(name, trade, trade.told, partner)
+                    yield name, trade
 
     def _trades(
         self, connection: sqlite3.Connection, upto: int
@@ -127,7 +169,7 @@ class _Results:
         name, trade, partners = "", TradeStats(), _Partners(self._halves, "", None)
         with closing(outcome_table.iter_results_by_trade(connection, upto)) as rows:
             for position, text, sender, replaces in rows:
-                told = _read(RESULT_OUTLINE, text, position)
+                told = read_outcome(RESULT_OUTLINE, text, position)
                 if told.trade != name:
                     yield name, trade, partners.last
                     name, role = told.trade, self._halves.find_role(told.trade)
@@ -202,7 +244,8 @@ def _role(told: ResultOutline, sender: str) -> Role | None:
     return {told.broker: Role.BROKER, told.investor: Role.INVESTOR}.get(sender)
 
 
-def _read(adapter: Any, text: str, position: int) -> Any:
+def read_outcome(adapter: Any, text: str, position: int) -> Any:
+    """Parse a stored outcome. Raises StatisticsError."""
     try:
         return adapter.validate_json(text)
     except ValueError as error:  # a validation or text encoding error

@@ -159,8 +159,8 @@ class HalfTables:
     def _number(self, fund: FundName) -> int:
         return self._funds.setdefault(fund, len(self._funds))
 
-    def end_states(self) -> Iterator[TradeEndState]:
-        """Yield the final state of every trade. A half without a result counts as unmatched."""
+    def end_states(self) -> Iterator[tuple[str, TradeEndState]]:
+        """Yield the id and final state of every trade. A half without a result counts as unmatched."""
         query = (
             f"SELECT half.half, half.grp, CASE WHEN {_IS_ALONE} THEN 'NMAT' ELSE half.status END, half.how,"  # noqa: S608 - constants
             " half.agreed_at, half.funds, half.matched,"
@@ -178,17 +178,8 @@ class HalfTables:
                 if half in lost:
                     status, finality = TradeStatus.UNKNOWN, DecisionFinality.FINAL  # noqa: PLW2901 - overridden
                 now, counted = TradeStatus(status or TradeStatus.UNMATCHED), (funds or 0, matched or 0)
-                yield TradeEndState(
-                    group,
-                    now,
-                    how or "",
-                    agreed_at,
-                    *counted,
-                    broker,
-                    investor,
-                    DecisionFinality(finality),
-                    until,
-                )
+                rest = (broker, investor, DecisionFinality(finality), until)
+                yield half, TradeEndState(group, now, how or "", agreed_at, *counted, *rest)
 
     def mismatches(self) -> Iterator[tuple[int, FundName, str, bool]]:
         """Yield group, fund and field of each unresolved mismatch, and whether its trade exists."""

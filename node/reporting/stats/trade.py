@@ -54,7 +54,7 @@ class TradeStats:
     position since which it has stayed agreed. how: the way it was agreed. ends: mismatch counts by fund (or
     BLOCK) and field. open: the fields now mismatched. funds: how each is matched; None if it is not. counts:
     of changes, keyed as in node.reporting.stats.report. amended: positions of replacements after the match.
-    contracts: the matching versions of its results.
+    contracts: the matching versions of its results. has_differed: it was mismatched or disqualified once.
     """
 
     role: Role | None = None
@@ -72,6 +72,7 @@ class TradeStats:
     counts: Counter[str] = field(default_factory=Counter)
     amended: list[int] = field(default_factory=list)
     contracts: set[str] = field(default_factory=set)
+    has_differed: bool = False
     _asked: Role | None = None
 
     def take(self, told: ResultOutline, position: int, sender: Role | None, *, replaces: bool) -> None:
@@ -88,6 +89,7 @@ class TradeStats:
         elif told.change is None:
             self._compare(told, sender)
         if told.status in _DIFFERS:
+            self.has_differed = True
             self.causes |= dict.fromkeys(list_mismatch_causes(told))
         if status not in AGREED:
             self.agreed_at = None

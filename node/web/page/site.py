@@ -27,6 +27,7 @@ from node.web.page import (
     operator_view,
     proposed_uploads_view,
     recurring_view,
+    reports_view,
     ssi_view,
     today_view,
     trade_view,
@@ -77,6 +78,7 @@ class PageSite:
             *upload_view.views(sources),
             *layouts_view.views(sources),
             *proposed_uploads_view.views(sources),
+            *reports_view.views(sources),
             *operator_view.views(sources),
             PageView("/changes", None, self._follow),
         )
