@@ -1,0 +1,157 @@
+"""Reports: a firm's match rate, time to match, counterparties, causes and fails, and each figure's trades."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from datetime import date, datetime
+from decimal import Decimal
+from functools import partial
+from http import HTTPStatus
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from adapters.links.http.call import HttpRequest
+from node.pipeline.clients.permissions import Permission
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, parse_cause, select_trades
+from node.reporting.stats.period_trades import TRADES_MAX, Period, PeriodCounter, PeriodTrade, Progress
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.period_rows import count_period
+from node.reporting.trade_index.search_query import SearchQuery
+from node.web.page.renderer import get_translator
+from node.web.page.report_address import (
+    DAYS_MAX,
+    END_OF_DAY,
+    PATH,
+    PRESETS,
+    TRADES_PATH,
+    ReportAddress,
+    ReportAddressError,
+    parse_report_address,
+)
+from node.web.page.report_tables import ReportWording, build_report_tables
+from node.web.page.sources import PageData
+from node.web.page.trade_lists import search_trade_lines
+from node.web.page.views import PageView, Viewer, ViewResult
+
+INDEX_SECONDS = 2.0  # per request, for the index to catch up
+COUNT_SECONDS = 4.0  # per request, for counting trades that are not cached
+PAGE_TRADES = 50
+CUTOFFS = (*(f"{hour}:00" for hour in range(15, 22)), END_OF_DAY)
+_DIGITS_MAX = 18
+
+
+@dataclass(frozen=True, slots=True)
+class _Counted:
+    """A request with its period's trades."""
+
+    store: StoreReader
+    index: TradeIndex
+    reader: Viewer
+    query: Mapping[str, str]
+    address: ReportAddress
+    trades: list[PeriodTrade]
+
+
+_Presenter = Callable[[_Counted], tuple[str, dict[str, Any]]]
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the report, and the list of a figure's trades."""
+    counter = PeriodCounter()
+    return (
+        PageView(PATH, Permission.INSTITUTION, partial(_serve, sources, counter, _report), tab="reports"),
+        PageView(TRADES_PATH, Permission.INSTITUTION, partial(_serve, sources, counter, _figure_trades)),
+    )
+
+
+async def _serve(
+    sources: PageData, counter: PeriodCounter, present: _Presenter, call: HttpRequest, reader: Viewer
+) -> ViewResult:
+    return await sources.ask(partial(_build, counter, present, call.query, reader, sources.now()))
+
+
+def _build(
+    counter: PeriodCounter,
+    present: _Presenter,
+    query: Mapping[str, str],
+    reader: Viewer,
+    now: datetime,
+    store: StoreReader,
+    index: TradeIndex,
+) -> ViewResult:
+    """Count the period's trades and present them, or say why that cannot be done yet."""
+    firm, today = reader.rights.institution, now.astimezone(ZoneInfo(store.network.time_zone)).date()
+    complete_from = index.catch_up(store, INDEX_SECONDS).complete_from
+    latest = index.latest_day(firm, today) or today
+    values = _chooser(store, reader, parse_report_address({}, latest))
+    try:
+        address = parse_report_address(query, latest)
+        values = _chooser(store, reader, address)
+        found = _count(counter, store, Period(firm, address.days, address.counterparty, address.by), today)
+        is_indexed = complete_from is None or complete_from <= address.days.first
+        if isinstance(found, Progress) or not is_indexed:
+            values["progress"] = found if isinstance(found, Progress) else None
+            return ViewResult("reports_waiting.html", values, HTTPStatus.SERVICE_UNAVAILABLE)
+        template, more = present(_Counted(store, index, reader, query, address, found))
+    except ReportAddressError as error:
+        limits = {"days": DAYS_MAX, "trades": TRADES_MAX}
+        values |= {"wrong": get_translator(reader.language)(str(error), **limits), "typed": query}
+        return ViewResult("reports_waiting.html", values, HTTPStatus.BAD_REQUEST)
+    return ViewResult(template, values | more)
+
+
+def _chooser(store: StoreReader, reader: Viewer, address: ReportAddress) -> dict[str, Any]:
+    """Return the values of the form that chooses period, cut-off and counterparty."""
+    firms = set(count_period(store.settings.data_folder, reader.rights.institution, address.days))
+    if address.counterparty in store.register.now.by_lei:
+        firms.add(address.counterparty)
+    return {
+        "address": address,
+        "wording": ReportWording(get_translator(reader.language)),
+        "presets": PRESETS,
+        "cutoffs": sorted({*CUTOFFS, address.cutoff}),
+        "firms": {lei: store.name_of(lei) for lei in sorted(firms, key=store.name_of)},
+        "wrong": "",
+        "typed": {},
+    }
+
+
+def _count(
+    counter: PeriodCounter, store: StoreReader, period: Period, today: date
+) -> list[PeriodTrade] | Progress:
+    if period.counterparty and period.counterparty not in store.register.now.by_lei:
+        raise ReportAddressError("reports_wrong_counterparty")
+    sizes = count_period(store.settings.data_folder, period.institution, period.days)
+    if sum(size for lei, size in sizes.items() if period.counterparty in ("", lei)) > TRADES_MAX:
+        raise ReportAddressError("reports_wrong_size")
+    return counter.count(store, period, today, COUNT_SECONDS)
+
+
+def _report(counted: _Counted) -> tuple[str, dict[str, Any]]:
+    address = counted.address
+    tables = build_report_tables(counted.trades, address.days, address.rank, counted.store.name_of)
+    return "reports.html", {"tables": tables, "durations": DURATIONS}
+
+
+def _figure_trades(counted: _Counted) -> tuple[str, dict[str, Any]]:
+    figure, currency = counted.query.get("figure", TRADES), counted.query.get("currency", "")
+    before = counted.query.get("before", "")
+    is_number = before.isascii() and before.isdecimal() and len(before) <= _DIGITS_MAX
+    is_known = parse_cause(figure) or ReportWording(get_translator("en")).figure(figure)
+    if not is_known or (before and not is_number):
+        raise ReportAddressError("reports_wrong_address")
+    chosen = select_trades(counted.trades, figure, currency)
+    amounts: dict[str, Decimal] = {}
+    for trade in chosen:
+        add_amount(amounts, trade)
+    rest = [trade.row for trade in chosen if not before or trade.row.number < int(before)]
+    asked = SearchQuery(only=frozenset(row.id for row in rest[:PAGE_TRADES]), limit=PAGE_TRADES)
+    link = partial(counted.address.trades, figure, currency=currency)
+    return "report_trades.html", {
+        "figure": figure,
+        "count": len(chosen),
+        "amounts": amounts,
+        "lines": search_trade_lines(counted.reader.rights, asked, counted.store, counted.index).lines,
+        "newest": link() if before else "",
+        "older": link(before=rest[PAGE_TRADES - 1].number) if len(rest) > PAGE_TRADES else "",
+    }
