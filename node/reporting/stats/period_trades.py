@@ -29,7 +29,10 @@ TRADES_MAX = 250_000  # per report
 CACHED_MAX = 2 * TRADES_MAX
 BATCH = 500  # trades per extract
 
-_DISPUTED = "SELECT COUNT(*), MAX(position) FROM decided WHERE finality = 'disputed'"
+_UNINDEXED = """
+    SELECT COUNT(*), MAX(position) FROM decided WHERE finality = 'disputed'
+    UNION ALL SELECT COUNT(*), MAX(position) FROM act WHERE act LIKE '{"act":"shred"%'
+"""  # disputes and destroyed days: they can change a trade's statistics and leave its row as it is
 
 
 class Standing(StrEnum):
@@ -106,8 +109,8 @@ class PeriodCounter:
         return list(_classify(store, period, today, zip(rows, counts, strict=True)))
 
     def _expire(self, store: StoreReader, rows: Sequence[PeriodRow]) -> None:
-        """Empty the cache after a dispute, which changes no row of the index, and keep it within its limit."""
-        mark = fetch_all(store.connection, _DISPUTED)
+        """Empty the cache after a dispute or a destroyed day, and keep it within its limit."""
+        mark = fetch_all(store.connection, _UNINDEXED)
         if mark != self._mark:
             self._cached, self._mark = {}, mark
         if (excess := len(self._cached) + len(rows) - CACHED_MAX) > 0:
