@@ -1,5 +1,6 @@
 """The rows of a report's tables and charts, and the wording of its figures."""
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
@@ -20,6 +21,7 @@ from node.reporting.trade_index.cash import DateRange
 from node.web.page.renderer import Translator, in_language
 
 DAILY_DAYS_MAX, WEEKLY_DAYS_MAX = 35, 190  # the longest periods with a column for each day, or each week
+_FIELD = re.compile(r"[a-z_]{1,40}")
 _TENTH = Decimal("0.1")
 _UNITS = (("days", 86_400), ("hours", 3_600), ("minutes", 60), ("reports_seconds", 1))
 
@@ -134,6 +136,8 @@ class ReportWording:
             return self.say.texts.get(f"reports_figure_{name}", "")
         if not cause.field:
             return self.say("reports_no_cause")
+        if not _FIELD.fullmatch(cause.field):
+            return ""
         field = in_language(field_name(cause.field), self.say.language)
         field = field[:1].upper() + field[1:]
         texts = self.say.texts

@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, parse_cause, select_trades
+from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, select_trades
 from node.reporting.stats.period_trades import TRADES_MAX, Period, PeriodCounter, PeriodTrade, Progress
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.period_rows import count_period
@@ -137,7 +137,7 @@ def _figure_trades(counted: _Counted) -> tuple[str, dict[str, Any]]:
     figure, currency = counted.query.get("figure", TRADES), counted.query.get("currency", "")
     before = counted.query.get("before", "")
     is_number = before.isascii() and before.isdecimal() and len(before) <= _DIGITS_MAX
-    is_known = parse_cause(figure) or ReportWording(get_translator("en")).figure(figure)
+    is_known = ReportWording(get_translator("en")).figure(figure)
     if not is_known or (before and not is_number):
         raise ReportAddressError("reports_wrong_address")
     chosen = select_trades(counted.trades, figure, currency)
