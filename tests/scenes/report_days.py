@@ -87,6 +87,9 @@ async def send_timed_days(scene: Scene, trades: list[TimedTrade]) -> None:
             messages[one.answered].append((scene.sp1, "broker", cancellation))
     for at in sorted(messages):
         _set_clocks(scene, at)
+        # Ledger time follows most members' blocks, so the broker's node writes one too: it cancels nothing.
+        await scene.sp1.arrives("broker", broker_cancellation(f"T{at:%d%H%M%S}", "NONE"))
+        await scene.settled()
         for node, client, raw in messages[at]:
             await node.arrives(client, raw)
         await scene.settled()

@@ -73,7 +73,7 @@ def test_the_time_to_match_begins_with_an_answer_to_the_block(tmp_path: Path):
 
 def test_currencies_are_never_added(tmp_path: Path):
     days = TradeDays(tmp_path / STORE_FILE)
-    for name, currency, price in (("1", "JPY", "1000"), ("2", "USD", "10.50"), ("3", "USD", "20")):
+    for name, currency, price in (("1", "JPY", "1000"), ("2", "USD", "10.5"), ("3", "USD", "20")):
         terms = {"currency": currency, "price": price, "quantity": "100"}
         days.say(BROKER, *noticed(name, funds=("F1 100 commission=5 tax=0",), **terms), at="09:00:00")
         days.say(INVESTOR, *calculated(name, funds=("F1 100 commission=7 tax=0",), **terms), at="09:00:00")
