@@ -1,9 +1,9 @@
 """Random trading days on a clock, and a reader of the report pages.
 
-    trades = plan_timed_days(seed=1)
-    scene = clocked_scene(folder)
-    async with running(scene):
-        await send_timed_days(scene, trades)
+trades = plan_timed_days(seed=1)
+scene = clocked_scene(folder)
+async with running(scene):
+await send_timed_days(scene, trades)
 """
 
 import html
@@ -116,4 +116,4 @@ def figure_links(page: str) -> list[tuple[str, dict[str, str], str]]:
 def listed_numbers(page: str) -> list[int]:
     """The numbers of the planned trades in a list."""
     rows = re.findall(r"<tr [^>]*data-key=.*?</tr>", page, re.DOTALL)
-    return [int(re.findall(r">[ABC](\d{3})<", row)[0]) for row in rows]
+    return [int(re.findall(r">[ABCX](\d{3})<", row)[0]) for row in rows]

@@ -17,8 +17,8 @@ _COUNTS = f"""
 """  # noqa: S608 - constants
 _ROWS = f"""
     SELECT number, id, seen, trade_date, settlement_date, {_OTHER}, isin, would_fail, facts ->> 3, facts ->> 4
-    FROM trade INDEXED BY trade_day CROSS JOIN relationship USING (relationship) CROSS JOIN shown USING (number)
-    WHERE {_OF_PERIOD} AND ?4 IN ('', {_OTHER}) ORDER BY +number DESC
+    FROM trade INDEXED BY trade_day CROSS JOIN relationship USING (relationship)
+    CROSS JOIN shown USING (number) WHERE {_OF_PERIOD} AND ?4 IN ('', {_OTHER}) ORDER BY +number DESC
 """  # noqa: S608 - constants
 
 

@@ -67,17 +67,20 @@ def views(sources: PageData) -> tuple[PageView, ...]:
 async def _serve(
     sources: PageData, counter: PeriodCounter, present: _Presenter, call: HttpRequest, reader: Viewer
 ) -> ViewResult:
-    return await sources.ask(partial(_build, counter, present, call.query, reader, sources.now()))
+    return await sources.ask(
+        partial(_build, counter, present, query=call.query, reader=reader, now=sources.now())
+    )
 
 
 def _build(
     counter: PeriodCounter,
     present: _Presenter,
+    store: StoreReader,
+    index: TradeIndex,
+    *,
     query: Mapping[str, str],
     reader: Viewer,
     now: datetime,
-    store: StoreReader,
-    index: TradeIndex,
 ) -> ViewResult:
     """Count the period's trades and present them, or say why that cannot be done yet."""
     firm, today = reader.rights.institution, now.astimezone(ZoneInfo(store.network.time_zone)).date()

@@ -56,7 +56,9 @@ def test_random_corrections_and_cancellations(tmp_path: Path, monkeypatch, contr
         trades = counted(talk.days, counter)
         assert_same(sum_figures(trades), talk.days)
         causes = Counter(cause for one in trades for cause in one.count.causes or ())
-        assert causes == {(one.field, one.kind, one.parts_at): one.trades for one in talk.days.report().causes}
+        assert causes == {
+            (one.field, one.kind, one.parts_at): one.trades for one in talk.days.report().causes
+        }
 
 
 def test_the_time_to_match_begins_with_an_answer_to_the_block(tmp_path: Path):
@@ -90,7 +92,9 @@ def test_a_trade_that_becomes_disputed_is_no_longer_agreed(tmp_path: Path):
     last = days.say(INVESTOR, *calculated("1"), at="09:01:00")
     assert [one.standing for one in counted(days, counter)] == ["on_time"]
     with closing(connect(days.path)) as connection:
-        connection.execute("INSERT INTO attested VALUES (?, 'sp2', 'other', '', ?, ?)", (last, INVESTOR, last))
+        connection.execute(
+            "INSERT INTO attested VALUES (?, 'sp2', 'other', '', ?, ?)", (last, INVESTOR, last)
+        )
         connection.execute("UPDATE decided SET finality = 'disputed' WHERE position = ?", (last,))
     assert [one.standing for one in counted(days, counter)] == ["open"]
 
