@@ -1,36 +1,79 @@
-"""Stream tables as CSV files that spreadsheets open correctly, a few rows at a time.
+"""Stream tables as CSV files or workbooks that spreadsheets open correctly, a few rows at a time.
 
-Numbers and dates are plain cells. Wrap user input in `text(...)`: a spreadsheet would turn 0001 into a number
-and run anything that begins with =.
+`table_response` takes typed cells, and keeps every `str` as text. For `csv_response`, wrap user input in
+`text(...)`: a spreadsheet would turn 0001 into a number and run anything that begins with =.
 """
 
 import csv
 import io
+import re
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
+from datetime import date, datetime
+from decimal import Decimal
 from http import HTTPStatus
 
 import structlog
 
 from adapters.formats.delimited.cells import escape_cell as text
 from adapters.links.http.call import HttpResponse, current_client
+from node.web.page.workbook import XLSX, Cell, write_workbook
 
-__all__ = ["csv_bytes", "csv_response", "text"]
+__all__ = ["csv_bytes", "csv_response", "table_response", "text"]
 
 CSV = "text/csv; charset=utf-8"
 _MARK = "\ufeff"  # byte order mark: without it, Excel assumes a legacy encoding
+_LITERAL_MAX = 255  # characters of a text in a formula
+_KEPT = re.compile(r"0|[1-9][0-9]{0,10}")  # Excel shows a longer number with an exponent
+_CONVERTED = re.compile(
+    r"""[\d\s.,:/%()$¥￥€£+-]*\d[\d\s.,:/%()$¥￥€£+-]*(?:[AP]M?|E[+-]?\d+)?  # a number, date or time
+    |\d{0,4}[-/\s]?(?:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)[A-Z]{0,6}[-/\s]?\d{0,4}
+    |[MTSHR]\d\d?[./-]\d\d?[./-]\d\d?|[\d年月日]{2,11}  # a Japanese date
+    |TRUE|FALSE|\#.*|\s*[=+@＝＋－＠-].*""",
+    re.VERBOSE | re.IGNORECASE | re.DOTALL,
+)
 
 log = structlog.get_logger(__name__)
 
 Rows = Sequence[Sequence[object]]
 
 
+def table_response(
+    file: str, title: str, header: Sequence[str], rows: AsyncIterator[Sequence[Sequence[Cell]]]
+) -> HttpResponse:
+    """Stream batches of typed rows as a download. file: ends in .csv or .xlsx. title: of the sheet."""
+    if file.endswith(".xlsx"):
+        return _download(file, XLSX, write_workbook(title, header, rows))
+    return _download(file, CSV, _written(header, ([[*map(_csv_cell, row)] for row in some] async for some in rows)))
+
+
 def csv_response(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> HttpResponse:
     """Build a response that streams batches of rows as a CSV download, and logs who fetched it."""
-    headers = {"Content-Disposition": f'attachment; filename="{name}.csv"', "X-Accel-Buffering": "no"}
-    return HttpResponse(
-        HTTPStatus.OK, b"", CSV, headers, _noted(current_client.get(), name, _written(header, rows))
-    )
+    return _download(f"{name}.csv", CSV, _written(header, rows))
+
+
+def _download(file: str, content_type: str, parts: AsyncGenerator[bytes, None]) -> HttpResponse:
+    headers = {"Content-Disposition": f'attachment; filename="{file}"', "X-Accel-Buffering": "no"}
+    noted = _noted(current_client.get(), file.removesuffix(".csv"), parts)
+    return HttpResponse(HTTPStatus.OK, b"", content_type, headers, noted)
+
+
+def _csv_cell(value: Cell) -> object:
+    """Write a typed cell. Text that a spreadsheet would convert or run becomes a literal: ="0001"."""
+    match value:
+        case str() if _KEPT.fullmatch(value):
+            return value
+        case str() if len(value) > _LITERAL_MAX:
+            return f"'{value}" if value.lstrip()[:1] in "=+-@＝＋－＠" or value.isdecimal() else value
+        case str():
+            return '="{}"'.format(value.replace('"', '""')) if _CONVERTED.fullmatch(value) else text(value)
+        case Decimal():
+            return f"{value:f}"
+        case datetime():
+            return value.strftime("%Y-%m-%d %H:%M:%S")
+        case date():
+            return value.isoformat()
+    return value
 
 
 async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> AsyncGenerator[bytes, None]:

@@ -1,0 +1,219 @@
+"""The values before and after an action: its messages, against those that they replace, cancel or answer."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from canonical.amounts import plain
+from canonical.contracts.facade import account_key, figures_of
+from canonical.fund_amounts import FUND_AMOUNTS
+from canonical.message import Affirmation, AllocationInstruction, Cancellation, ChangeResponse, Message
+from canonical.settlement.standing_details import StandingDetail
+from canonical.trade import Allocation, FundFigures, Settlement
+from node.core.store import decrypted_table
+from node.pipeline.history.by_reference import has_same_parties
+from node.pipeline.history.trade_results import read_history
+from node.pipeline.settlement.ssi import SsiChange, list_approved_ssis
+from node.pipeline.trade_notes.user_action import UserAction
+from node.reporting.inspection.released_state import ReleasedState
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trades import resolve_trade_id
+from node.web.audit_trail.models import AuditChange
+from node.web.audit_trail.sent import find_accepted
+from node.web.trade_actions.restatement import Calculated, Stating
+
+Values = dict[tuple[str, str], str]
+"""By fund and field. The fund is empty for the whole trade."""
+
+_ADOPTING = ("accept", "affirm", "confirm", "pair")
+_CONSENTING = ("consent", "cancel")
+_FUND_ORDER = ("quantity", "price", *FUND_AMOUNTS)
+_SETTLEMENT_NAMES = {"place": "settlement_place", "standing": "standing_instruction"}
+
+
+def compare_messages(
+    view: StoreReader, action: UserAction, messages: Sequence[Message], reference: str = ""
+) -> list[AuditChange]:
+    """List what an action's messages about one trade change. reference: names them in the result."""
+    own = action.institution
+    before, after = _withdrawn(view, own, messages), _values(messages)
+    affirmed = [one for one in messages if isinstance(one, Affirmation) and one.affirmed]
+    if affirmed:
+        held = _values(_read_seen(view, action)[0])
+        for message in affirmed:
+            adopted = _values(_named(view, _other(message, own), message.answers, message), message)
+            funds = {fund for fund, _ in adopted if fund}
+            before = _figures(held, funds) | before
+            after |= _figures(adopted, funds)
+    for message in messages:
+        if isinstance(message, ChangeResponse) and message.agreed:
+            asked = _named(view, _other(message, own), message.answers, message)
+            before |= _withdrawn(view, _other(message, own), asked)
+            after |= _values(asked)
+    return list(_differences(before, after, reference, is_bond=_is_bond(before, after)))
+
+
+def compare_unsent(view: StoreReader, action: UserAction) -> list[AuditChange]:
+    """List what a proposal without stored messages would have changed, by the trade as its author saw it."""
+    own, theirs = _read_seen(view, action)
+    if action.act in _CONSENTING:
+        seen = decrypted_table.submissions_at(view.connection, action.position)
+        asked = next((one for one in seen if one.sender != action.institution), None)
+        messages = asked.messages if asked is not None else ()
+        before, after = _withdrawn(view, asked.sender, messages) if asked else {}, _values(messages)
+    elif action.act in _ADOPTING:
+        before, after = _values(own), _values(theirs)
+        funds = {fund for fund, _ in (*before, *after)}
+        shared = {key for key in after if key in before or key[0] or not before}
+        before = {key: text for key, text in _figures(before, funds).items() if key[0] or key in shared}
+        after = {key: text for key, text in _figures(after, funds).items() if key in shared}
+    else:
+        return []
+    return list(_differences(before, after, "", is_bond=_is_bond(before, after)))
+
+
+def compare_ssis(change: SsiChange, earlier: Iterable[SsiChange]) -> Iterator[AuditChange]:
+    """List what an SSI change alters. earlier: the changes that were decided before it."""
+    approved = sorted((one.detail for one in list_approved_ssis(earlier)), key=lambda one: one.since)
+    for detail in change.proposed.details:
+        old = [one for one in approved if one.keys == detail.keys and one.since <= detail.since]
+        before = _ssi_values(old[-1], detail) if old else {}
+        scope = " ".join(filter(None, detail.keys[1:]))
+        yield from _differences(before, _ssi_values(detail, detail), scope, is_bond=False)
+
+
+def _ssi_values(detail: StandingDetail, of: StandingDetail) -> Values:
+    own = detail.own.model_dump(exclude_none=True) if detail.own is not None else {}
+    values = {"since": detail.since.isoformat(), "place": detail.place or "", **own}
+    return {(of.account or "", f"ssi_{name}"): text for name, text in values.items()}
+
+
+def _differences(before: Values, after: Values, reference: str, *, is_bond: bool) -> Iterator[AuditChange]:
+    keys = dict.fromkeys([*before, *after])
+    order = {fund: place for place, fund in enumerate(dict.fromkeys(["", *(fund for fund, _ in keys)]))}
+    for fund, field in sorted(keys, key=lambda key: order[key[0]]):
+        old, new = before.get((fund, field), ""), after.get((fund, field), "")
+        if old != new and field != "bond" and {old, new} != {"", "0"}:
+            name = "unit_price" if is_bond and field == "price" else field
+            yield AuditChange(reference=reference, fund=fund, field=name, before=old, after=new)
+
+
+def _is_bond(before: Values, after: Values) -> bool:
+    return ("", "bond") in before or ("", "bond") in after
+
+
+def _figures(values: Values, funds: set[str]) -> Values:
+    """Keep the values of some funds that a side adopts: not the other's references or settlement details."""
+    kept_apart = ("link_", "broker_", "investor_", *_SETTLEMENT_NAMES.values())
+    return {key: text for key, text in values.items() if key[0] in funds and not key[1].startswith(kept_apart)}
+
+
+def _other(message: Message, own: str) -> str:
+    return (message.investor.lei if message.broker.lei == own else message.broker.lei) or ""
+
+
+def _named(view: StoreReader, sender: str, reference: str, like: Message) -> list[Message]:
+    """Return the messages that a firm submitted under a reference, between the parties of `like`."""
+    found = (one.messages for one in find_accepted(view.connection, sender, reference))
+    return [one for group in found if has_same_parties(like, group[0]) for one in group]
+
+
+def _withdrawn(view: StoreReader, sender: str, messages: Iterable[Message]) -> Values:
+    """Return the values of the earlier messages that these replace or cancel."""
+    found: Values = {}
+    for message in messages:
+        if isinstance(message, Cancellation):
+            named = _named(view, sender, message.cancels, message)
+            found |= _values([one for one in named if one.reference == message.cancels], message)
+        elif message.replaces is not None:
+            groups = [one.messages for one in find_accepted(view.connection, sender, message.replaces)]
+            groups = [group for group in groups if has_same_parties(message, group[0])]
+            alike = [group for group in groups if any(one.kind is message.kind for one in group)]
+            found |= _values([one for group in alike or groups for one in group])
+    return found
+
+
+def _read_seen(view: StoreReader, action: UserAction) -> tuple[list[Message], list[Message]]:
+    """Return the firm's and the counterparty's messages in force at the position that the user saw."""
+    state = ReleasedState()
+    for result, finality in read_history(view.connection, resolve_trade_id(view, action.trade)):
+        if result.position <= action.position:
+            state.add(result, finality)
+    sources = [*state.block.sources, *(s for of in state.funds.values() for one in of for s in one.sources)]
+    rows = {
+        row.position: row.source
+        for raw in dict.fromkeys(one.raw for one in sources)
+        for row in decrypted_table.rows_for_message(view.connection, raw)
+        if row.position <= action.position and not row.fault
+    }
+    own, theirs = list[Message](), list[Message]()
+    for position in sorted({*rows, action.position}):
+        for one in decrypted_table.submissions_at(view.connection, position):
+            (own if one.sender == action.institution else theirs).extend(one.messages)
+    return own, theirs
+
+
+def _values(messages: Iterable[Message], about: Cancellation | Affirmation | None = None) -> Values:
+    """Flatten what messages state. about: a message that may concern a single fund."""
+    only = account_key(about.account) if about is not None and about.account is not None else None
+    found: Values = {}
+    for message in messages:
+        if not isinstance(message, Stating):
+            continue
+        if only is None:
+            found |= {("", name): text for name, text in _trade_values(message).items()}
+        parts: Sequence[Allocation | FundFigures] = message.funds if isinstance(message, Calculated) else ()
+        seen = Counter[str]()
+        for part in message.allocations if isinstance(message, AllocationInstruction) else parts:
+            code = part.account.code
+            seen[code] += 1  # a fund has one part for each executed price
+            fund = code if seen[code] == 1 else f"{code} ({seen[code]})"
+            if only in (None, account_key(part.account)):
+                found |= {(fund, name): text for name, text in _fund_values(part).items()}
+    return found
+
+
+def _trade_values(message: Stating) -> dict[str, str]:
+    terms, block = message.terms, message.block
+    values: dict[str, Any] = {
+        "side": terms.side.value,
+        "instrument": terms.instrument.japan_code or terms.instrument.isin,
+        "trade_date": terms.trade_date,
+        "settlement_date": terms.settlement_date,
+        "venue": terms.venue,
+        "order_format": terms.order_format,
+    }
+    if block is not None:
+        values |= {"quantity": plain(block.quantity), "price": plain(block.price.value)}
+        values |= {"currency": block.price.currency, "gross": block.gross and plain(block.gross.amount)}
+    if terms.bond is not None:
+        values |= {"bond": "Y", **terms.bond.model_dump(mode="json")}
+    for link in message.links:
+        name = f"link_{link.kind}"
+        values[name] = f"{values[name]} {link.value}" if name in values else link.value
+    return {name: str(value) for name, value in values.items() if value is not None}
+
+
+def _fund_values(part: Allocation | FundFigures) -> dict[str, str]:
+    if isinstance(part, FundFigures):
+        stated = dict(figures_of(part).values)
+        values = {name: stated.pop(name, "") for name in _FUND_ORDER} | stated
+        del values["currency"], values["fees"]
+        values |= {f"fee {fee.kind}": plain(fee.charge.amount) for fee in part.fees}
+        values["net"] = values.pop("net")
+    else:
+        values = {"quantity": plain(part.quantity), "price": plain(part.price.value) if part.price else ""}
+        values["settlement_currency"] = part.settlement_currency or ""
+    values |= _settlement_values(part.settlement)
+    return {name: text for name, text in values.items() if text}
+
+
+def _settlement_values(settlement: Settlement | None) -> dict[str, str]:
+    found = dict[str, str]()
+    stated: Mapping[str, Any] = settlement.model_dump(exclude_none=True) if settlement is not None else {}
+    for name, value in stated.items():
+        if isinstance(value, str):
+            found[_SETTLEMENT_NAMES[name]] = value
+        else:
+            found |= {f"{name}_{part}": text for part, text in value.items()}
+    return found

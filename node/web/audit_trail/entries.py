@@ -1,0 +1,168 @@
+"""Build a page of the audit trail: each action with its decision, its outcome, and the values it changed."""
+
+from datetime import datetime, timedelta
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+from canonical.message import Cancellation
+from node.consortium.network_state.ledger_time import from_microseconds, machine_clock
+from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
+from node.pipeline.trade_notes.trade_note import TradeNoteRecord
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import read_trade
+from node.reporting.inspection.trades import resolve_trade_id
+from node.reporting.trade_index.index import TradeIndex
+from node.web.action_handlers.approval_gate import has_unread_messages
+from node.web.action_handlers.lapses import is_lapse_recorded
+from node.web.audit_trail.changes import compare_messages, compare_ssis, compare_unsent
+from node.web.audit_trail.models import (
+    AuditChange,
+    AuditEntry,
+    AuditOutcome,
+    AuditPage,
+    AuditSearch,
+    AuditStep,
+)
+from node.web.audit_trail.records import AuditRecord, SsiRecord, iter_records
+from node.web.audit_trail.sent import find_decision, list_proposed, list_sent
+from node.web.trade_actions.approval import DAYS_BACK, find_proposal
+from node.web.trade_actions.restatement import Group
+from node.web.uploads.approval import WHOLE_UPLOAD
+
+CHANGES_MAX: Final = 5_000  # a page ends after the entry that exceeds them
+_CLIENT: Final = "client "  # begins the login of a system that acts through the API
+
+
+def load_audit_page(view: StoreReader, index: TradeIndex, institution: str, search: AuditSearch) -> AuditPage:
+    """Load a page of a firm's audit trail, the latest first. Raises TooManyTradesError."""
+    entries, changes, last = list[AuditEntry](), 0, None
+    for found in iter_records(view, index, institution, search):
+        is_full = len(entries) >= search.limit or changes > CHANGES_MAX
+        if is_full and last is not None and found.position != last:
+            return AuditPage(entries=tuple(entries), next=last)
+        entries.append(_build_entry(view, institution, found))
+        changes, last = changes + len(entries[-1].changes), found.position
+    return AuditPage(entries=tuple(entries), next=None)
+
+
+def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> AuditEntry:
+    position, record = found
+    if isinstance(record, SsiRecord):
+        return _ssi_entry(view, record, position)
+    if isinstance(record, TradeNoteRecord):
+        return AuditEntry(
+            action=record.saying.value,
+            outcome=AuditOutcome.DONE if position is not None else AuditOutcome.SENDING,
+            by=AuditStep(name=record.person, at=_time(view, record.at), comment=record.text, position=position),
+            **_describe_trade(view, institution, record.trade),
+        )
+    return _action_entry(view, record, position)
+
+
+def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> AuditEntry:
+    answer, outcome = record.change.answer, AuditOutcome.AWAITING_APPROVAL
+    if answer is not None:
+        outcome = AuditOutcome.DONE if answer.approves else AuditOutcome.REJECTED
+    return AuditEntry(
+        action="ssi",
+        outcome=outcome,
+        by=_step(view, record.change.proposed, position),
+        approved=_step(view, answer, None) if answer is not None and answer.approves else None,
+        rejected=_step(view, answer, None) if answer is not None and not answer.approves else None,
+        changes=tuple(compare_ssis(record.change, record.earlier)),
+    )
+
+
+def _action_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
+    is_upload = action.trade == WHOLE_UPLOAD
+    decided = find_decision(view.connection, action) if action.did is UserActionKind.PROPOSED else None
+    decision = decided[0] if decided is not None else None
+    is_approved = decision is not None and decision.did is UserActionKind.APPROVED
+    may_be_sent = action.did is UserActionKind.ACTED or (
+        decision is not None and is_approved and not is_lapse_recorded(view.connection, decision)
+    )
+    sent = tuple(one.messages for one in list_sent(view.connection, action)) if may_be_sent else ()
+    groups, answer = sent or list_proposed(action), _step(view, *decided) if decided is not None else None
+    about: dict[str, Any] = {"file": action.words, "references": tuple(map(_reference, groups))}
+    return AuditEntry(
+        action="upload" if is_upload else action.act,
+        outcome=AuditOutcome.DONE if sent else _unsent_outcome(view, action, decision, position),
+        channel="api" if action.person.startswith(_CLIENT) else "bulk" if action.about == "bulk" else "page",
+        by=_step(view, action, position).model_copy(update={"comment": ""} if is_upload else {}),
+        approved=answer if is_approved else None,
+        rejected=None if is_approved else answer,
+        changes=tuple(_list_changes(view, action, groups)),
+        **(about if is_upload else _describe_trade(view, action.institution, action.trade)),
+    )
+
+
+def _unsent_outcome(
+    view: StoreReader, action: UserAction, decision: UserAction | None, position: int | None
+) -> AuditOutcome:
+    """Say why the ledger has no message of an action."""
+    own = action.institution
+    if action.did is UserActionKind.PROPOSED and decision is None:
+        return AuditOutcome.AWAITING_APPROVAL if _is_current(view, action) else AuditOutcome.EXPIRED
+    if decision is not None and decision.did is UserActionKind.TURNED_DOWN:
+        return AuditOutcome.REJECTED
+    if decision is not None and is_lapse_recorded(view.connection, decision):
+        return AuditOutcome.LAPSED
+    names = [group[0].reference for group in list_proposed(action)[:1]] or [action.offer]
+    is_queued = any(find_pending_by_name(view.connection, own, names[0]))
+    if position is None or is_queued or has_unread_messages(view, own):
+        return AuditOutcome.SENDING
+    if decision is not None and action.trade != WHOLE_UPLOAD and not _is_current(view, action):
+        return AuditOutcome.LAPSED  # another provider took the approval, or this node was restored
+    return AuditOutcome.NOT_ON_LEDGER
+
+
+def _is_current(view: StoreReader, proposal: UserAction) -> bool:
+    """Check whether a proposal can still be sent: a trade is as it was, or an upload is recent."""
+    if proposal.trade == WHOLE_UPLOAD:
+        return from_microseconds(machine_clock()) - from_microseconds(proposal.at) <= timedelta(DAYS_BACK + 1)
+    return find_proposal(view, proposal.institution, proposal.id) is not None
+
+
+def _list_changes(view: StoreReader, action: UserAction, groups: tuple[Group, ...]) -> list[AuditChange]:
+    if action.trade == WHOLE_UPLOAD:
+        return [one for group in groups for one in compare_messages(view, action, group, _reference(group))]
+    if not groups:
+        return compare_unsent(view, action)
+    return compare_messages(view, action, [one for group in groups for one in group])
+
+
+def _reference(group: Group) -> str:
+    """Name an upload's trade by the reference that the firm had used for it, if it had."""
+    first = group[0]
+    return first.cancels if isinstance(first, Cancellation) else first.replaces or first.reference
+
+
+def _describe_trade(view: StoreReader, institution: str, name: str) -> dict[str, Any]:
+    name = resolve_trade_id(view, name)
+    stored = read_trade(view.connection, name)
+    if stored is None:
+        return {"trade": name}
+    trade = stored.summary
+    is_broker = trade.broker == institution
+    return {
+        "trade": name,
+        "references": trade.broker_references if is_broker else trade.investor_references,
+        "counterparty": view.name_of(trade.investor if is_broker else trade.broker),
+        "counterparty_references": trade.investor_references if is_broker else trade.broker_references,
+    }
+
+
+def _step(view: StoreReader, record: UserAction | SsiProposal | SsiDecision, position: int | None) -> AuditStep:
+    return AuditStep(
+        name=record.full_name,
+        login=record.person,
+        at=_time(view, record.at),
+        comment=record.words if isinstance(record, UserAction) else "",
+        position=position,
+    )
+
+
+def _time(view: StoreReader, at: int) -> datetime:
+    return from_microseconds(at).astimezone(ZoneInfo(view.network.time_zone))

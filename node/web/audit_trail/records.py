@@ -1,0 +1,189 @@
+"""Select a firm's stored actions, notes and SSI changes that match a search, the latest first.
+
+These tables stay in the live store when their days are archived.
+"""
+
+import heapq
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, timedelta
+from typing import Final, NamedTuple
+from zoneinfo import ZoneInfo
+
+from adapters.errors import YakujoError
+from canonical.identifiers import INVISIBLE
+from node.core.store.store import fetch_all
+from node.pipeline.settlement.ssi import SsiChange, list_ssi_changes
+from node.pipeline.trade_notes.trade_note import TradeNoteRecord
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_trace import list_trade_messages
+from node.reporting.inspection.trades import find_parties, find_trade_ids
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
+from node.reporting.trade_index.text_folding import fold_text
+from node.web.audit_trail.models import AuditSearch
+from node.web.audit_trail.sent import STEM, find_authors, list_halves, list_proposed
+from node.web.uploads.approval import WHOLE_UPLOAD
+
+TRADES_MAX: Final = 20  # that a part of a reference may match
+_INDEX_SECONDS: Final = 1.0
+_LAST: Final = 2**62
+_AMONG: Final = "IN (SELECT value FROM json_each({}))"
+_ACTIONS: Final = f"""
+    SELECT own.position, own.deed, own.deed ->> 'full_name', own.deed ->> 'person', own.deed ->> 'at',
+           answer.deed ->> 'full_name', answer.deed ->> 'person', answer.deed ->> 'at'
+    FROM deed AS own
+    LEFT JOIN deed AS answer ON answer.institution = own.institution AND answer.id = 'answer:' || own.id
+    WHERE own.position < ?1 AND +own.institution = ?2 AND own.deed ->> 'did' IN ('acted', 'proposed')
+    AND (own.deed ->> 'at' BETWEEN ?3 AND ?4 OR answer.deed ->> 'at' BETWEEN ?3 AND ?4)
+    AND (?5 IS NULL OR own.trade {_AMONG.format("?5")} OR own.id {_AMONG.format("?6")}
+         OR substr(own.deed ->> 'offer', 1, {STEM}) {_AMONG.format("?7")})
+    ORDER BY own.position DESC
+"""  # noqa: S608 - constants
+_NOTES: Final = f"""
+    SELECT position, word, word ->> 'person' FROM word
+    WHERE position < ?1 AND +institution = ?2 AND word ->> 'at' BETWEEN ?3 AND ?4
+    AND (?5 IS NULL OR trade {_AMONG.format("?5")}) ORDER BY position DESC
+"""  # noqa: S608 - constants
+_QUEUED: Final = """
+    SELECT kind, CAST(body AS TEXT) FROM outbox WHERE kind IN ('deed', 'word') AND sender = ? ORDER BY id DESC
+"""
+_PROPOSED_UPLOADS: Final = """
+    SELECT own.deed FROM deed AS own
+    LEFT JOIN deed AS answer ON answer.institution = own.institution AND answer.id = 'answer:' || own.id
+    WHERE own.trade = ? AND +own.institution = ? AND own.deed ->> 'did' = 'proposed'
+    AND (answer.deed ->> 'did' IS NOT 'approved'
+         OR own.id IN (SELECT proposal FROM lapsed_approval WHERE institution = own.institution))
+"""
+
+
+class TooManyTradesError(YakujoError):
+    """The reference in a search matches more than TRADES_MAX trades."""
+
+
+class SsiRecord(NamedTuple):
+    """An SSI change. earlier: those decided before it."""
+
+    change: SsiChange
+    earlier: tuple[SsiChange, ...]
+
+
+class AuditRecord(NamedTuple):
+    """A stored record with its ledger position, which is None while it waits in the outbox."""
+
+    position: int | None
+    record: UserAction | TradeNoteRecord | SsiRecord
+
+
+@dataclass(slots=True)
+class _Trades:
+    """The keys of the records about some trades: their ids, uploads' ids, and stems of references."""
+
+    ids: list[str]
+    uploads: set[str] = field(default_factory=set)
+    stems: set[str] = field(default_factory=set)
+
+
+class _Filter:
+    """The conditions of a search on who acted, and when."""
+
+    def __init__(self, search: AuditSearch, zone: ZoneInfo) -> None:
+        self._words = fold_text(INVISIBLE.sub("", search.person)).split()
+        self.start = _midnight(search.first, zone) if search.first is not None else -_LAST
+        self.end = _midnight(search.last, zone, days=1) - 1 if search.last is not None else _LAST
+
+    def fits(self, name: str | None, login: str | None, at: int | None = None) -> bool:
+        """Check one user's step. Spaces in a name do not count: Japanese names are written either way."""
+        if name is None or (at is not None and not self.start <= at <= self.end):
+            return False
+        known = f"{''.join(fold_text(name).split())}\n{fold_text(login or '')}" if self._words else ""
+        return all(word in known for word in self._words)
+
+
+def iter_records(
+    view: StoreReader, index: TradeIndex, institution: str, search: AuditSearch
+) -> Iterator[AuditRecord]:
+    """Yield the records that match, those not yet on the ledger first. Raises TooManyTradesError."""
+    wanted = _Filter(search, ZoneInfo(view.network.time_zone))
+    reference = INVISIBLE.sub("", search.trade).strip()
+    trades = _find_trades(view, index, institution, reference) if reference else None
+    before = _LAST if search.before is None else search.before
+    if search.before is None:
+        yield from _queued(view, institution, wanted, trades)
+    bounds = (before, institution, wanted.start, wanted.end)
+    ids = json.dumps(trades.ids) if trades is not None else None
+    keys = [json.dumps(sorted(one)) for one in ((trades.uploads, trades.stems) if trades else ((), ()))]
+    actions = (
+        AuditRecord(position, UserAction.model_validate_json(text))
+        for position, text, *steps in view.connection.execute(_ACTIONS, (*bounds, ids, *keys))
+        if wanted.fits(*steps[:3]) or wanted.fits(*steps[3:])
+    )
+    notes = (
+        AuditRecord(position, TradeNoteRecord.model_validate_json(text))
+        for position, text, name in view.connection.execute(_NOTES, (*bounds, ids))
+        if wanted.fits(name, "")
+    )
+    ssis = _ssi_changes(view, institution, wanted, before) if trades is None else []
+    yield from heapq.merge(actions, notes, ssis, key=lambda one: -(one.position or 0))
+
+
+def _midnight(day: date, zone: ZoneInfo, days: int = 0) -> int:
+    """Return the start of a day, or of a later one, in microseconds since 1970."""
+    start = datetime.combine(min(max(day, date(1971, 1, 1)), date(9000, 1, 1)), time(), zone)
+    return int((start + timedelta(days=days)).timestamp()) * 1_000_000
+
+
+def _queued(
+    view: StoreReader, institution: str, wanted: _Filter, trades: _Trades | None
+) -> Iterator[AuditRecord]:
+    for kind, text in fetch_all(view.connection, _QUEUED, institution):
+        record = (UserAction if kind == "deed" else TradeNoteRecord).model_validate_json(text)
+        if isinstance(record, UserAction):
+            is_action = record.did in (UserActionKind.ACTED, UserActionKind.PROPOSED)
+            fits = is_action and wanted.fits(record.full_name, record.person, record.at)
+        else:
+            fits = wanted.fits(record.person, "", record.at)
+        if fits and (trades is None or record.trade in trades.ids):
+            yield AuditRecord(None, record)
+
+
+def _ssi_changes(view: StoreReader, institution: str, wanted: _Filter, before: int) -> list[AuditRecord]:
+    query = "SELECT lower(hex(id)), position FROM standing_change WHERE institution = ?"
+    positions: dict[str, int] = dict(fetch_all(view.connection, query, institution))
+    every, found = list_ssi_changes(view.connection, institution), list[AuditRecord]()
+    for place, change in enumerate(every):
+        steps = (one for one in (change.proposed, change.answer) if one is not None)
+        if positions[change.id] < before and any(wanted.fits(s.full_name, s.person, s.at) for s in steps):
+            found.append(AuditRecord(positions[change.id], SsiRecord(change, every[:place])))
+    return sorted(found, key=lambda one: -(one.position or 0))
+
+
+def _find_trades(view: StoreReader, index: TradeIndex, institution: str, reference: str) -> _Trades:
+    """Find a firm's trades by id, or by a reference that either side has ever used, or else a part of one."""
+    names = find_trade_ids(view, reference, institution)
+    names = [name for name in names if institution in (find_parties(view, name) or ())]
+    if not names:
+        index.catch_up(view, _INDEX_SECONDS)
+        try:
+            page = index.search(institution, SearchQuery(reference=reference, limit=TRADES_MAX))
+        except SearchLimitError as error:
+            raise TooManyTradesError(reference) from error
+        if page.next is not None:
+            raise TooManyTradesError(reference)
+        names = [one.id for one in page.trades]
+    found, references = _Trades(list_halves(view.connection, names)), {reference}
+    for name in names:
+        traced = ((one.place, one.canonical) for one in list_trade_messages(view, name))
+        own = [(at.position, one) for at, one in traced if at and one and one.sender == institution]
+        references |= {message.reference for _, one in own for message in one.messages}
+        found.uploads |= {one.action.id for one in find_authors(view.connection, institution, name, own).values()}
+    found.stems = {one[:STEM] for one in references}
+    for (text,) in fetch_all(view.connection, _PROPOSED_UPLOADS, WHOLE_UPLOAD, institution):
+        proposal = UserAction.model_validate_json(text)
+        messages = [one for group in list_proposed(proposal) for one in group]
+        named = (name for one in messages for name in (one.reference, one.replaces, getattr(one, "cancels", "")))
+        if not references.isdisjoint(named):
+            found.uploads.add(proposal.id)
+    return found

@@ -1,0 +1,230 @@
+"""The audit screen and its exports: who did and approved what, and when, with the values before and after."""
+
+import re
+from collections.abc import AsyncIterator, Iterator, Mapping
+from dataclasses import dataclass, replace
+from datetime import date
+from decimal import Decimal
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+from urllib.parse import urlencode
+
+from adapters.links.http.call import HttpRequest, HttpResponse
+from canonical.fund_amounts import FUND_AMOUNTS
+from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.values import in_percent
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.audit_trail.entries import load_audit_page
+from node.web.audit_trail.models import (
+    ENTRIES_MAX,
+    TEXT_CHARACTERS_MAX,
+    AuditChange,
+    AuditEntry,
+    AuditPage,
+    AuditSearch,
+    AuditStep,
+)
+from node.web.audit_trail.records import TRADES_MAX, TooManyTradesError
+from node.web.page import workbook
+from node.web.page.digits import Pieces, highlight_difference
+from node.web.page.export import table_response
+from node.web.page.fund_figures import field_label, format_figure
+from node.web.page.renderer import Translator, get_translator, in_language
+from node.web.page.sources import PageData
+from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.page.workbook import Cell
+
+PATH: Final = "/audit"
+FIELDS: Final = ("person", "trade", "first", "last", "before")
+CHANGES_SHOWN_MAX: Final = 200  # of one entry; its export has all
+COUNT_SECONDS: Final = 120.0
+_POSITION_DIGITS: Final = 18
+_FIGURES: Final = ("quantity", "price", "unit_price", "factor", "days_accrued", *FUND_AMOUNTS)
+_NUMBER: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?")
+
+
+class InvalidAuditSearchError(Exception):
+    """A search cannot be run. The message is the code of the text that says why."""
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeLine:
+    """A changed value as the page shows it, with the differing digits marked."""
+
+    subject: str
+    label: str
+    before: Pieces
+    after: Pieces
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the audit screen and its exports. They need no right to act."""
+    right = Permission.INSTITUTION
+    return (
+        PageView(PATH, right, partial(_audit, sources), tab="audit"),
+        PageView(f"{PATH}.csv", right, partial(_export, sources, "audit.csv")),
+        PageView(f"{PATH}.xlsx", right, partial(_export, sources, "audit.xlsx"), seconds_max=COUNT_SECONDS),
+    )
+
+
+async def _audit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult | HttpResponse:
+    asked = _asked(call)
+    if asked != call.query:  # drop empty fields, so that the address is fit to share
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+    try:
+        return _show(reader, asked, await _load(sources, reader, _parse(asked)))
+    except InvalidAuditSearchError as error:
+        return _show(reader, asked, wrong=str(error))
+
+
+def _show(reader: Viewer, asked: Mapping[str, str], page: AuditPage | None = None, wrong: str = "") -> ViewResult:
+    say, page = get_translator(reader.language), page or AuditPage(entries=(), next=None)
+    search = {name: value for name, value in asked.items() if name != "before"}
+    limits = {"trades": TRADES_MAX, "rows": workbook.ROWS_MAX, "characters": TEXT_CHARACTERS_MAX}
+    values = {
+        "entries": [
+            (one, _action(one, say), [_line(change, say) for change in one.changes[:CHANGES_SHOWN_MAX]])
+            for one in page.entries
+        ],
+        "asked": asked,
+        "wrong": say(wrong, **limits) if wrong else "",
+        "newest": _address(PATH, search),
+        "older": _address(PATH, {**search, "before": str(page.next)}) if page.next is not None else "",
+        "files": {kind: _address(f"{PATH}.{kind}", search) for kind in ("xlsx", "csv")},
+    }
+    return ViewResult("audit.html", values)
+
+
+def _asked(call: HttpRequest) -> dict[str, str]:
+    return {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
+
+
+def _address(path: str, asked: Mapping[str, str]) -> str:
+    return f"{path}?{urlencode(asked)}" if asked else path
+
+
+def _parse(asked: Mapping[str, str]) -> AuditSearch:
+    """Parse the address's parameters. Raises InvalidAuditSearchError."""
+    if any(len(value) > TEXT_CHARACTERS_MAX for value in asked.values()):
+        raise InvalidAuditSearchError("audit_too_long")
+    try:
+        first, last = (date.fromisoformat(asked[one]) if one in asked else None for one in ("first", "last"))
+    except ValueError:
+        raise InvalidAuditSearchError("unclear_day") from None
+    if first is not None and last is not None and first > last:
+        raise InvalidAuditSearchError("audit_day_order")
+    before = asked.get("before", "")
+    if before and not (before.isascii() and before.isdecimal() and len(before) <= _POSITION_DIGITS):
+        raise InvalidAuditSearchError("unclear_before")
+    person, trade = asked.get("person", ""), asked.get("trade", "")
+    return AuditSearch(person, trade, first, last, int(before) if before else None)
+
+
+async def _load(sources: PageData, reader: Viewer, search: AuditSearch) -> AuditPage:
+    """Load a page of entries. Raises InvalidAuditSearchError."""
+
+    def question(store: StoreReader, index: TradeIndex) -> AuditPage:
+        try:
+            return load_audit_page(store, index, reader.rights.institution, search)
+        except TooManyTradesError:
+            raise InvalidAuditSearchError("audit_too_many_trades") from None
+
+    return await sources.ask(question)
+
+
+def _action(entry: AuditEntry, say: Translator) -> str:
+    """Name an action; one that only a later release knows keeps its code."""
+    return say.texts.get(f"audit_act_{entry.action}", entry.action)
+
+
+def _label(field: str, say: Translator) -> str:
+    if field.startswith("link_"):
+        return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))
+    if field.startswith("ssi_"):
+        return say("details_safekeeping" if field == "ssi_account" else field.replace("ssi_", "details_"))
+    is_bond = field == "unit_price"
+    return in_language(field_label("price" if is_bond else field, is_bond=is_bond), say.language)
+
+
+def _values(change: AuditChange, say: Translator) -> Iterator[str]:
+    """Yield the values before and after as people quote them: a side in words, a bond's price in percent."""
+    for value in (change.before, change.after):
+        if change.field == "side" and value:
+            yield say(f"value_{value}")
+        else:
+            yield in_percent(value) if change.field == "unit_price" else value
+
+
+def _line(change: AuditChange, say: Translator) -> ChangeLine:
+    field = change.field.removeprefix("unit_")
+    is_date = field.endswith(("_date", "_since"))
+    before, after = (
+        say.cell(one) if is_date else format_figure(field, one, is_bond=False) for one in _values(change, say)
+    )
+    pieces = highlight_difference(before, after)
+    if not (before and after):
+        pieces = highlight_difference(before, before)[0], highlight_difference(after, after)[0]
+    return ChangeLine(f"{change.reference} {change.fund}".strip(), _label(change.field, say), *pieces)
+
+
+async def _export(sources: PageData, file: str, call: HttpRequest, reader: Viewer) -> ViewResult | HttpResponse:
+    asked, say = _asked(call), get_translator(reader.language)
+    try:
+        search = replace(_parse(asked), limit=ENTRIES_MAX)
+        first = await _load(sources, reader, search)
+        batches = partial(_batches, sources, reader, search, first, say)
+        if file.endswith(".xlsx"):
+            await _check_size(batches())
+    except InvalidAuditSearchError as error:
+        return _show(reader, asked, wrong=str(error))
+    header = say("audit_columns", zone=sources.time_zone).split("|")
+    return table_response(file, say("audit"), header, batches())
+
+
+async def _check_size(batches: AsyncIterator[list[list[Cell]]]) -> None:
+    """Raise InvalidAuditSearchError before the download begins if a workbook cannot take all rows."""
+    count = 0
+    async for rows in batches:
+        if (count := count + len(rows)) > workbook.ROWS_MAX:
+            raise InvalidAuditSearchError("audit_too_many_rows")
+
+
+async def _batches(
+    sources: PageData, reader: Viewer, search: AuditSearch, page: AuditPage, say: Translator
+) -> AsyncIterator[list[list[Cell]]]:
+    number = 0
+    while True:
+        numbered = enumerate(page.entries, number + 1)
+        yield [row for place, entry in numbered for row in _rows(place, entry, say)]
+        if page.next is None:
+            return
+        number += len(page.entries)
+        page = await _load(sources, reader, replace(search, before=page.next))
+
+
+def _rows(number: int, entry: AuditEntry, say: Translator) -> Iterator[list[Cell]]:
+    """Yield a row for each changed value, or one row. All rows of an entry have its number."""
+    head: list[Cell] = [
+        number,
+        *_step_cells(entry.by),
+        _action(entry, say),
+        say(f"audit_channel_{entry.channel}") if entry.channel else "",
+        say(f"audit_outcome_{entry.outcome}"),
+        *_step_cells(entry.approved or entry.rejected),
+        say("audit_approved") if entry.approved else say("audit_rejected") if entry.rejected else "",
+    ]
+    tail: list[Cell] = [" ".join(entry.counterparty_references), entry.counterparty, entry.trade, entry.file]
+    own = "" if entry.action == "upload" else " ".join(entry.references)
+    for change in entry.changes or (None,):
+        cells: list[Cell] = [None] * 4
+        if change is not None:
+            is_figure = change.field in _FIGURES or change.field.startswith("fee ")
+            values = [Decimal(v) if is_figure and _NUMBER.fullmatch(v) else v for v in _values(change, say)]
+            cells = [change.fund, _label(change.field, say), *values]
+        yield [*head, (change and change.reference) or own, *tail, *cells, entry.by.position]
+
+
+def _step_cells(step: AuditStep | None) -> list[Cell]:
+    return [step.at, step.name, step.login, step.comment] if step is not None else [None] * 4

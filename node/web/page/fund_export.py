@@ -1,0 +1,103 @@
+"""The export for reconciliation: a row for each fund of a trade, with both sides' amounts and references."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from typing import Final
+
+from canonical.amounts import FeeKind, total
+from canonical.fund_amounts import FUND_AMOUNTS
+from canonical.message import Role
+from node.pipeline.clients.permissions import AccessRights
+from node.reporting.breaks.values import in_percent
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.api.trade_models import TradeShown
+from node.web.api.trades import load_trade_details
+from node.web.page.fund_figures import field_label
+from node.web.page.fund_pairs import FundPair, FundSide, pair_funds
+from node.web.page.renderer import Translator, in_language
+from node.web.page.trade_lists import TradeLine
+from node.web.page.workbook import Cell
+
+_FEES: Final = tuple(f"fee {kind}" for kind in FeeKind)
+_OF_SIDE: Final = (
+    *("quantity", "price", "percent_price", "currency", "factor", "days_accrued", "amount_currency"),
+    *FUND_AMOUNTS,
+    *("settlement_currency", "settlement_amount", "rate_pair", "exchange_rate"),
+)
+_TEXTS: Final = ("currency", "amount_currency", "settlement_currency", "rate_pair")
+
+
+def list_columns(say: Translator) -> list[str]:
+    """Return the header: the trade, the fund, each side's figures, and each side's fees by kind."""
+    figures = [say(f"export_{name}") for name in _OF_SIDE]
+    fees = [in_language(field_label(name), say.language) for name in _FEES]
+    sides = ("export_yours", "export_theirs")
+    return [
+        *say.texts["export_columns"].split("|"),
+        *(say(side, name=name) for names in (figures, fees) for side in sides for name in names),
+    ]
+
+
+def build_fund_rows(
+    store: StoreReader, rights: AccessRights, lines: Sequence[TradeLine], say: Translator
+) -> list[list[Cell]]:
+    """Build the rows of some trades. A trade without funds has one row, with its block's figures."""
+    return [row for line in lines for row in _rows(load_trade_details(store, rights, line.id), rights, line, say)]
+
+
+def _rows(shown: TradeShown | None, rights: AccessRights, line: TradeLine, say: Translator) -> Iterator[list[Cell]]:
+    pairs = [FundPair("", None, FundSide({}), FundSide({}))]
+    if shown is not None:
+        reader = Role.BROKER if rights.institution == shown.trade.broker_lei else Role.INVESTOR
+        pairs = pair_funds(shown, reader)
+    for pair in pairs:
+        both = [_figures(side.values, is_bond=line.is_bond) for side in (pair.yours, pair.theirs)]
+        nets, currencies = ([one.get(name) for one in both] for name in ("net", "amount_currency"))
+        amounts = [net for net in nets if isinstance(net, Decimal)]
+        is_comparable = len(amounts) == len(both) and currencies[0] == currencies[1]
+        state = pair.state
+        yield [
+            line.trade_date,
+            line.settlement_date,
+            say(f"value_{line.side}"),
+            line.japan_code,
+            line.isin,
+            line.security_in(say.language),
+            line.counterparty,
+            say(line.state),
+            pair.account,
+            say(f"export_fund_{state.status}") if state is not None else "",
+            line.ours[0] if line.ours else "",
+            line.theirs[0] if line.theirs else "",
+            pair.yours.reference,
+            pair.theirs.reference,
+            " ".join(pair.yours.messages or line.ours),
+            " ".join(pair.theirs.messages or line.theirs),
+            line.id,
+            state.uti if state is not None else "",
+            total((amounts[0], amounts[1].copy_negate())) if is_comparable else None,
+            say("export_withheld") if pair.theirs.is_withheld else "",
+            *(one.get(name) for names in (_OF_SIDE, _FEES) for one in both for name in names),
+        ]
+
+
+def _figures(values: Mapping[str, str], *, is_bond: bool) -> dict[str, Cell]:
+    """Convert one side's values, which are texts as the matching compares them, into typed cells."""
+    texts = {name: text for name, text in values.items() if name in _OF_SIDE and name != "fees" and text}
+    fees = dict[str, Decimal]()
+    for fee in filter(None, values.get("fees", "").split(", ")):
+        kind, amount, *_ = fee.split()
+        fees[f"fee {kind}"] = total((fees.get(f"fee {kind}", Decimal(0)), Decimal(amount)))
+    if rate := texts.get("exchange_rate"):
+        texts["rate_pair"], texts["exchange_rate"] = rate.split()
+    if is_bond and "price" in texts:
+        texts["percent_price"] = in_percent(texts["price"])
+    if stated := [texts[name] for name in FUND_AMOUNTS if name in texts]:  # one names a currency of its own
+        named = (text.partition(" ")[2] for text in stated)
+        texts["amount_currency"] = next(filter(None, named), texts.get("currency", ""))
+    if "net" in texts and "settlement_currency" not in texts:
+        texts |= {"settlement_currency": texts["amount_currency"], "settlement_amount": texts["net"]}
+    found: dict[str, Cell] = {
+        name: text if name in _TEXTS else Decimal(text.partition(" ")[0]) for name, text in texts.items()
+    }
+    return {**found, **fees, **({"fees": total(fees.values())} if "fees" in values else {})}
