@@ -27,8 +27,10 @@ Values = dict[tuple[str, str], str]
 
 _ADOPTING = ("accept", "affirm", "confirm", "pair")
 _CONSENTING = ("consent", "cancel")
+_OPTIONAL = ("gross", "isin", "japan_code")  # some formats have no place for them
 _FUND_ORDER = ("quantity", "price", *FUND_AMOUNTS)
 _SETTLEMENT_NAMES = {"place": "settlement_place", "standing": "standing_instruction"}
+SETTLEMENT_PREFIXES = ("broker_", "investor_", *_SETTLEMENT_NAMES.values())
 
 
 def compare_messages(
@@ -91,9 +93,11 @@ def _ssi_values(detail: StandingDetail, of: StandingDetail) -> Values:
 def _differences(before: Values, after: Values, reference: str, *, is_bond: bool) -> Iterator[AuditChange]:
     keys = dict.fromkeys([*before, *after])
     order = {fund: place for place, fund in enumerate(dict.fromkeys(["", *(fund for fund, _ in keys)]))}
+    in_both = {fund for fund, _ in before} & {fund for fund, _ in after}
     for fund, field in sorted(keys, key=lambda key: order[key[0]]):
         old, new = before.get((fund, field), ""), after.get((fund, field), "")
-        if old != new and field != "bond" and {old, new} != {"", "0"}:
+        is_unstated = field in _OPTIONAL and not (old and new) and fund in in_both
+        if old != new and field != "bond" and {old, new} != {"", "0"} and not is_unstated:
             name = "unit_price" if is_bond and field == "price" else field
             yield AuditChange(reference=reference, fund=fund, field=name, before=old, after=new)
 
@@ -104,8 +108,10 @@ def _is_bond(before: Values, after: Values) -> bool:
 
 def _figures(values: Values, funds: set[str]) -> Values:
     """Keep the values of some funds that a side adopts: not the other's references or settlement details."""
-    kept_apart = ("link_", "broker_", "investor_", *_SETTLEMENT_NAMES.values())
-    return {key: text for key, text in values.items() if key[0] in funds and not key[1].startswith(kept_apart)}
+    kept_apart = ("link_", *SETTLEMENT_PREFIXES)
+    return {
+        key: text for key, text in values.items() if key[0] in funds and not key[1].startswith(kept_apart)
+    }
 
 
 def _other(message: Message, own: str) -> str:
@@ -177,7 +183,8 @@ def _trade_values(message: Stating) -> dict[str, str]:
     terms, block = message.terms, message.block
     values: dict[str, Any] = {
         "side": terms.side.value,
-        "instrument": terms.instrument.japan_code or terms.instrument.isin,
+        "isin": terms.instrument.isin,
+        "japan_code": terms.instrument.japan_code,
         "trade_date": terms.trade_date,
         "settlement_date": terms.settlement_date,
         "venue": terms.venue,

@@ -16,7 +16,7 @@ from node.reporting.inspection.trades import resolve_trade_id
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.approval_gate import has_unread_messages
 from node.web.action_handlers.lapses import is_lapse_recorded
-from node.web.audit_trail.changes import compare_messages, compare_ssis, compare_unsent
+from node.web.audit_trail.changes import SETTLEMENT_PREFIXES, compare_messages, compare_ssis, compare_unsent
 from node.web.audit_trail.models import (
     AuditChange,
     AuditEntry,
@@ -26,7 +26,7 @@ from node.web.audit_trail.models import (
     AuditStep,
 )
 from node.web.audit_trail.records import AuditRecord, SsiRecord, iter_records
-from node.web.audit_trail.sent import find_decision, list_proposed, list_sent
+from node.web.audit_trail.sent import DISMISSAL, find_decision, list_proposed, list_sent
 from node.web.trade_actions.approval import DAYS_BACK, find_proposal
 from node.web.trade_actions.restatement import Group
 from node.web.uploads.approval import WHOLE_UPLOAD
@@ -55,10 +55,12 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
         return AuditEntry(
             action=record.saying.value,
             outcome=AuditOutcome.DONE if position is not None else AuditOutcome.SENDING,
-            by=AuditStep(name=record.person, at=_time(view, record.at), comment=record.text, position=position),
+            by=AuditStep(
+                name=record.person, at=_time(view, record.at), comment=record.text, position=position
+            ),
             **_describe_trade(view, institution, record.trade),
         )
-    return _action_entry(view, record, position)
+    return (_dismissal_entry if record.act == DISMISSAL else _action_entry)(view, record, position)
 
 
 def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> AuditEntry:
@@ -72,6 +74,19 @@ def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> Au
         approved=_step(view, answer, None) if answer is not None and answer.approves else None,
         rejected=_step(view, answer, None) if answer is not None and not answer.approves else None,
         changes=tuple(compare_ssis(record.change, record.earlier)),
+    )
+
+
+def _dismissal_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
+    about: dict[str, Any] = {"references": (action.offer,) if action.offer else ()}
+    return AuditEntry(
+        action=action.act,
+        outcome=AuditOutcome.DONE if position is not None else AuditOutcome.SENDING,
+        channel="page",
+        by=_step(view, action, position),
+        **(
+            about if action.trade == WHOLE_UPLOAD else _describe_trade(view, action.institution, action.trade)
+        ),
     )
 
 
@@ -93,7 +108,7 @@ def _action_entry(view: StoreReader, action: UserAction, position: int | None) -
         by=_step(view, action, position).model_copy(update={"comment": ""} if is_upload else {}),
         approved=answer if is_approved else None,
         rejected=None if is_approved else answer,
-        changes=tuple(_list_changes(view, action, groups)),
+        changes=tuple(_list_changes(view, action, groups, is_sent=bool(sent))),
         **(about if is_upload else _describe_trade(view, action.institution, action.trade)),
     )
 
@@ -125,9 +140,13 @@ def _is_current(view: StoreReader, proposal: UserAction) -> bool:
     return find_proposal(view, proposal.institution, proposal.id) is not None
 
 
-def _list_changes(view: StoreReader, action: UserAction, groups: tuple[Group, ...]) -> list[AuditChange]:
+def _list_changes(
+    view: StoreReader, action: UserAction, groups: tuple[Group, ...], *, is_sent: bool
+) -> list[AuditChange]:
     if action.trade == WHOLE_UPLOAD:
-        return [one for group in groups for one in compare_messages(view, action, group, _reference(group))]
+        found = (one for group in groups for one in compare_messages(view, action, group, _reference(group)))
+        # Until an upload is sent, it lacks the settlement details that the node adds from SSIs.
+        return [one for one in found if is_sent or one.after or not one.field.startswith(SETTLEMENT_PREFIXES)]
     if not groups:
         return compare_unsent(view, action)
     return compare_messages(view, action, [one for group in groups for one in group])
@@ -154,7 +173,9 @@ def _describe_trade(view: StoreReader, institution: str, name: str) -> dict[str,
     }
 
 
-def _step(view: StoreReader, record: UserAction | SsiProposal | SsiDecision, position: int | None) -> AuditStep:
+def _step(
+    view: StoreReader, record: UserAction | SsiProposal | SsiDecision, position: int | None
+) -> AuditStep:
     return AuditStep(
         name=record.full_name,
         login=record.person,

@@ -53,8 +53,8 @@ class AuditChange(OutputModel):
 class AuditEntry(OutputModel):
     """One action of a user, with the colleague's decision if it needed approval.
 
-    action: one of the kinds of /acts; or upload, ssi, note, taken, handed_back, reminder. trade: its id.
-    references: yours for the trade. file: an upload's name. changes: the values before and after.
+    action: one of the kinds of /acts; or upload, ssi, dismiss, note, taken, handed_back, reminder.
+    trade: its id. references: yours for the trade. file: an upload's name.
     """
 
     action: str

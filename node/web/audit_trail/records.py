@@ -24,7 +24,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
 from node.reporting.trade_index.text_folding import fold_text
 from node.web.audit_trail.models import AuditSearch
-from node.web.audit_trail.sent import STEM, find_authors, list_halves, list_proposed
+from node.web.audit_trail.sent import find_authors, list_halves, list_proposed
 from node.web.uploads.approval import WHOLE_UPLOAD
 
 TRADES_MAX: Final = 20  # that a part of a reference may match
@@ -39,7 +39,7 @@ _ACTIONS: Final = f"""
     WHERE own.position < ?1 AND +own.institution = ?2 AND own.deed ->> 'did' IN ('acted', 'proposed')
     AND (own.deed ->> 'at' BETWEEN ?3 AND ?4 OR answer.deed ->> 'at' BETWEEN ?3 AND ?4)
     AND (?5 IS NULL OR own.trade {_AMONG.format("?5")} OR own.id {_AMONG.format("?6")}
-         OR substr(own.deed ->> 'offer', 1, {STEM}) {_AMONG.format("?7")})
+         OR own.deed ->> 'offer' {_AMONG.format("?7")})
     ORDER BY own.position DESC
 """  # noqa: S608 - constants
 _NOTES: Final = f"""
@@ -79,11 +79,11 @@ class AuditRecord(NamedTuple):
 
 @dataclass(slots=True)
 class _Trades:
-    """The keys of the records about some trades: their ids, uploads' ids, and stems of references."""
+    """The keys of the records about some trades: their ids, uploads' ids, and the firm's references."""
 
     ids: list[str]
     uploads: set[str] = field(default_factory=set)
-    stems: set[str] = field(default_factory=set)
+    references: set[str] = field(default_factory=set)
 
 
 class _Filter:
@@ -114,7 +114,7 @@ def iter_records(
         yield from _queued(view, institution, wanted, trades)
     bounds = (before, institution, wanted.start, wanted.end)
     ids = json.dumps(trades.ids) if trades is not None else None
-    keys = [json.dumps(sorted(one)) for one in ((trades.uploads, trades.stems) if trades else ((), ()))]
+    keys = [json.dumps(sorted(one)) for one in ((trades.uploads, trades.references) if trades else ((), ()))]
     actions = (
         AuditRecord(position, UserAction.model_validate_json(text))
         for position, text, *steps in view.connection.execute(_ACTIONS, (*bounds, ids, *keys))
@@ -178,12 +178,16 @@ def _find_trades(view: StoreReader, index: TradeIndex, institution: str, referen
         traced = ((one.place, one.canonical) for one in list_trade_messages(view, name))
         own = [(at.position, one) for at, one in traced if at and one and one.sender == institution]
         references |= {message.reference for _, one in own for message in one.messages}
-        found.uploads |= {one.action.id for one in find_authors(view.connection, institution, name, own).values()}
-    found.stems = {one[:STEM] for one in references}
+        found.uploads |= {
+            one.action.id for one in find_authors(view.connection, institution, name, own).values()
+        }
+    found.references = references
     for (text,) in fetch_all(view.connection, _PROPOSED_UPLOADS, WHOLE_UPLOAD, institution):
         proposal = UserAction.model_validate_json(text)
         messages = [one for group in list_proposed(proposal) for one in group]
-        named = (name for one in messages for name in (one.reference, one.replaces, getattr(one, "cancels", "")))
+        named = (
+            name for one in messages for name in (one.reference, one.replaces, getattr(one, "cancels", ""))
+        )
         if not references.isdisjoint(named):
             found.uploads.add(proposal.id)
     return found

@@ -25,12 +25,15 @@ from node.web.trade_actions.restatement import Group
 from node.web.uploads.approval import WHOLE_UPLOAD, decode_upload
 from node.web.uploads.limits import ROWS_MAX
 
-STEM: Final = 14  # characters that the references of one action's messages share
+_STEM: Final = 14  # characters that the references of one action's messages share
 _NUMBERS: Final = string.digits + string.ascii_uppercase
 _UPLOADS_NEAR: Final = 20  # an upload's record reaches the ledger just before its messages
 _GROUPS: TypeAdapter[tuple[Group, ...]] = TypeAdapter(tuple[tuple[Message, ...], ...])
 _BY_ID: Final = "SELECT deed FROM deed WHERE institution = ? AND id = ?"
-_SENDING: Final = "+institution = ? AND deed ->> 'did' IN ('acted', 'approved')"
+DISMISSAL: Final = "dismiss"  # of an item in the work queue: the one action that sends no message
+_SENDING: Final = (
+    f"+institution = ? AND deed ->> 'did' IN ('acted', 'approved') AND deed ->> 'act' IS NOT '{DISMISSAL}'"
+)
 _OF_TRADES: Final = f"""
     SELECT deed FROM deed WHERE trade IN (SELECT value FROM json_each(?)) AND {_SENDING} ORDER BY position
 """  # noqa: S608 - constants
@@ -64,7 +67,7 @@ def list_sent(connection: sqlite3.Connection, action: UserAction) -> list[Submis
     if action.trade == WHOLE_UPLOAD:
         return _accepted(connection, action.institution, _upload_sources(_upload_digest(action)))
     found = dict[str, Submission]()
-    for stem in dict.fromkeys(action.offer[:end] for end in (STEM + 1, STEM)):
+    for stem in dict.fromkeys(action.offer[:end] for end in (_STEM + 1, _STEM)):
         for reference in _numbered(stem, len(action.offer)):
             if not (more := find_accepted(connection, action.institution, reference)):
                 break
@@ -96,10 +99,10 @@ def find_authors(
 ) -> dict[int, Authors]:
     """Return the users behind a firm's submissions on a trade, by position; its systems' have none."""
     rows = fetch_all(connection, _OF_TRADES, json.dumps(list_halves(connection, [trade])), institution)
-    by_stem = {one.offer[:STEM]: one for one in (UserAction.model_validate_json(text) for (text,) in rows)}
+    by_stem = {one.offer[:_STEM]: one for one in (UserAction.model_validate_json(text) for (text,) in rows)}
     found = dict[int, Authors]()
     for position, submission in sent:
-        record = by_stem.get(submission.messages[0].reference[:STEM])
+        record = by_stem.get(submission.messages[0].reference[:_STEM])
         if record is not None:
             authors = _with_proposal(connection, record)
         else:

@@ -3,7 +3,6 @@
 import re
 from collections.abc import AsyncIterator, Iterator, Mapping
 from dataclasses import dataclass, replace
-from datetime import date
 from decimal import Decimal
 from functools import partial
 from http import HTTPStatus
@@ -28,6 +27,7 @@ from node.web.audit_trail.models import (
 )
 from node.web.audit_trail.records import TRADES_MAX, TooManyTradesError
 from node.web.page import workbook
+from node.web.page.day_fields import parse_day
 from node.web.page.digits import Pieces, highlight_difference
 from node.web.page.export import table_response
 from node.web.page.fund_figures import field_label, format_figure
@@ -79,7 +79,9 @@ async def _audit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         return _show(reader, asked, wrong=str(error))
 
 
-def _show(reader: Viewer, asked: Mapping[str, str], page: AuditPage | None = None, wrong: str = "") -> ViewResult:
+def _show(
+    reader: Viewer, asked: Mapping[str, str], page: AuditPage | None = None, wrong: str = ""
+) -> ViewResult:
     say, page = get_translator(reader.language), page or AuditPage(entries=(), next=None)
     search = {name: value for name, value in asked.items() if name != "before"}
     limits = {"trades": TRADES_MAX, "rows": workbook.ROWS_MAX, "characters": TEXT_CHARACTERS_MAX}
@@ -110,7 +112,7 @@ def _parse(asked: Mapping[str, str]) -> AuditSearch:
     if any(len(value) > TEXT_CHARACTERS_MAX for value in asked.values()):
         raise InvalidAuditSearchError("audit_too_long")
     try:
-        first, last = (date.fromisoformat(asked[one]) if one in asked else None for one in ("first", "last"))
+        first, last = (parse_day(asked[one]) if one in asked else None for one in ("first", "last"))
     except ValueError:
         raise InvalidAuditSearchError("unclear_day") from None
     if first is not None and last is not None and first > last:
@@ -140,6 +142,8 @@ def _action(entry: AuditEntry, say: Translator) -> str:
 
 
 def _label(field: str, say: Translator) -> str:
+    if field in ("isin", "japan_code"):
+        return say(f"audit_{field}")
     if field.startswith("link_"):
         return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))
     if field.startswith("ssi_"):
@@ -169,7 +173,9 @@ def _line(change: AuditChange, say: Translator) -> ChangeLine:
     return ChangeLine(f"{change.reference} {change.fund}".strip(), _label(change.field, say), *pieces)
 
 
-async def _export(sources: PageData, file: str, call: HttpRequest, reader: Viewer) -> ViewResult | HttpResponse:
+async def _export(
+    sources: PageData, file: str, call: HttpRequest, reader: Viewer
+) -> ViewResult | HttpResponse:
     asked, say = _asked(call), get_translator(reader.language)
     try:
         search = replace(_parse(asked), limit=ENTRIES_MAX)

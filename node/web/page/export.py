@@ -44,7 +44,9 @@ def table_response(
     """Stream batches of typed rows as a download. file: ends in .csv or .xlsx. title: of the sheet."""
     if file.endswith(".xlsx"):
         return _download(file, XLSX, write_workbook(title, header, rows))
-    return _download(file, CSV, _written(header, ([[*map(_csv_cell, row)] for row in some] async for some in rows)))
+    return _download(
+        file, CSV, _written(header, ([[*map(_csv_cell, row)] for row in some] async for some in rows))
+    )
 
 
 def csv_response(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> HttpResponse:

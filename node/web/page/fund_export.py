@@ -42,10 +42,14 @@ def build_fund_rows(
     store: StoreReader, rights: AccessRights, lines: Sequence[TradeLine], say: Translator
 ) -> list[list[Cell]]:
     """Build the rows of some trades. A trade without funds has one row, with its block's figures."""
-    return [row for line in lines for row in _rows(load_trade_details(store, rights, line.id), rights, line, say)]
+    return [
+        row for line in lines for row in _rows(load_trade_details(store, rights, line.id), rights, line, say)
+    ]
 
 
-def _rows(shown: TradeShown | None, rights: AccessRights, line: TradeLine, say: Translator) -> Iterator[list[Cell]]:
+def _rows(
+    shown: TradeShown | None, rights: AccessRights, line: TradeLine, say: Translator
+) -> Iterator[list[Cell]]:
     pairs = [FundPair("", None, FundSide({}), FundSide({}))]
     if shown is not None:
         reader = Role.BROKER if rights.institution == shown.trade.broker_lei else Role.INVESTOR

@@ -21,6 +21,7 @@ from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import TracedMessage
 from node.reporting.inspection.trade_trace import list_trade_messages
+from node.web.audit_trail.sent import Authors, find_authors
 
 RAW_MAX = 20  # messages shown with their raw bytes
 
@@ -39,7 +40,8 @@ class OriginalMessage:
 class TimelineEvent:
     """One event in a trade's timeline. at: in market time. position: on the ledger, if it is there.
 
-    kinds, who: the messages' kinds and sender; `who` is empty for the user's side. count: of merged messages.
+    kinds, who: the messages' kinds and sender; `who` names a colleague, or is empty for the firm's own
+    systems. approver: of a colleague's action. count: of merged messages.
     status, matched, funds: of a result. refused: why an own message was rejected.
     """
 
@@ -54,6 +56,8 @@ class TimelineEvent:
     matched: int = 0
     funds: int = 0
     refused: str = ""
+    approver: str = ""
+    is_colleague: bool = False
 
 
 def build_timeline(
@@ -67,9 +71,11 @@ def build_timeline(
     ]
     own.append(staff_name(rights.institution))
     zone = ZoneInfo(view.network.time_zone)
+    messages = list_trade_messages(view, trade, tuple(references))
+    authors = _find_colleagues(view, rights.institution, trade, messages, own[:-1])
     said = (
-        event
-        for one in list_trade_messages(view, trade, tuple(references))
+        _with_authors(event, authors.get(event.position))
+        for one in messages
         for event in _submission_events(view, one, rights, own)
     )
     events = chain(said, _results(view, trade), _refused(view, references, own))
@@ -77,6 +83,26 @@ def build_timeline(
     joined = (_joined(list(alike)) for _, alike in groupby(ordered, key=_likeness))
     told = [replace(event, at=event.at.astimezone(zone)) for event in joined]
     return tuple(reversed(told))
+
+
+def _find_colleagues(
+    view: StoreReader, institution: str, trade: str, messages: Iterable[TracedMessage], clients: Sequence[str]
+) -> dict[int | None, Authors]:
+    """Find the users behind the firm's messages, by position. clients: its systems at this node."""
+    sent = [
+        (one.place.position, one.canonical)
+        for one in messages
+        if one.place is not None and one.canonical is not None and one.canonical.sender == institution
+        if not any(arrival.client in clients for arrival in one.arrivals)
+    ]
+    return {**find_authors(view.connection, institution, trade, sent)} if sent else {}
+
+
+def _with_authors(event: TimelineEvent, authors: Authors | None) -> TimelineEvent:
+    if authors is None:
+        return event
+    approver = authors.approval.full_name if authors.approval is not None else ""
+    return replace(event, who=authors.action.full_name, approver=approver, is_colleague=True)
 
 
 def _one_after_the_other(events: Iterable[TimelineEvent]) -> Iterator[TimelineEvent]:
@@ -97,7 +123,7 @@ def _when(event: TimelineEvent) -> tuple[datetime, int, bool]:
 
 
 def _likeness(event: TimelineEvent) -> tuple[object, ...]:
-    return event.kinds, event.who, event.status, event.refused
+    return event.kinds, event.who, event.approver, event.status, event.refused
 
 
 def _joined(alike: list[TimelineEvent]) -> TimelineEvent:

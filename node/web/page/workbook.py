@@ -88,10 +88,10 @@ class _SheetWriter:
         file.seek(0)
 
     def discard(self) -> None:
-        """Delete the rows of an unsaved workbook, which openpyxl would keep on disk until the process ends."""
+        """Delete the rows of an unsaved workbook, which openpyxl would keep until the process ends."""
         if not self._is_saved and not self._sheet.closed:
             self._sheet.close()
-            self._sheet._writer.cleanup()  # noqa: SLF001 - it has no public way
+            self._sheet._writer.cleanup()
 
     def _cell(self, value: Cell) -> Any:
         if isinstance(value, datetime):
