@@ -100,12 +100,15 @@ class ReportWording:
     say: Translator
 
     def rate(self, figures: PeriodFigures) -> str:
-        """Format the same-day match rate. It is 100% only if no trade missed the cut-off."""
-        if not figures.due:
+        """Format the same-day match rate."""
+        return self.share(figures.counts[Standing.ON_TIME], figures.due)
+
+    def share(self, part: int, whole: int) -> str:
+        """Format a share in percent. It is never rounded to 0% or 100%."""
+        if not whole:
             return "–"
-        on_time = figures.counts[Standing.ON_TIME]
-        percent = (Decimal(100 * on_time) / figures.due).quantize(_TENTH, ROUND_HALF_UP)
-        if 0 < on_time < figures.due:
+        percent = (Decimal(100 * part) / whole).quantize(_TENTH, ROUND_HALF_UP)
+        if 0 < part < whole:
             percent = min(max(percent, _TENTH), 100 - _TENTH)
         return f"{percent.normalize():f}%"
 

@@ -12,9 +12,11 @@ import pytest_asyncio
 from archiving import Archiver, count_live
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, INVESTOR, RIVAL
-from page_users import person
-from page_views import PageViewer, viewing
+from native_messages import split
+from network_setup import BROKER, INVESTOR, RIVAL, client, network
+from page_browser import served_page
+from page_users import let_in, person
+from page_views import AT, PageViewer, sources_of, viewing
 from report_days import (
     BREAKS,
     TOKYO,
@@ -26,7 +28,10 @@ from report_days import (
     send_timed_days,
 )
 from scene import Scene, in_folder, running
+from test_instructing import status
+from test_settling_view import confirmation, with_custodian
 
+from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats import period_trades
 from node.reporting.stats.report_builder import StatsQuery, build_report
@@ -116,7 +121,7 @@ async def check_report(seen: PageViewer, trades: list[TimedTrade], firm: str, qu
             waits = sorted(map(waited, planned))
             ranks = (-(-len(waits) * percent // 100) - 1 for percent in (50, 95))
             median, p95 = (WAITS[waits[rank]] for rank in ranks)
-            assert text == median or (text == p95 and asked == whole | {"figure": "timed"}), asked
+            assert text == p95 or (text == median and asked == whole | {"figure": "timed"}), asked
     for address, asked in {address: asked for address, asked, _ in links}.items():
         listed, planned = await seen.text(address, who), expected(trades, firm, asked)
         assert sorted(listed_numbers(listed)) == [one.plan.number for one in planned], asked
@@ -247,3 +252,43 @@ async def test_a_report_follows_its_trades(tmp_path: Path):
         await scene.sp2.arrives("investor", file(block("A1", order="T1", commission="50000")))
         await scene.settled()
         assert totals(await seen.text("/reports")) == [1, 0, 0, 1, 0, 1, 0]
+
+
+async def test_a_fail_is_at_risk_then_overdue_and_only_its_firm_sees_it(tmp_path: Path):
+    """The asset manager's custodian reports an instruction as failing, and later settles it."""
+    now = [AT]
+    async with running(with_custodian(tmp_path)) as scene, viewing(scene.sp2, lambda: now[0]) as seen:
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await scene.settled()
+        assert "No trade of this period has a settlement problem" in await seen.text("/reports")
+        [(reference,)] = scene.sp2.rows("SELECT reference FROM instruction WHERE account LIKE '%F2'")
+        await scene.sp2.arrives("custodian", status(reference, "SETT//PENF"))
+        await scene.settled()
+        for at, state in ((AT, "at_risk"), (AT + timedelta(days=20), "overdue")):
+            now[0] = at
+            links = figure_links(await seen.text("/reports"))
+            found = [
+                (one["figure"], text) for _, one, text in links if one["figure"] in ("at_risk", "overdue")
+            ]
+            assert found == [(state, "1"), (state, "85,458,901 yen")]
+            assert "1 trade<" in await seen.text(f"/reports/trades?figure={state}")
+        assert totals(await seen.text("/reports", SATO))[-1] == 0  # as if this node served the broker too
+        await scene.sp2.arrives("custodian", confirmation(reference, 10_000, 28_486_300, "F2"))
+        await scene.settled()
+        assert totals(await seen.text("/reports"))[-1] == 0
+
+
+async def test_who_sees_only_some_funds_or_operates_the_node_has_no_reports(days):
+    scene, _ = days
+    held = client("fix", reads={}, drop_copy="agreed", funds=("F1",), result="AU")
+    let_in(scene.sp2.folder, person("ito", client=Client(held, network(), None)), person("op", "", "operate"))
+    async with (
+        sources_of(scene.sp2) as (sources, changes),
+        served_page(scene.sp2.folder, sources, changes) as page,
+    ):
+        for name, home in (("ito", "/trades"), ("op", "/node")):
+            browser = page.browser()
+            await browser.sign_in(page.sign_ins, name)
+            assert "/reports" not in (await browser.get(home)).text
+            assert [(await browser.get(one)).status for one in ("/reports", "/reports/trades")] == [403, 403]
