@@ -20,6 +20,7 @@ from node.web.page import (
     accept_view,
     actions_view,
     approvals_view,
+    audit_view,
     cash_view,
     correct_view,
     layouts_view,
@@ -81,6 +82,7 @@ class PageSite:
             *layouts_view.views(sources),
             *proposed_uploads_view.views(sources),
             *reports_view.views(sources),
+            *audit_view.views(sources),
             *operator_view.views(sources),
             PageView("/changes", None, self._follow),
         )
