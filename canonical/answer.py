@@ -49,6 +49,7 @@ from canonical.result import (
 from canonical.result import Status as ComponentStatus
 from canonical.settlement.identifiers import Uti, uti_of
 from canonical.trade import BlockFigures, FundFigures, Terms
+from canonical.trade_ids import plain_id
 
 __all__ = ["Answer", "AnswerStatus", "Finality", "FundAnswer", "Parts", "answers", "overheard"]
 
@@ -289,6 +290,12 @@ def _of_message(
         calculated=worked,
         terms=result.terms if worked else None,
     )
+
+
+def with_plain_id(answer: Answer) -> Answer:
+    """Return an answer as a client gets it: with the trade id that every node has."""
+    trade = plain_id(answer.trade)
+    return answer if trade == answer.trade else answer.model_copy(update={"trade": trade})
 
 
 def _is_taking_back(result: Result, said: tuple[Source, ...]) -> bool:

@@ -12,6 +12,7 @@ from canonical.message import Role
 from canonical.problems import Problem
 from canonical.result import Allegement, Awaited, Difference, Result, Status, TradeStatus
 from canonical.trade import FundFigures
+from canonical.trade_ids import plain_id
 
 TEXT_CHARACTERS_MAX = 200_000  # a hundred funds in which every figure differs are less than half of it
 SEPARATOR = "; "  # between what is said
@@ -113,7 +114,8 @@ def result_text(
     if result.problems:
         parts.append(f"not calculated: {problem_text(result.problems)}")
     if result.candidates:
-        parts.append(f"fits equally well: {', '.join(result.candidates)}; give a common reference")
+        names = ", ".join(map(plain_id, result.candidates))
+        parts.append(f"fits equally well: {names}; give a common reference")
     return shortened_text(SEPARATOR.join(parts))
 
 
@@ -155,7 +157,7 @@ def alleged_text(result: Result, alleged: Allegement) -> str:
 
 
 def _standing(result: Result) -> str:
-    text = f"trade {result.trade} {result.status}"
+    text = f"trade {plain_id(result.trade)} {result.status}"
     if (deadline := result.deadline) is not None:
         where = f", {deadline.market}" if deadline.market else ""
         text += f"; open at the deadline {deadline.at} ({deadline.number} of {deadline.of}{where})"

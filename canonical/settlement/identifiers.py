@@ -12,6 +12,7 @@ from pydantic import Field
 
 from canonical.identifiers import FundAccount
 from canonical.result import Result, TradeStatus
+from canonical.trade_ids import plain_id
 
 UTI_CHARACTERS = 32  # after the LEI of the party that makes it: ISO 23897
 _SIGNS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -26,7 +27,7 @@ InstructionReference = Annotated[str, Field(pattern=r"^[A-Z0-9]{16}$")]
 @lru_cache(maxsize=2048)  # needed for each fund in both sides' answers
 def unique_trade_identifier(network: str, broker: str, trade: str, account: FundAccount) -> str:
     """Derive the UTI of a fund's allocation. network: its id, as trade ids are unique only within one."""
-    return broker + _name("trade", network, trade, f"{account.scheme}:{account.code}")
+    return broker + _name("trade", network, plain_id(trade), f"{account.scheme}:{account.code}")
 
 
 def uti_of(result: Result, account: FundAccount, network: str) -> str | None:

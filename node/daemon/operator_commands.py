@@ -81,7 +81,7 @@ def build_command_handler(
 ) -> "OperatorCommandHandler":
     """Build the node's command handler. changed: set on new deliveries. taken_over: see SettingsReloader."""
     reloading = SettingsReloader(settings, serving, handlers.register, ring, taken_over)
-    retrying = FailedWorkRetrier(serving, handlers, replica, changed)
+    retrying = FailedWorkRetrier(serving, handlers, replica, changed, settings.data_folder)
     return OperatorCommandHandler(settings, reloading, serving, Redelivery(serving.store, changed), retrying)
 
 
@@ -113,7 +113,11 @@ class OperatorCommandHandler:
         """Retry the work that was set aside, and handle commands until cancelled."""
         await self._reloading.begin()
         orders = serve_requests(self._folder, self._answer)
-        await run_together((("orders", orders), ("retries", self._retrying.run_once())))
+        retries = (
+            ("retries", self._retrying.run_once()),
+            ("awaited files", self._retrying.watch_day_files()),
+        )
+        await run_together((("orders", orders), *retries))
 
     async def _answer(self, question: bytes) -> bytes:
         order = OperatorCommand.model_validate_json(question)

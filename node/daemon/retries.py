@@ -1,12 +1,17 @@
-"""Retries work that was set aside: once after each start, and when an operator runs `yakujo retry`."""
+"""Retries work that was set aside: after each start, on `yakujo retry`, and when a day's file is back."""
 
 import asyncio
 import sqlite3
 import time
 from collections.abc import Sequence
+from contextlib import closing, suppress
 from functools import partial
+from pathlib import Path
 
+from node.core.store.archived_days import ArchivedDayReader, read_store
+from node.core.store.internal_errors import UNREADABLE_DAY
 from node.core.store.set_aside import (
+    FailedWork,
     WorkItem,
     WorkKind,
     clear_other_alarms,
@@ -16,6 +21,7 @@ from node.core.store.set_aside import (
     savepoint,
     set_aside,
 )
+from node.core.store.store import STORE_FILE
 from node.daemon.reload import OperatorResult
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.inbound.failed_messages import queue_retry
@@ -26,6 +32,7 @@ from node.pipeline.replica.replica import Replica
 from node.pipeline.settlement.holds import dismiss_hold
 
 ITEMS_PER_TRANSACTION = 200
+DAY_FILE_SECONDS = 5.0  # between looks at the files for which work waits
 
 
 class FailedWorkRetrier:
@@ -35,8 +42,14 @@ class FailedWorkRetrier:
     """
 
     def __init__(
-        self, serving: ClientServices, handlers: EntryHandlers, replica: Replica, changed: asyncio.Event
+        self,
+        serving: ClientServices,
+        handlers: EntryHandlers,
+        replica: Replica,
+        changed: asyncio.Event,
+        data_folder: Path,
     ) -> None:
+        self._path = data_folder / STORE_FILE
         self._serving = serving
         self._store = serving.store
         self._handlers = handlers
@@ -53,6 +66,18 @@ class FailedWorkRetrier:
         # Matching was already retried, before the ledger was read.
         earlier = (one.item for one in failed if one.noted < started)
         await self._retry([item for item in earlier if item.kind is not WorkKind.MATCHING])
+
+    async def watch_day_files(self) -> None:
+        """Retry the work that waits for an archived day's file once that is intact again, until cancelled."""
+        await self._caught_up.wait()
+        checked: dict[str, object] = {}
+        while True:
+            await asyncio.sleep(DAY_FILE_SECONDS)
+            failed = [one for one in self._store.read(list_failed) if one.error.startswith(UNREADABLE_DAY)]
+            if not failed:
+                checked.clear()
+            elif back := await asyncio.to_thread(_list_restored, self._path, failed, checked):
+                await self._retry(back)
 
     async def retry_all(self) -> OperatorResult:
         """Retry all set-aside work, and clear the alarms of internal errors that do not recur."""
@@ -121,6 +146,25 @@ class FailedWorkRetrier:
         done = self._application.apply_deferred(connection, TAKEN_UP_MAX)
         self._application.finish(connection)
         return done
+
+
+def _list_restored(store: Path, failed: Sequence[FailedWork], checked: dict[str, object]) -> list[WorkItem]:
+    """List the items whose file is intact. checked: inode and change time of files that were read in vain."""
+    back = list[WorkItem]()
+    with closing(read_store(store)) as connection, closing(ArchivedDayReader(connection)) as days:
+        for day in days.all():
+            items = [one.item for one in failed if one.error == f"{UNREADABLE_DAY}{day.day}"]
+            if not items or days.quick_fault(day) is not None:
+                continue
+            with suppress(OSError):  # it has gone again
+                found = days.file_path(day).stat()
+                if checked.get(day.day) == (found.st_ino, found.st_ctime_ns):
+                    continue
+                if days.fault(day) is None:
+                    back += items
+                else:
+                    checked[day.day] = (found.st_ino, found.st_ctime_ns)
+    return back
 
 
 def _dismiss(connection: sqlite3.Connection, name: str) -> OperatorResult:

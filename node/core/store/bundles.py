@@ -28,7 +28,7 @@ TABLES: Final = {
 }
 """The tables whose rows are archived, each with its key, in an order that satisfies their foreign keys."""
 
-HALF_KEY: Final = re.compile(r"(?:half|change)/([0-9a-f]{16})")
+HALF_KEY: Final = re.compile(r"(?:half|change)/([0-9a-f]{16}\w*)")
 """The start of the keys of a half's records in the matching state."""
 
 _AMONG = "IN (SELECT value FROM json_each(?))"

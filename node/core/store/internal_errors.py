@@ -24,9 +24,11 @@ from adapters.errors import YakujoError
 from adapters.messages import CodedText
 from node.core.base.private_file import make_private_folder, write_private
 from node.core.store.alarms import raise_alarm
+from node.core.store.errors import ArchivedDayError
 from node.core.store.store import Store, StoreError
 
 ALARM_PREFIX: Final = "internal error/"
+UNREADABLE_DAY: Final = "unreadable file of "  # followed by the day
 LOG_EVENT: Final = "internal error"
 POLL_SECONDS = 1.0
 RESTART_SECONDS = 5.0
@@ -45,9 +47,12 @@ class ErrorReport(NamedTuple):
 
 
 def raise_if_fatal(error: Exception) -> None:
-    """Re-raise an error of the store: the node must not go on after it."""
+    """Re-raise an error of the store: the node must not go on after it.
+
+    An archived day's file is no part of the store: only the work that needs it waits.
+    """
     is_sqlite = isinstance(error, sqlite3.Error) and not isinstance(error, _QUERY_MISTAKES)
-    if is_sqlite or isinstance(error, StoreError):
+    if is_sqlite or (isinstance(error, StoreError) and not isinstance(error, ArchivedDayError)):
         raise error
 
 
@@ -60,7 +65,11 @@ def raise_error_alarm(
     key: by default the line of code, so that one bug raises one alarm however often it is met.
     """
     raise_if_fatal(error)
-    _raise_reported(connection, _build_report(subject, consequence, error, key))
+    if isinstance(error, ArchivedDayError):
+        text = CodedText("alarm_day_file_needed", subject=subject, reason=str(error), consequence=consequence)
+        raise_alarm(connection, f"{ALARM_PREFIX}{key or error.day}", text)
+    else:
+        _raise_reported(connection, _build_report(subject, consequence, error, key))
 
 
 def report_error(data_folder: Path, subject: str, consequence: str, error: Exception) -> None:
@@ -124,6 +133,8 @@ async def keep_running(data_folder: Path, name: str, task: Callable[[], Awaitabl
 
 def describe_error(error: Exception) -> str:
     """Name an exception and the line that raised it, as "IndexError at english.py:171"."""
+    if isinstance(error, ArchivedDayError):
+        return f"{UNREADABLE_DAY}{error.day}"
     return f"{type(error).__name__} at {error_location(error)}"
 
 

@@ -287,6 +287,7 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
     _add_text_codes(connection)
     _add_swift_messages(connection)
     _add_bundles(connection)
+    connection.execute("ALTER TABLE announced ADD COLUMN position INTEGER")
     connection.execute(
         "CREATE TABLE set_aside (id TEXT PRIMARY KEY, kind TEXT NOT NULL, key TEXT NOT NULL,"
         " subject TEXT NOT NULL, institution TEXT NOT NULL, trade TEXT NOT NULL, client TEXT NOT NULL,"
@@ -296,6 +297,10 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
     connection.execute(
         "CREATE TABLE lapsed_approval (institution TEXT NOT NULL, proposal TEXT NOT NULL,"
         " UNIQUE (institution, proposal)) STRICT"
+    )
+    connection.execute(
+        "CREATE TABLE shared_id (id TEXT NOT NULL, broker TEXT NOT NULL, investor TEXT NOT NULL,"
+        " PRIMARY KEY (id, broker, investor)) STRICT, WITHOUT ROWID"
     )
     slice_counts.create(connection)  # last: its triggers name other tables
 

@@ -132,12 +132,14 @@ CREATE TABLE IF NOT EXISTS act (
     in_effect INTEGER NOT NULL,
     fault TEXT
 ) STRICT;
--- The public keys that SPs have announced for the coming days of an institution.
+-- The public keys that SPs have announced for the coming days of an institution. position: of the ledger entry, unless an
+-- earlier release stored the key. Old keys here and in day_key are empty (node.core.store.archived_keys).
 CREATE TABLE IF NOT EXISTS announced (
     sp TEXT NOT NULL,
     delegation BLOB NOT NULL,
     day TEXT NOT NULL,
     key BLOB NOT NULL,
+    position INTEGER,
     PRIMARY KEY (delegation, day)
 ) STRICT, WITHOUT ROWID;
 
@@ -171,6 +173,14 @@ CREATE TABLE IF NOT EXISTS destroyed_key (
 
 -- The state of the contracts.
 CREATE TABLE IF NOT EXISTS state (key TEXT PRIMARY KEY, class TEXT NOT NULL, value TEXT NOT NULL) STRICT;
+
+-- Halves whose id another relationship had first. All tables have them under their qualified id (canonical/trade_ids.py).
+CREATE TABLE IF NOT EXISTS shared_id (
+    id TEXT NOT NULL,
+    broker TEXT NOT NULL,
+    investor TEXT NOT NULL,
+    PRIMARY KEY (id, broker, investor)
+) STRICT, WITHOUT ROWID;
 
 -- The submissions that this node has decrypted from the ledger, from both sides of a trade. sender: the institution.
 -- source: digest of the client's message. fault: why it does not count. sp: whose block carried it.

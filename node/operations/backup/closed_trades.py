@@ -32,15 +32,15 @@ from node.core.store.history import has_archived_submission
 PACK_SUBMISSIONS: Final = 32  # a pack is full with this many
 LINKED_MAX: Final = 20_000  # trades whose messages tie more keys than this together stay in the live store
 
-_HALF_ID: Final = re.compile(r'(?:"half":|[\[,])"([0-9a-f]{16})(?:"|\\n)')  # in an index record
+_HALF_ID: Final = re.compile(r'(?:"half":|[\[,])"([0-9a-f]{16}(?:_\w{41})?)(?:"|\\n)')  # in an index record
 _HALVES = "main.state WHERE state.key >= 'half/' AND state.key < 'half0' AND class = 'Half'"
 # Pairs of keys that belong to one bundle. A key begins with p (position), s (source) or h (half).
 _LINKS: Final = (
     "SELECT 'p' || position, 's' || source FROM main.said WHERE source <> ''",
     "SELECT 'p' || position, 'h' || trade FROM main.outcome WHERE trade IS NOT NULL",
     "SELECT 'p' || position, 'h' || trade FROM main.instruction",
-    f"SELECT 'h' || substr(key, 6, 16), 'p' || (value ->> 'opened') FROM {_HALVES}",  # noqa: S608 - a constant
-    f"""SELECT 'h' || substr(key, 6, 16), 'h' || (value ->> 'other') FROM {_HALVES}
+    f"SELECT 'h' || substr(key, 6), 'p' || (value ->> 'opened') FROM {_HALVES}",  # noqa: S608 - a constant
+    f"""SELECT 'h' || substr(key, 6), 'h' || (value ->> 'other') FROM {_HALVES}
         AND value ->> 'other' NOT NULL""",  # noqa: S608 - a constant
     """SELECT 'h' || (message.value ->> 'half'), 's' || (message.value ->> '$.source.raw')
         FROM main.state, json_each(state.value, '$.messages') AS message

@@ -10,6 +10,7 @@ from canonical.encoding import canonical_bytes
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing, taking_back
+from canonical.trade_ids import plain_id
 from node.consortium.encryption.cipher import new_secret
 from node.consortium.encryption.institution_secrets import encrypt_for_institution
 from node.consortium.network_state.ledger_time import machine_clock, to_local_time
@@ -108,7 +109,7 @@ def _list_handover_instructions(
         yield (
             entry.day,
             HandoverInstruction(
-                trade=trade,
+                trade=plain_id(trade),
                 account=account,
                 number=number,
                 position=position,

@@ -19,7 +19,7 @@ from adapters.formats.canonical_json.format import (
 )
 from adapters.mapping.mapping import LEFT, Completer, MappingResult, read_reference
 from adapters.sections import FileSurvey
-from canonical.answer import Answer
+from canonical.answer import Answer, with_plain_id
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import CLASSES, Kind, Message
@@ -141,7 +141,7 @@ class CanonicalClient(Client):
     @override
     def answer(self, name: str, answer: Answer, echo: Mapping[str, str]) -> list[bytes]:
         """Encode the answer as canonical JSON."""
-        return [canonical_bytes(answer)]
+        return [canonical_bytes(with_plain_id(answer))]
 
     @cached_property
     def alleged_with(self) -> str | None:

@@ -36,7 +36,7 @@ from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.replaced_allocations import Parts, match_replaced_allocations
 from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
 from adapters.sections import FileSurvey, SectionedFormat, unpack_section
-from canonical.answer import Answer, AnswerStatus
+from canonical.answer import Answer, AnswerStatus, with_plain_id
 from canonical.encoding import digest
 from canonical.message import Cancellation, Confirmation, Kind, Message, Role
 from canonical.problems import Problem, Rule
@@ -309,7 +309,9 @@ class Client:
         An empty name means that no mapping could read the message.
         """
         names = self._answering(name, refused=answer.status is AnswerStatus.REFUSED)
-        return self._written(names, answer, {"@echo": dict(echo), "@message": echo.get("@message")})
+        return self._written(
+            names, with_plain_id(answer), {"@echo": dict(echo), "@message": echo.get("@message")}
+        )
 
     def _answering(self, name: str, *, refused: bool) -> Sequence[str]:
         """Return the mappings that write answers to messages read by mapping `name`."""
@@ -397,7 +399,7 @@ class Client:
     def result_for_third_party(self, answer: Answer) -> list[bytes]:
         """Encode a trade's status for a third party; empty if the client does not want results."""
         name = self.settings.result
-        return self._written(self._writers(name), answer, {"@echo": {}}) if name else []
+        return self._written(self._writers(name), with_plain_id(answer), {"@echo": {}}) if name else []
 
     def instruct(self, instruction: SettlementInstruction) -> list[bytes]:
         """Encode a settlement instruction or its cancellation for a custodian.

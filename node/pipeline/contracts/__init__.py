@@ -12,6 +12,7 @@ resend_answer                     answers a resent message with its current stat
 open_change, in_force             pending changes of agreed trades; messages that are in force
 versions, identity                the matching version for an entry; the digest that identifies it
 deferral, matching_status         entries that wait for a missing matching version, or behind a failed entry
+colliding_ids                     keeps apart two relationships' halves that have the same id
 records                           the state of all trades
 determinism                       checks that a matching version gives the same results at every node
 """

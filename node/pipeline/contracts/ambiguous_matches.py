@@ -13,13 +13,15 @@ from canonical.contracts.facade import Half, half_key, links_of
 from canonical.contracts.state import Working
 from canonical.identifiers import LinkKind
 from canonical.result import Result
+from canonical.trade_ids import plain_id
 
 _ORDERS = (LinkKind.CLIENT_ORDER.value, LinkKind.BROKER_ORDER.value)
 
 
 def add_ambiguity_advice(working: Working, result: Result, answer: Answer) -> Answer:
     """Name the competing messages, not trade ids, in an ambiguous-match answer if they share an order."""
-    told = f"fits equally well: {', '.join(result.candidates)}{SEPARATOR}give a common reference"
+    names = ", ".join(map(plain_id, result.candidates))
+    told = f"fits equally well: {names}{SEPARATOR}give a common reference"
     half = working.get(half_key(result.trade), Half)
     if half is None or told not in answer.text:
         return answer

@@ -38,7 +38,9 @@ from canonical.result import (
 )
 from canonical.submission import Submission
 from canonical.trade import Terms
+from canonical.trade_ids import plain_id
 from node.core.store import decided_table, decrypted_table, outcome_table
+from node.core.store.shared_ids import find_stored_id
 from node.pipeline.contracts.attestation import ITEMS_MAX, Digest
 from node.pipeline.contracts.records import load_record
 
@@ -119,7 +121,7 @@ def collect_judgements(
         before = view(key)
         if isinstance(record, Half) and isinstance(before, Half) and record.other != before.other:
             position = _stands_since(connection, before, at)
-            one = LoneSide(half=record.id, agreed=record.agreed, stirred=record.stirred)
+            one = LoneSide(half=plain_id(record.id), agreed=record.agreed, stirred=record.stirred)
             left.setdefault(position, []).append(one)
     found: dict[bytes, list[EntryJudgement]] = {}
     for position, key_id, digest in rows:
@@ -160,7 +162,7 @@ def _stood(
     rules = (p.rule for one in outcomes if isinstance(one, Rejection) for p in one.problems)
     told = (
         ReportedTradeStatus(
-            id=one.id, trade=one.trade, status=one.status, terms=None if names_terms else one.terms
+            id=one.id, trade=plain_id(one.trade), status=one.status, terms=None if names_terms else one.terms
         )
         for one in outcomes
         if isinstance(one, Result)
@@ -175,13 +177,16 @@ def find_contradictions(connection: sqlite3.Connection, said: EntryJudgements) -
     for one in said.entries:
         if decided_table.has_digest(connection, one.position, one.digest):
             own = _stood(connection, one.position, one.digest, one.left)
-            if own != one or any(_is_otherwise(connection, left) for left in one.left):
+            if own != one or any(_is_otherwise(connection, one.position, left) for left in one.left):
                 yield one.position
 
 
-def _is_otherwise(connection: sqlite3.Connection, left: LoneSide) -> bool:
+def _is_otherwise(connection: sqlite3.Connection, position: int, left: LoneSide) -> bool:
     """Return whether a side is unpaired here and its agreed state differs from `left`."""
-    half = load_record(connection, half_key(left.half))
+    [submission] = decrypted_table.submissions_at(connection, position)
+    first = submission.messages[0]
+    name = find_stored_id(connection, left.half, str(first.broker.lei), str(first.investor.lei))
+    half = load_record(connection, half_key(name))
     return isinstance(half, Half) and half.other is None and half.agreed != left.agreed
 
 

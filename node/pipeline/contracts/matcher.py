@@ -1,4 +1,4 @@
-"""Run the matching version on submissions without storing anything, identically at every node.
+"""Run the matching version on submissions without storing their results, identically at every node.
 
 Each step runs for all submissions before the next begins. That keeps its code in the CPU cache, and takes a
 fifth less time than one submission after another.
@@ -13,7 +13,6 @@ from typing import NamedTuple
 from pydantic import ValidationError
 
 from canonical.base import Canonical
-from canonical.contracts.facade import Half
 from canonical.contracts.state import Decision, Entry, View
 from canonical.encoding import canonical_bytes
 from canonical.rules.versions import RulesOn
@@ -22,8 +21,9 @@ from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.clients.known_fields import has_unsupported_fields, is_known_to_all, needs_newer_release
 from node.pipeline.contracts.attestation import SerializedDecision, decision_digest
+from node.pipeline.contracts.colliding_ids import list_new_ids
 from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, apply_judgement
-from node.pipeline.contracts.records import MatchStateCache, serialize_attested
+from node.pipeline.contracts.records import MatchStateCache, recall_archived, serialize_attested
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 
@@ -58,7 +58,7 @@ class MatchedSubmission(NamedTuple):
 
 
 class SubmissionMatcher:
-    """Runs the matching version on submissions without changing any state. Single-threaded.
+    """Runs the matching version on submissions without changing their state. Single-threaded.
 
     stood: other members' judgements of entries that depended on a destroyed day, by position. own: the cache
     of this node's own submissions.
@@ -87,17 +87,23 @@ class SubmissionMatcher:
         def view(key: str) -> Canonical | None:
             return changed[key] if key in changed else recorded(connection, key)
 
-        decisions = list[Decision]()
+        def cached(key: str) -> Canonical | None:
+            return changed[key] if key in changed else self._records.get_cached(key)
+
+        plain, stored = list[Decision](), list[Decision]()
         for one, entry, rules in admitted:
-            decisions.append(self._decision(view, entry, rules, one.contract))
-            _check_new_halves(view, decisions[-1], entry.position)
-            changed |= decisions[-1].changes
-        outcomes = [[canonical_bytes(outcome) for outcome in one.outcomes] for one in decisions]
-        texts = [serialize_attested(one.changes) for one in decisions]
-        written = map(SerializedDecision, outcomes, texts)
+            pair = self._decide_one(connection, (view, cached), one, entry, rules)
+            plain.append(pair[0])
+            stored.append(pair[1])
+            changed |= pair[1].changes
+        outcomes = [[canonical_bytes(outcome) for outcome in one.outcomes] for one in plain]
+        texts = [serialize_attested(one.changes) for one in plain]
+        sources = (entry.submission.source for _, entry, _ in admitted)
+        recall_archived(connection, [*changed, *sources])
+        attested = map(SerializedDecision, outcomes, texts)
         decided = (
-            self._decided(one, entry.submission, decision, own)
-            for (one, entry, _), decision, own in zip(admitted, decisions, written, strict=True)
+            self._decided(one, entry.submission, made, kept, own)
+            for (one, entry, _), made, kept, own in zip(admitted, plain, stored, attested, strict=True)
         )
         return [fault or next(decided) for fault in faults]
 
@@ -141,36 +147,54 @@ class SubmissionMatcher:
         )
         return entry, self._register.rules_versions(secret.broker, secret.investor, position)
 
-    def _decision(self, view: View, entry: Entry, rules: RulesOn, contract: MatchingVersion) -> Decision:
-        decision = contract.apply(view, entry, rules, contract.id)
-        stood = self.stood.get(entry.position)
-        return decision if stood is None else _mended(view, decision, entry, contract, stood)
+    def _decide_one(
+        self,
+        connection: sqlite3.Connection,
+        views: tuple[View, View],
+        opened: DecryptedEntry,
+        entry: Entry,
+        rules: RulesOn,
+    ) -> tuple[Decision, Decision]:
+        """Return an entry's decision as attested and as stored. views: of all records, and of cached ones."""
+        ids, sides, contract = (
+            self._records.ids,
+            (opened.secret.broker, opened.secret.investor),
+            opened.contract,
+        )
+        while True:  # again only if a new half's id was taken
+            translation = ids.get_translation(connection, *sides)
+            view = translation.plain_view(views[0])
+            decision = contract.apply(view, entry, rules, contract.id)
+            if (stood := self.stood.get(entry.position)) is not None:
+                decision = _mended(view, decision, entry, contract, stood)
+            new = list_new_ids(decision, views[1], *sides)
+            if ids.claim(connection, [one for one in new if translation.to_stored(one.id) == one.id]):
+                return decision, translation.stored_decision(decision)
 
     def _decided(
-        self, opened: DecryptedEntry, submission: Submission, decision: Decision, written: SerializedDecision
+        self,
+        opened: DecryptedEntry,
+        submission: Submission,
+        plain: Decision,
+        stored: Decision,
+        attested: SerializedDecision,
     ) -> MatchedSubmission:
         stood = self.stood.get(opened.position)
-        digest = decision_digest(opened.contract.id, written) if stood is None else stood.digest
-        return MatchedSubmission(submission, decision, written, digest, is_attested=stood is not None)
+        digest = decision_digest(opened.contract.id, attested) if stood is None else stood.digest
+        written = attested if stored is plain else _serialize(stored)
+        return MatchedSubmission(submission, stored, written, digest, is_attested=stood is not None)
 
 
-def _check_new_halves(view: View, decision: Decision, position: int) -> None:
-    """Fail if a new half has the 64-bit id of another relationship's, whose record it would replace."""
-    for key, half in decision.changes.items():
-        if isinstance(half, Half) and half.opened == position and isinstance(other := view(key), Half):
-            is_same = (other.broker, other.investor) == (half.broker, half.investor)
-            assert is_same, f"another relationship has a trade with the id {half.id}"
+def _serialize(decision: Decision) -> SerializedDecision:
+    outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
+    return SerializedDecision(outcomes, serialize_attested(decision.changes))
 
 
 def _mended(
     view: View, decision: Decision, entry: Entry, contract: MatchingVersion, stood: EntryJudgement
 ) -> Decision:
     """Adjust a decision to the judgement recorded before a day that it depends on was destroyed."""
-    outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
-    if (
-        decision_digest(contract.id, SerializedDecision(outcomes, serialize_attested(decision.changes)))
-        != stood.digest
-    ):
+    if decision_digest(contract.id, _serialize(decision)) != stood.digest:
         decision = apply_judgement(decision, entry, contract.id, stood)
     first = entry.submission.messages[0]
     sides = (str(first.broker.lei), str(first.investor.lei))

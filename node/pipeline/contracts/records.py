@@ -3,6 +3,7 @@
 Consecutive entries often change the same records, as the two sides of a trade do.
 """
 
+import json
 import sqlite3
 from collections.abc import Mapping, Sequence
 from typing import Final
@@ -10,6 +11,7 @@ from typing import Final
 from canonical.base import Canonical
 from canonical.contracts import RECORDS, is_list
 from canonical.result import AnyOutcome
+from node.pipeline.contracts.colliding_ids import HalfIds
 
 RECENT_MAX = 6_000  # plus as many older ones; about 3 KiB each, 60 for 100 funds; reused minutes later
 # Longer records are not cached: rereading one is cheap compared with matching so many funds.
@@ -17,6 +19,7 @@ HELD_CHARACTERS_MAX = 16_384
 RESULTS_MAX = 1_000  # entries whose results are cached: nodes mostly confirm them within a second
 
 ONE_RECORD: Final = "SELECT class, value FROM state WHERE key = ?"
+NO_RECORD: Final = "SELECT 1 FROM state WHERE 0 AND key IN (SELECT value FROM json_each(?))"
 _PUT = (
     "INSERT INTO state VALUES (?, ?, ?)"
     " ON CONFLICT (key) DO UPDATE SET class = excluded.class, value = excluded.value"
@@ -26,7 +29,8 @@ _PUT = (
 class MatchStateCache:
     """Write-back cache of the matching's state records in one store. Writer thread only."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, checks_ids: bool = True) -> None:
+        self.ids = HalfIds(checks=checks_ids)
         self._recent: dict[str, Canonical | None] = {}
         self._older: dict[str, Canonical | None] = {}
         self._changed: dict[str, Canonical | None] = {}
@@ -51,6 +55,10 @@ class MatchStateCache:
             self._recent[key] = record
             self._let_go()
         return record
+
+    def get_cached(self, key: str) -> Canonical | None:
+        """Return the record at `key` if it was changed or read recently, without asking the store."""
+        return self._changed[key] if key in self._changed else self._recent.get(key)
 
     def change(
         self, changes: Mapping[str, Canonical | None], texts: Mapping[str, str | None] | None = None
@@ -82,6 +90,7 @@ class MatchStateCache:
         self._let_go()
         self._written, self._changed = self._changed, {}
         self._texts.clear()
+        self.ids.unwritten = {}
 
     def hold_results(self, position: int, results: Sequence[AnyOutcome]) -> None:
         """Cache an entry's results until the parties' nodes have attested them."""
@@ -97,6 +106,7 @@ class MatchStateCache:
         """Clear all caches, after another process has written the store or changes were discarded."""
         for held in (self._recent, self._older, self._changed, self._written, self._texts, self._results):
             held.clear()
+        self.ids.forget()
 
     def _let_go(self) -> None:
         """Evict the older generation of cached records when the recent one is full."""
@@ -114,6 +124,15 @@ def _text(record: Canonical | None) -> str | None:
     if record is None:
         return None
     return record.__pydantic_serializer__.to_json(record, exclude_none=True).decode()
+
+
+def recall_archived(connection: sqlite3.Connection, keys: Sequence[str]) -> None:
+    """Recall the archived trades that have any of some keys, before a write that cannot be undone needs them.
+
+    A cached record hides that its trade has been archived since. Raises ArchivedDayError.
+    """
+    if keys:
+        connection.execute(NO_RECORD, (json.dumps(keys),))
 
 
 def load_record(connection: sqlite3.Connection, key: str) -> Canonical | None:

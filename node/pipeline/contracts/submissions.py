@@ -8,6 +8,7 @@ from functools import partial
 import structlog
 
 from adapters.mapping.short_references import lookup_digest
+from canonical.contracts.state import Decision
 from canonical.hearing import Copied
 from canonical.identifiers import SHORT_CHARACTERS
 from canonical.message import (
@@ -136,10 +137,12 @@ class SubmissionProcessor:
     ) -> None:
         """Adopt other members' judgements; entries before `since`, already matched, are corrected now."""
         self.deciding.stood = stood
-        view = partial(self._records.get, connection)
+        translation = self._records.ids.get_translation(connection, *sides)
+        view = translation.plain_view(partial(self._records.get, connection))
         for position in sorted(stood):
             if position < since:
-                self._records.change(add_lone_sides(view, {}, stood[position].left, sides))
+                changes = add_lone_sides(view, {}, stood[position].left, sides)
+                self._records.change(translation.stored_decision(Decision(changes, ())).changes)
 
     def finish(self, connection: sqlite3.Connection) -> None:
         """Write the state after a batch of entries, in the transaction that archives them."""
@@ -171,8 +174,9 @@ class SubmissionProcessor:
                 self._register.at(position),
             )
             place = (day, broker, investor)
+            plain = self._records.ids.get_translation(connection, broker, investor).plain_view(view)
             try:
-                reminder = reminding.due(view, place, rules, now, network.markets, network.calendars)
+                reminder = reminding.due(plain, place, rules, now, network.markets, network.calendars)
             except Exception as error:  # noqa: BLE001 - an alarm is raised
                 subject = f"looking for trades of {day} between {broker} and {investor} that are overdue"
                 raise_error_alarm(connection, subject, "These two are not reminded; all others are", error)

@@ -15,6 +15,7 @@ from pydantic import BaseModel
 
 from canonical.message import Role
 from canonical.result import ChangeState, FundState, Result, TradeStatus, result_id
+from canonical.trade_ids import plain_id
 from node.core.store.store import fetch_all
 
 RELEASED = ("final", "provisional")
@@ -73,7 +74,7 @@ def is_reply_only(result: Result | ResultHeader) -> bool:
 
 
 def _is_reply(name: str, position: int, contract: str, trade: str, status: str) -> bool:
-    return name != result_id(contract, position, trade) and status != TradeStatus.CANCELLED
+    return name != result_id(contract, position, plain_id(trade)) and status != TradeStatus.CANCELLED
 
 
 def gives_trade_state(result: Result | ResultHeader) -> bool:

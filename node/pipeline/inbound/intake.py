@@ -23,7 +23,9 @@ from adapters.link import Arrival, LargeFile, OversizedInput
 from canonical.problems import Problem, Rule, shortened
 from node.core.base.lockstep import Steps, run_in_lockstep
 from node.core.store import delivery_table, raw_table
-from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
+from node.core.store.alarms import active_alarms, clear_alarm
+from node.core.store.errors import ArchivedDayError
+from node.core.store.internal_errors import ALARM_PREFIX, raise_error_alarm, raise_if_fatal
 from node.core.store.raw_table import StoredArrival, count_unserved, is_unread, last_raw, next_unread
 from node.core.store.set_aside import list_queued
 from node.core.store.store import Store
@@ -47,6 +49,8 @@ from node.pipeline.publishing.outbox import OwnSubmissionCache
 from node.pipeline.publishing.replication import Replication
 
 LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages
+HOLD_SECONDS = 10.0  # until an arrival that needs an archived day's file is tried again
+_HELD = "held client/"
 WORKED_OFF_LOOK_SECONDS = 0.05
 
 
@@ -80,6 +84,8 @@ class MessageIntake:
         self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
         self._reading = asyncio.Lock()
+        self._held = set[str]()  # clients whose next arrival needs an archived day's file
+        self._alarmed = set[str]()
         self._changed = changed
         self._beside = beside or ParseWorkerProxy(None, parser, deliveries)
         self._large = LargeFileLoader(store, accepts, self._arrived.set)
@@ -174,6 +180,8 @@ class MessageIntake:
     async def run(self) -> None:
         """Process stored messages until cancelled."""
         await self._large.clear_progress()  # links redeliver half-read files
+        alarms = self._store.read(lambda store: active_alarms(store, f"{ALARM_PREFIX}{_HELD}"))
+        self._alarmed |= {one.key.removeprefix(f"{ALARM_PREFIX}{_HELD}") for one in alarms}
         for client, count in await self._store.write(partial(count_unserved, clients=list(self._clients))):
             log.warning(
                 "stored messages wait for a client that is not served now", client=client, count=count
@@ -222,7 +230,8 @@ class MessageIntake:
 
     async def _work_off(self) -> bool:
         """Process one batch of stored arrivals; return whether there was any."""
-        batch = await self._store.write(partial(next_unread, clients=list(self._clients)))
+        clients = [name for name in self._clients if name not in self._held]
+        batch = await self._store.write(partial(next_unread, clients=clients))
         if batch:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
@@ -230,9 +239,43 @@ class MessageIntake:
                 await self._store.write(partial(self._processor.process_batch, read=read))
             except Exception as error:  # noqa: BLE001 - retried one by one below
                 raise_if_fatal(error)
-                await self._store.write(partial(self._processor.process_batch, read=read, isolate=True))
+                await self._process_separately(read)
             self._changed.set()
+            if self._alarmed:
+                await self._clear_hold_alarms({raw.client for raw in batch} - self._held)
         return bool(batch)
+
+    async def _process_separately(self, read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]]) -> None:
+        """Set aside the messages that fail; hold a client if even that needs an archived day's file."""
+        with suppress(ArchivedDayError):
+            return await self._store.write(partial(self._processor.process_batch, read=read, isolate=True))
+        for raw, items in read:
+            if raw.client not in self._held:
+                try:
+                    await self._store.write(
+                        partial(self._processor.process_batch, read=[(raw, items)], isolate=True)
+                    )
+                except ArchivedDayError as error:
+                    await self._hold(raw, error)
+        return None
+
+    async def _hold(self, raw: StoredArrival, error: ArchivedDayError) -> None:
+        def release() -> None:
+            self._held.discard(raw.client)
+            self._arrived.set()
+
+        self._held.add(raw.client)
+        self._alarmed.add(raw.client)
+        asyncio.get_running_loop().call_later(HOLD_SECONDS, release)
+        subject = f"processing raw:{raw.id} of client {raw.client}"
+        consequence = "That client's messages wait in order; all other clients go on"
+        key = f"{_HELD}{raw.client}"
+        await self._store.write(lambda store: raise_error_alarm(store, subject, consequence, error, key))
+
+    async def _clear_hold_alarms(self, clients: set[str]) -> None:
+        for client in clients & self._alarmed:
+            self._alarmed.discard(client)
+            await self._store.write(partial(clear_alarm, key=f"{ALARM_PREFIX}{_HELD}{client}"))
 
     def _read(
         self, batch: list[StoredArrival], beside: Sequence[ParsedItems | None]

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from node.consortium.encryption.cipher import DaySecret
 from node.core.ledger.entry import SealedEntry
 from node.core.rules.document import RulesDocument
+from node.core.store.shared_ids import HalfId
 from node.pipeline.clients.served_clients import ServedSettings
 from node.pipeline.match_workers.recording_connection import Statement, parse_table_name
 
@@ -66,10 +67,14 @@ class MatchBatch(NamedTuple):
 
 
 class MatchOutput(NamedTuple):
-    """SQL writes from a match worker. of_entries: by position. state: the final matching state."""
+    """SQL writes from a match worker. of_entries: by position. state: the final matching state.
+
+    halves: the new ids, which the writer checks for collisions.
+    """
 
     of_entries: Mapping[int, Sequence[Statement]]
     state: Sequence[Statement]
+    halves: Sequence[HalfId] = ()
 
 
 def pack_secret(secret: DaySecret) -> DaySecretFields:

@@ -55,7 +55,7 @@ class MatchWorker:
         self._versions = VersionSelector(self._register.contracts, installed_contracts())
         self._deliveries = DeliveryRouter(setup.sp, {}, self._register.id.hex())
         self._deliveries.begin(setup.first_day, lambda: False)
-        self._records = MatchStateCache()
+        self._records = MatchStateCache(checks_ids=False)
         self._deliveries.set_record_source(self._records.get)
         self._results = FinalityTracker(
             sp=setup.sp,
@@ -86,7 +86,7 @@ class MatchWorker:
                 return None
             try:
                 rows = self._rows(lot.entries, written)
-                before = len(written)
+                before, halves = len(written), list(self._records.ids.unwritten.values())
                 self._submissions.finish(self._connection)
             except Exception as error:  # noqa: BLE001 - the writer hits it too and raises the alarm
                 if not isinstance(error, LeftToWriterError):
@@ -94,7 +94,7 @@ class MatchWorker:
                 self._records.forget()
                 return None
             self._before = (lot.upto, written)
-            return MatchOutput(rows, written[before:])
+            return MatchOutput(rows, written[before:], halves)
 
     def close(self) -> None:
         """Close the connection to the store."""

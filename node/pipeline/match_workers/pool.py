@@ -41,7 +41,8 @@ class MatchWorkerPool:
         if len(told) < len(found):
             return None
         of_entries = {position: rows for one in told for position, rows in one.of_entries.items()}
-        return MatchOutput(of_entries, [row for one in told for row in one.state])
+        state = [row for one in told for row in one.state]
+        return MatchOutput(of_entries, state, [half for one in told for half in one.halves])
 
     async def clear_caches(self) -> None:
         """Make all workers drop their cached secrets and trades."""

@@ -19,7 +19,7 @@ from typing_extensions import override
 from node.core.store.bundle_finder import BundleFinder
 from node.core.store.bundle_names import parse_statement
 from node.core.store.connections import BUSY_SECONDS
-from node.pipeline.contracts.records import ONE_RECORD
+from node.pipeline.contracts.records import NO_RECORD, ONE_RECORD
 
 Statement: TypeAlias = tuple[str, tuple[Any, ...]]
 """A write query and its parameters."""
@@ -34,7 +34,7 @@ _SELDOM_READ: Final = ("said", "reference", "outcome", "state", "decided", "atte
 _POSITION: Final = {"said": 0, "reference": 1, "outcome": 1, "decided": 0, "attested": 0}
 """The index of the ledger position among a new row's values, by table."""
 _REACHED: Final = "SELECT COALESCE(MAX(sequence), 0) FROM store.archive"
-_IN_STORE: Final = {ONE_RECORD: ONE_RECORD.replace("FROM ", "FROM store.")}
+_IN_STORE: Final = {one: one.replace("FROM ", "FROM store.", 1) for one in (ONE_RECORD, NO_RECORD)}
 """Queries sent straight to the store, because their caller caches the batch's writes."""
 _LATE: Final = 1 << 40  # rowid offset: a batch's rows sort after the store's
 _WRITES: Final = re.compile(r"\s*(INSERT(?: OR \w+)? INTO|UPDATE|DELETE FROM) (\w+)\b(.*)", re.DOTALL)

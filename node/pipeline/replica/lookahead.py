@@ -1,5 +1,6 @@
 """Select the entries of a batch that match workers can process, before the batch is stored."""
 
+import sqlite3
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
@@ -7,6 +8,8 @@ from node.consortium.encryption.cipher import SIZE_CLASS_MIN, DaySecret
 from node.consortium.network_state.ledger_time import LedgerTime
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.block import BlockInvalidError, open_block
+from node.core.store.errors import ArchivedDayError
+from node.pipeline.contracts.colliding_ids import has_collision
 from node.pipeline.match_workers.batch import MatchOutput, PositionedEntry
 from node.pipeline.match_workers.recording_connection import LeftToWriterError
 from node.pipeline.replica.entry_applier import EntryApplier
@@ -40,6 +43,15 @@ class WorkerResult(NamedTuple):
     rows: MatchOutput
     rests_on: object
     after: LedgerCursor
+
+    def is_usable(self, connection: sqlite3.Connection, application: EntryApplier) -> bool:
+        """Return whether the writer can store the rows, and need not match the batch itself."""
+        try:
+            return self.rests_on == application.state_token() and not has_collision(
+                connection, self.rows.halves
+            )
+        except ArchivedDayError:
+            return False
 
 
 def is_worth_delegating(batch: Sequence[tuple[int, bytes]]) -> bool:

@@ -274,7 +274,7 @@ class Replica:
         """
         at = read_ledger_head(connection)
         size = at.size
-        self._decides = judged is None or judged.rests_on != self.application.state_token()
+        self._decides = judged is None or not judged.is_usable(connection, self.application)
         self.application.judged = NOTHING if judged is None or self._decides else judged.rows
         for number, (sequence, raw) in enumerate(batch):
             if sequence != at.sequence + number + 1:

@@ -18,7 +18,7 @@ from canonical.identifiers import Party
 from canonical.message import Role
 from canonical.result import OUTCOME, Result, TradeStatus
 from canonical.settlement.agreed import agreed_funds
-from canonical.settlement.identifiers import unique_trade_identifier
+from canonical.settlement.identifiers import instruction_reference, unique_trade_identifier
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
@@ -30,6 +30,7 @@ from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, instruction_table, outcome_table
 from node.core.store.set_aside import WorkItem
+from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.history.trade_results import gives_trade_state
@@ -146,7 +147,7 @@ class SettlementInstructor:
             known[-1] = replace(known[-1], is_repairable=False)
         agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
         if (instruction := next_instruction(agreed, known)) is not None:
-            self._issue(connection, told, key, instruction, last)
+            self._issue(connection, told, key, _with_free_reference(connection, told, instruction), last)
         elif last is not None and _has_settled_otherwise(agreed, last.instructed):
             instruction_table.set_standing(connection, last.instruction.reference, Standing.KEPT.value)
         elif last is not None and last.hold is not None and last.hold.doubt is not None:
@@ -282,6 +283,18 @@ class SettlementInstructor:
             self._dispatcher.release(connection, record, reference)
 
 
+def _with_free_reference(
+    connection: sqlite3.Connection, told: Result, instruction: SettlementInstruction
+) -> SettlementInstruction:
+    """Derive another reference if the broker's trade with another investor has the same id and fund code."""
+    if instruction.function is Function.CANCEL or not list_qualified(connection, told.trade):
+        return instruction
+    holder = find_instruction(connection, instruction.reference)
+    if holder is None or holder.trade == told.trade:
+        return instruction
+    return replace(instruction, reference=instruction_reference(instruction.reference, told.investor, 1))
+
+
 def _write_down(
     connection: sqlite3.Connection, told: Result, account: str, instruction: SettlementInstruction
 ) -> None:
@@ -308,7 +321,11 @@ def store_instruction(connection: sqlite3.Connection, lei: str, told: HandoverIn
     """Store an instruction that another provider recorded; return whether it was new."""
     one = told.instruction
     said = (told.position, canonical_bytes(one).decode(), told.standing.value, taking_back(one).reference)
-    row = (one.reference, lei, told.trade, told.account, told.number, *said, told.latest)
+    own, other = one.owner.lei or "", one.counterparty.lei or ""
+    trade = find_stored_id(
+        connection, told.trade, *((own, other) if one.role is Role.BROKER else (other, own))
+    )
+    row = (one.reference, lei, trade, told.account, told.number, *said, told.latest)
     return instruction_table.insert_unknown(connection, row)
 
 

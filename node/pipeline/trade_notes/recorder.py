@@ -5,10 +5,12 @@ import sqlite3
 from collections.abc import Iterable
 
 from canonical.encoding import from_canonical_bytes
+from canonical.trade_ids import qualify_id
 from node.consortium.encryption.cipher import BadCiphertextError, DaySecret, decrypt_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
 from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import SealedEntry
+from node.core.store.shared_ids import HalfId, find_stored_id
 from node.pipeline.trade_notes.trade_note import TRADE_NOTE
 from node.pipeline.trade_notes.user_action import USER_ACTION
 
@@ -30,7 +32,7 @@ class CaseworkRecorder:
             raise BadCiphertextError("not a word that this release knows") from error
         sides = (secret.broker, secret.investor)
         self._check(word.institution, sides, sp, position)
-        said = (word.trade, word.saying.value, sp, raw.decode())
+        said = (find_stored_id(connection, word.trade, *sides), word.saying.value, sp, raw.decode())
         row = (position, word.institution, word.id, *sides, secret.key_id, *said)
         connection.execute("INSERT OR IGNORE INTO word VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", row)
 
@@ -60,6 +62,12 @@ class CaseworkRecorder:
         """Raise BadCiphertextError where an SP speaks for somebody whom it does not act for."""
         if lei not in may or self._register.delegation(lei, sp, position) is None:
             raise BadCiphertextError(f"{sp} speaks for an institution that it does not act for")
+
+
+def qualify_trade_notes(connection: sqlite3.Connection, half: HalfId) -> None:
+    """Move to a half's qualified id the notes that came while its message waited to be matched."""
+    query = "UPDATE word SET trade = ? WHERE trade = ? AND broker = ? AND investor = ?"
+    connection.execute(query, (qualify_id(*half), *half))
 
 
 def delete_trade_notes(connection: sqlite3.Connection, key_id: bytes) -> None:

@@ -14,6 +14,7 @@ from pydantic import Field, TypeAdapter
 from canonical.base import Canonical, Term
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Lei
+from canonical.trade_ids import plain_id
 from node.core.store.store import fetch_all
 from node.pipeline.publishing.outbox import queue_casework
 
@@ -78,7 +79,8 @@ def queue_trade_note(
     """Queue a trade note for the ledger; return False if a note with its id is known."""
     if fetch_all(connection, _IS_KNOWN, word.institution, word.id):
         return False
-    queue_casework(connection, "word", canonical_bytes(word), word.institution, broker, investor)
+    shared = word.model_copy(update={"trade": plain_id(word.trade)})
+    queue_casework(connection, "word", canonical_bytes(shared), word.institution, broker, investor)
     return True
 
 
@@ -86,6 +88,7 @@ def list_trade_notes(
     connection: sqlite3.Connection, names: Iterable[str], broker: str, investor: str
 ) -> list[StoredTradeNote]:
     """Return both parties' notes on the trades with the ids `names`, in order, pending ones last."""
-    asked = (json.dumps(list(names)), broker, investor)
+    both = [form for name in names for form in (name, plain_id(name))]  # the ledger has plain ids
+    asked = (json.dumps(both), broker, investor)
     rows = [*fetch_all(connection, _OF_TRADE, *asked), *fetch_all(connection, _WAITING, *asked)]
     return [StoredTradeNote(TradeNoteRecord.model_validate_json(said), position) for said, position in rows]

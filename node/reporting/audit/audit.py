@@ -15,6 +15,7 @@ from pathlib import Path
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
+from node.core.store import shared_ids
 from node.core.store.history import include_archived
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.versions import installed_contracts
@@ -95,6 +96,8 @@ class _Audit:
             register = load_network_state(self._source.connection, self._register.genesis)
             self._grants = ArchiveGrants(self._source, register, self._keys.ring.keys)
             self._grants.preload(self._scratch.connection)
+        for half in shared_ids.list_all(self._source.connection):  # these keys may not open the other half
+            shared_ids.insert(self._scratch.connection, half)
         application = EntryApplier(self._handlers)
         application.load_stored(self._scratch.connection)
         if self._keys.are_granted:

@@ -44,6 +44,7 @@ from node.reporting.inspection.trace_models import (
     excerpt,
 )
 from node.reporting.inspection.trades import (
+    explain_ambiguous_id,
     find_near_match,
     find_source_trades,
     find_trade_ids,
@@ -64,8 +65,7 @@ class TraceNotFoundError(YakujoError):
 def trace(view: StoreReader, asked: str) -> Trace:
     """Build the trace of a reference or id. Raises TraceNotFoundError if nothing matches."""
     asked = escape_non_utf8(asked)
-    if not asked.strip():
-        raise TraceNotFoundError("give a reference, or the id of a trade or a delivery")
+    _check_asked(view, asked)
     view.connection.create_function("names", 2, _names, deterministic=True)
     sources = dict.fromkeys(_named(view, asked))
     about = [name for source in sources for name in find_source_trades(view, source)]
@@ -111,6 +111,13 @@ def trace(view: StoreReader, asked: str) -> Trace:
         utis=_utis(view, results),
         set_aside=tuple(_set_aside(view, failed, names, messages)),
     )
+
+
+def _check_asked(view: StoreReader, asked: str) -> None:
+    if not asked.strip():
+        raise TraceNotFoundError("give a reference, or the id of a trade or a delivery")
+    if ambiguous := explain_ambiguous_id(view, asked):
+        raise TraceNotFoundError(ambiguous)
 
 
 def _set_aside(

@@ -30,9 +30,11 @@ from canonical.result import (
     Waiting,
 )
 from canonical.trade import BondTerms, Side
+from canonical.trade_ids import plain_id, qualify_id
 from node.core.base.output_model import OutputModel
 from node.core.store.bundle_names import Series
 from node.core.store.history import highest_archived, include_archived
+from node.core.store.shared_ids import list_qualified
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.likely_corrections import find_agreed_duplicates
 from node.pipeline.history.own_references import find_own_references
@@ -130,6 +132,8 @@ def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]
 
     of: search only this institution's messages, so that the timing reveals nothing about others.
     """
+    if sharing := list_sharing_id(view, reference, of):
+        return [resolve_trade_id(view, name) for name in sharing]
     if view.record(half_key(reference), Half) is not None:
         return [resolve_trade_id(view, reference)]
     if has_results(view.connection, reference):
@@ -137,6 +141,29 @@ def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]
     where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
     names = (reference, *find_aliased_references(view.connection, reference))
     return list(dict.fromkeys(trade for name in names for trade in _trades_where(view, where, name, of)))
+
+
+def list_sharing_id(view: StoreReader, name: str, of: str = "") -> dict[str, tuple[str, str]]:
+    """Return the parties of the trades that an id names, by stored id; empty unless relationships share it.
+
+    of: only this institution's trades.
+    """
+    qualified = list_qualified(view.connection, name)
+    found = ((one, find_parties(view, one)) for one in ([plain_id(name), *qualified] if qualified else ()))
+    return {
+        one: sides
+        for one, sides in found
+        if sides is not None and of in ("", *sides) and name in (plain_id(one), qualify_id(one, *sides))
+    }
+
+
+def explain_ambiguous_id(view: StoreReader, name: str, of: str = "") -> str | None:
+    """Return the error text if an id names several trades, with the id to give for each; otherwise None."""
+    sharing = list_sharing_id(view, name, of)
+    choices = " or ".join(
+        f"{qualify_id(one, *sides)} ({', '.join(map(view.name_of, sides))})" for one, sides in sharing.items()
+    )
+    return f"{len(sharing)} trades have the id {name}: give {choices}" if len(sharing) > 1 else None
 
 
 def find_source_trades(view: StoreReader, source: str) -> list[str]:

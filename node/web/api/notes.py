@@ -13,7 +13,7 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.trade_notes.trade_note import NAME_CHARACTERS, TEXT_CHARACTERS, Saying, TradeNoteRecord
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.trades import find_trade_ids
+from node.reporting.inspection.trades import explain_ambiguous_id, find_trade_ids
 from node.web.action_handlers.notes import NoteRequest, NoteThread, load_note_thread
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.query_runner import QueryRunner
@@ -69,6 +69,8 @@ async def write_note(
 ) -> TradeNotes | None:
     """Submit the posted note and return all of the trade's notes. Raises RefusedError if rejected."""
     sent = parse_body(call, WrittenNote)
+    if ambiguous := await questions.ask(lambda view: explain_ambiguous_id(view, name, rights.institution)):
+        raise http_error(409, ambiguous)
     spoken = await questions.ask(lambda view: _find_thread(view, rights, name))
     if spoken is None:
         return None

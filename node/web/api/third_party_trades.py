@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from canonical.contracts.facade import Spoken, Stating, account_of, stated_in
 from canonical.message import Message, Role, whole_reference
 from canonical.result import BlockState, Result, Source
+from canonical.trade_ids import plain_id
 from node.pipeline.clients.permissions import DropCopyScope
 from node.pipeline.contracts.finality import FINAL
 from node.pipeline.history.short_references import find_aliased_references
@@ -69,7 +70,7 @@ def find_candidate_trades(view: StoreReader, reference: str, of: str) -> list[st
 def is_known_reference(view: StoreReader, shown: TradeShown, reference: str) -> bool:
     """Return whether a third party knows a trade by this reference. Other funds' do not count."""
     trade = shown.trade
-    heard = {trade.trade, *trade.broker_references, *trade.investor_references}
+    heard = {trade.trade, plain_id(trade.trade), *trade.broker_references, *trade.investor_references}
     heard |= {whole_reference(name)[0] for name in heard}
     return not heard.isdisjoint((reference, *find_aliased_references(view.connection, reference)))
 

@@ -13,9 +13,10 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR
-from scene import Scene, in_folder, running
+from scene import Scene, in_folder, running, until
 from store_reader import seen
 from test_archived_matching import MATCHED, OWN, changed
+from test_awaited_files import waiting
 from test_old_days import KilledError, killed_after
 from test_shredding import OLD, restarted, say, shred, traded
 
@@ -25,6 +26,7 @@ from node.core.store.bundle_counts import count_archived
 from node.core.store.connections import unwrap_udf_errors
 from node.core.store.locator import LOCATOR_FILE
 from node.core.store.store import STORE_FILE, read_store
+from node.daemon import retries
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.operations.recovery.salvage import ArchivedDayFiles
@@ -131,7 +133,10 @@ async def test_a_trade_that_changes_while_it_is_archived_stays(
 
 
 @pytest.mark.parametrize("fault", ["missing", "cut", "changed"])
-async def test_a_lost_file_is_named_and_never_read_as_no_trade(scene: Scene, investors: Archiver, fault: str):
+async def test_a_lost_file_is_named_and_never_read_as_no_trade(
+    scene: Scene, investors: Archiver, fault: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(retries, "DAY_FILE_SECONDS", 0.02)
     await investors.archive()
     await restarted(scene.sp2)
     [path] = investors.folder.iterdir()
@@ -147,9 +152,9 @@ async def test_a_lost_file_is_named_and_never_read_as_no_trade(scene: Scene, inv
             read(view)
     await traded(scene, 4)  # new trades do not need the file
     await scene.sp1.arrives("broker", broker_cancellation("ASKS", "BROKERS-0"))
-    assert path.name in str(*await scene.sp2.ended())
+    await until(lambda: path.name in str(waiting(scene.sp2)))
     path.write_bytes(content)
-    await restarted(scene.sp2)
+    await until(lambda: not waiting(scene.sp2) and not count_live(scene.sp2, "deferred"))
     await scene.settled()
     assert whole(scene.sp2, *MATCHED) == [scene.sp1.rows(query) for query in MATCHED]
     assert scene.sp2.rows("SELECT status FROM outcome ORDER BY rowid DESC LIMIT 1") == [("CREQ",)]

@@ -1,0 +1,89 @@
+"""A message about a trade in a lost day file holds up only its own work, until the file is back."""
+
+from pathlib import Path
+
+import pytest
+from archiving import Archiver, count_live, whole
+from inline_workers import judged_by
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from native_messages import broker_cancellation
+from scene import Node, in_folder, running, until
+from test_archived_matching import MATCHED, changed
+from test_shredding import restarted, traded
+
+from node.daemon import retries
+from node.pipeline.inbound import intake
+from node.pipeline.replica import lookahead
+
+AGREED = "SELECT 1 FROM outcome JOIN decided USING (position) WHERE status = 'MAGR' AND finality = 'final'"
+
+
+def waiting(node: Node) -> list[str]:
+    """The alarms about waiting work. That about the file itself follows within a minute."""
+    return [text for key, text in node.alarms().items() if key != "old days/files"]
+
+
+@pytest.fixture(autouse=True)
+def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(retries, "DAY_FILE_SECONDS", 0.02)
+    monkeypatch.setattr(intake, "HOLD_SECONDS", 0.05)
+    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
+
+
+@pytest.mark.parametrize(("workers", "is_cached"), [(0, True), (2, True), (2, False)])
+async def test_other_relationships_go_on_and_the_held_one_resumes(
+    tmp_path: Path, workers: int, *, is_cached: bool
+):
+    scene = in_folder(tmp_path, MemoryLedger())
+    node, archiver = scene.sp2, Archiver(scene.sp2)
+    node.make_workers = judged_by(workers)
+    async with running(scene):
+        for number in range(3):
+            await traded(scene, number)
+        await archiver.archive()
+        [path] = archiver.folder.iterdir()
+        away = path.rename(tmp_path / "away")
+        if not is_cached:
+            await restarted(node)
+        await scene.sp1.arrives("broker", broker_cancellation("ASKS", "BROKERS-0"))
+        await scene.sp1.arrives("broker", report("LATER"))
+        await scene.sp1.arrives("broker", report("OTHER", investor="RIVLJPJT"))
+        await node.arrives("rival", file(block("THEIRS", order="OTHER")))
+        await until(lambda: len(scene.sp1.rows(AGREED)) == 4)
+        [alarm] = waiting(node)
+        assert f"{path}, which cannot be read" in alarm
+        assert "bring it back" in alarm
+        assert count_live(node, "deferred") == 2
+        await restarted(node)
+        await until(lambda: waiting(node) == [alarm])
+        away.rename(path)
+        await until(lambda: not waiting(node) and not count_live(node, "deferred"))
+        await scene.settled()
+        assert whole(node, *MATCHED) == [scene.sp1.rows(query) for query in MATCHED]
+        assert node.rows("SELECT DISTINCT finality FROM decided") == [("final",)]
+        assert node.rows("SELECT 1 FROM outcome WHERE status = 'CREQ'")
+
+
+@pytest.mark.parametrize("is_repeated", [False, True])
+async def test_a_client_message_that_needs_the_file_is_kept(tmp_path: Path, *, is_repeated: bool):
+    scene = in_folder(tmp_path, MemoryLedger())
+    node, archiver = scene.sp2, Archiver(scene.sp2)
+    async with running(scene):
+        for number in range(3):
+            await traded(scene, number)
+        await archiver.archive()
+        [path] = archiver.folder.iterdir()
+        away = path.rename(tmp_path / "away")
+        again = file(block("INVESTORS-0", order="BROKERS-0"))
+        sent = again if is_repeated else changed("取消", "ASKS", "INVESTORS-0", order="BROKERS-0")
+        await node.arrives("investor", sent, "late")
+        await until(lambda: path.name in str(waiting(node)))
+        await scene.sp1.arrives("broker", report("OTHER", investor="RIVLJPJT"))
+        await node.arrives("rival", file(block("THEIRS", order="OTHER")))
+        await until(lambda: len(scene.sp1.rows(AGREED)) == 4)
+        away.rename(path)
+        await until(lambda: not waiting(node) and not count_live(node, "set_aside"))
+        await scene.settled()
+        assert whole(node, *MATCHED) == [scene.sp1.rows(query) for query in MATCHED]
+        assert len(node.rows("SELECT 1 FROM outcome WHERE status = 'CREQ'")) == (not is_repeated)
