@@ -75,6 +75,7 @@ READERS = {
     "node/core/store/decided_table.py": "joins with its own table",
     "node/core/store/instruction_table.py": "the same",
     "node/core/store/raw_table.py": "the same",
+    "node/core/store/shared_ids.py": "finds the relationship that uses an id",
     "node/pipeline/history/message_state.py": "the same",
     "node/pipeline/publishing/outbox.py": "the same",
     "node/operations/backup/day_archiving.py": "chooses the rows that move into a sealed day's file",

@@ -6,7 +6,6 @@ relationship's rows only. The matching sees plain ids, and so decides as on a no
 
 import sqlite3
 from collections.abc import Callable, Collection, Iterator, Mapping
-from dataclasses import replace
 from typing import Any, Final, TypeVar
 
 from canonical.base import Canonical
@@ -139,7 +138,10 @@ def _rename_key(key: str, rename: Rename) -> str:
 
 def _rename_record(record: Record, rename: Rename) -> Record:
     changes = dict(_renamed_fields(type(record).__name__, vars(record), rename))
-    return replace(record, **changes) if changes else record
+    if not changes:
+        return record
+    kept = {name: getattr(record, name) for name in record.model_fields}  # not a copy's cached properties
+    return type(record)(**kept | changes)
 
 
 def _renamed_fields(kind: str, fields: Mapping[str, Any], rename: Rename) -> Iterator[tuple[str, object]]:
