@@ -33,6 +33,8 @@ def scrub(
 ) -> None:
     """Check the whole archive for corruption: each block's digest, signature and order, and all tables.
 
+    It also checks the files of archived days, and their index.
+
     The check changes nothing, and the node need not be running. Exit code 1: something has changed since it
     was written. `yakujo restore` repairs a damaged store.
     """
@@ -71,6 +73,11 @@ def _bar(*, shown: bool) -> Iterator[Callable[[int, int], None]]:
         yield lambda done, total: bar.update(task, completed=done, total=total)
 
 
+def format_count(count: int, one: str, many: str = "") -> str:
+    """Format a number with its noun. many: the plural, if it is irregular."""
+    return f"{count:,} {one if count == 1 else many or f'{one}s'}"
+
+
 def _print(console: Console, found: ScrubReport) -> None:
     for finding in found.findings:
         where = f"sequence {finding.sequence}: " if finding.sequence is not None else ""
@@ -79,8 +86,9 @@ def _print(console: Console, found: ScrubReport) -> None:
         console.print(f"! and {found.found - len(found.findings):,} more", style="bold red")
     rate = found.bytes / _MEGABYTE / max(found.seconds, 0.001)
     console.print(
-        f"{found.blocks:,} blocks, {found.entries:,} entries, {found.messages:,} raw messages,"
+        f"{format_count(found.blocks, 'block')}, {format_count(found.entries, 'entry', 'entries')},"
+        f" {format_count(found.messages, 'raw message')},"
         f" {found.bytes / _MEGABYTE:,.1f} MB of blocks in {found.seconds:,.1f} s, {rate:,.0f} MB/s:"
-        f" {f'{found.found:,} findings' if found.found else 'nothing found'}",
+        f" {format_count(found.found, 'finding') if found.found else 'nothing found'}",
         soft_wrap=True,
     )

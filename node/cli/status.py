@@ -6,11 +6,13 @@ from rich.table import Table
 
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, AsJson, Folder, make_console, print_json
+from node.cli.scrub import format_count
 from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import load_valid_settings
 from node.core.base.exit_codes import FOUND, LACKS_CONTRACT
 from node.pipeline.contracts.matching_status import NodeState
 from node.reporting.audit.scrub import ScrubReport
+from node.reporting.inspection.archive_status import ArchivedDaysStatus
 from node.reporting.inspection.config_errors import list_config_errors
 from node.reporting.inspection.disk_forecast import DiskStatus
 from node.reporting.inspection.status import NodeStatus, read_node_status
@@ -98,6 +100,7 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
         ("arrived", _arrived(found)),
         ("results", _counted(found.results)),
         ("trades", _trades(found)),
+        *([("archived", _archived(found.archived_days))] if found.archived_days else []),
         ("disk", f"{_disk(found.disk)}, store {_size(found.disk.store_bytes)}"),
         ("forecast", _forecast(found.disk)),
         *([("archive disk", f"{_disk(other)}; {_forecast(other)}")] if (other := found.archive_disk) else []),
@@ -151,7 +154,23 @@ def _matching(found: NodeStatus) -> str:
 def _scrub(last: ScrubReport | None, clock: MarketClock) -> str:
     if last is None:
         return "none yet"
-    return f"{clock.at(last.began)}: {last.blocks} blocks, {last.found or 'no'} findings"
+    if last.found:
+        return f"{clock.at(last.began)}: {format_count(last.found, 'finding')}"
+    read = f"{format_count(last.blocks, 'block')} checked" if last.blocks else "no blocks to check"
+    return f"{clock.at(last.began)}: {read}, no findings"
+
+
+def _archived(days: ArchivedDaysStatus) -> str:
+    if not days.days:
+        after = days.after_days
+        return (
+            "off: see [old_days]"
+            if after is None
+            else f"none yet: days move out after {format_count(after, 'day')}"
+        )
+    span = days.first if days.days == 1 else f"{days.first} to {days.last}"
+    stopped = "; off now" if days.after_days is None else ""
+    return f"{format_count(days.days, 'day')}, {span}, {_size(days.bytes)}{stopped}"
 
 
 def _members(found: NodeStatus, clock: MarketClock) -> Table:

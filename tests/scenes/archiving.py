@@ -24,7 +24,7 @@ class Archiver:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.folder = node.folder.with_name(f"{node.sp}-old-days")
-        self.folder.mkdir(parents=True)
+        self.folder.mkdir(parents=True, exist_ok=True)
         self.store: Store | None = None
         node.make_store = self._make_store
 

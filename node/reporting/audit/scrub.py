@@ -23,6 +23,7 @@ from node.core.store.day_rotation import pick_days_in_turn
 from node.core.store.integrity import BLOCKS, MESSAGES, find_digest_mismatches, find_structure_damage
 from node.core.store.store import fetch_all
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
+from node.reporting.audit.locator_check import find_locator_faults
 
 FINDINGS_MAX = 1_000
 DAYS_A_NIGHT_MIN, ROTATION_NIGHTS = 7, 30
@@ -106,6 +107,7 @@ def scrub(
         days = reader.all()
         read = days if rotation is None else _pick_days(days, rotation.previous)
         run.sealed_days(reader, days, {day.day for day in read})
+    intact = {day.day for day in read} - {one.old_day for one in run.findings}
     if run.found:
         run.blocks_in_store()
     elif rotation is None or len(read) == len(days):
@@ -113,6 +115,8 @@ def scrub(
     else:
         run.blocks_in_turn(days, {day.day for day in read}, rotation)
     run.rest_of_store()
+    for text in find_locator_faults(connection, intact, run.pause, is_sample=rotation is not None):
+        run.find(None, text)
     return ScrubReport(
         began=began,
         seconds=round(time.monotonic() - start, 3),

@@ -17,7 +17,6 @@ from adapters.messages import CodedText, code_of
 from canonical.result import Awaited
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.data_folder import is_fresh_from_backup, is_running
-from node.consortium.setup.settings import NodeSettings
 from node.consortium.watchdog.state import GRAVE, WatchdogState
 from node.core.base.output_model import OutputModel
 from node.core.ledger.block import Block, parse_archived_block
@@ -40,6 +39,11 @@ from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.audit.nightly import read_report
 from node.reporting.audit.scrub import ScrubReport
+from node.reporting.inspection.archive_status import (
+    ArchivedDaysStatus,
+    find_held_archiving,
+    read_archived_days,
+)
 from node.reporting.inspection.disk_forecast import (
     DataDiskStatus,
     DiskStatus,
@@ -148,6 +152,7 @@ class NodeStatus(OutputModel):
     alarms: tuple[StatusAlarm, ...]
     disk: DataDiskStatus
     archive_disk: DiskStatus | None = None
+    archived_days: ArchivedDaysStatus | None = None
     guard: WatchdogState | None
     reading: CatchUpProgress | None = None
     host: HostStatus | None = None
@@ -213,7 +218,7 @@ def read_node_status(
         deliveries=queues,
         files=tuple(list_file_progress(connection)),
         **_of_heartbeat(pulse),
-        **_of_disks(view.settings),
+        **_of_disks(view),
         host=read_host_status(folder) if pulse and view.settings.standby else None,
         **counted,
         findings=tuple(one.text for one in findings),
@@ -235,9 +240,11 @@ def _of_measure(counts: Counts, measure: str) -> dict[str, int]:
     return {name: count for (of, name), count in sorted(counts.items()) if of == measure}
 
 
-def _of_disks(settings: NodeSettings) -> dict[str, Any]:
-    """Return the status fields about the disks and their last scrub."""
+def _of_disks(view: StoreReader) -> dict[str, Any]:
+    """Return the status fields about the disks, the archived days and the last scrub."""
+    settings = view.settings
     return {
+        "archived_days": read_archived_days(view),
         "disk": read_data_disk(settings),
         "archive_disk": read_archive_disk(settings),
         "last_scrub": read_report(settings.data_folder),
@@ -350,6 +357,7 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
         yield CodedText("finding_unread", seconds=round(waits))
     if unwritten := _by(connection, "SELECT client, COUNT(*) FROM unwritten GROUP BY client"):
         yield CodedText("finding_unwritten", count=sum(unwritten.values()), clients=", ".join(unwritten))
+    yield from find_held_archiving(view, {queue.client: queue.oldest for queue in queues})
     for queue in queues:
         waits = (now - queue.oldest).total_seconds() if queue.oldest else 0.0
         if waits > UNDELIVERED_SECONDS_MAX:

@@ -48,7 +48,7 @@ def test_a_scrub_says_how_much_and_how_fast(folder: Path):
     code, printed = run(scrub, folder, "--gentle")
     assert code == 1
     assert "60 blocks, 0 entries, 60 raw messages" in printed
-    assert "MB/s: 1 findings" in printed
+    assert printed.rstrip().endswith("MB/s: 1 finding")
     code, printed = run(scrub, folder, "--json")
     found = json.loads(printed)
     assert (code, found["blocks"], found["found"]) == (1, 60, 1)
