@@ -20,6 +20,7 @@ from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
 from node.reporting.breaks.models import Acts, OpenCause, Today, Words
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
 
 FILLING_MAX = 60.0  # seconds, to wait while an index is built
 REFERENCES_MAX = 3
@@ -64,10 +65,10 @@ def today(
     settings = load_lenient_settings(folder)
     with TradeIndex(settings.data_folder) as index, open_reader(settings) as view:
         asked = day.date() if day is not None else None
-        found = [
-            summarize_day(view, index, lei, asked, datetime.now(UTC), seconds_max=FILLING_MAX)
-            for lei in list_served_leis(view, institution)
-        ]
+        at, found = datetime.now(UTC), list[Today]()
+        for lei in list_served_leis(view, institution):
+            queue = WorkQueueReader(lei).read(view, index, at, FILLING_MAX)
+            found.append(summarize_day(view, index, lei, asked, at, seconds_max=FILLING_MAX, queue=queue))
         earlier = [index.open_before(one.institution_lei, one.day, 1) for one in found]
         clock = MarketClock(view.network.time_zone)
     if as_json:

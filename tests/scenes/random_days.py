@@ -114,15 +114,18 @@ def plan_days(seed: int, count: int = 30, stories: Sequence[Story] = tuple(Story
     ]
 
 
-async def send_days(scene: Scene, trades: Sequence[PlannedTrade]) -> None:
-    """Send the broker's reports, then one file for each investor and day, then the corrected rows."""
+async def send_days(scene: Scene, trades: Sequence[PlannedTrade], name: str = "trades") -> None:
+    """Send the broker's reports, then one file for each investor and day, then the corrected rows.
+
+    name: of the files; a second call needs another.
+    """
     for trade in trades:
         if trade.story not in (Story.INVESTOR_ONLY, Story.REJECTED):
             await scene.sp1.arrives("broker", broker_report(trade))
     await scene.settled()
-    await _send_files(scene, [one for one in trades if one.story is not Story.BROKER_ONLY], "trades")
+    await _send_files(scene, [one for one in trades if one.story is not Story.BROKER_ONLY], name)
     resent = [replace(one, story=Story.AGREED) for one in trades if one.story is Story.RESENT]
-    await _send_files(scene, resent, "resent")
+    await _send_files(scene, resent, f"{name}-resent")
 
 
 async def _send_files(scene: Scene, trades: Iterable[PlannedTrade], name: str) -> None:

@@ -274,11 +274,13 @@ def submissions_by(
     return [(position, SUBMISSION.validate_json(text)) for position, text in rows]
 
 
-def texts_from(connection: sqlite3.Connection, position: int, sender: str) -> list[tuple[int, str]]:
-    """Return position and JSON of a sender's valid submissions from a position on."""
+def texts_from(
+    connection: sqlite3.Connection, position: int, sender: str, last: int = NUMBER_MAX
+) -> list[tuple[int, str]]:
+    """Return position and JSON of a sender's valid submissions from a position on, up to `last`."""
     query = """SELECT position, submission FROM said
         WHERE position BETWEEN ? AND ? AND sender = ? AND fault IS NULL"""
-    return list(iter_range(connection, Series.POSITION, (position, NUMBER_MAX), query, sender))
+    return list(iter_range(connection, Series.POSITION, (position, last), query, sender))
 
 
 def messages_before(connection: sqlite3.Connection, before: int, limit: int) -> list[Any]:

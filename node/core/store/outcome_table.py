@@ -161,12 +161,11 @@ def last_block_reference(connection: sqlite3.Connection, trade: str, author: str
     return [name for (name,) in fetch_all(connection, query, trade, author)]
 
 
-def open_assigned_trades(connection: sqlite3.Connection, institution: str, limit: int) -> list[str]:
-    """Return the open ones among an institution's last trades with an assignment or a reminder."""
-    last = """SELECT trade FROM word WHERE saying IN ('taken', 'reminder') AND ?1 IN (broker, investor)
-        GROUP BY trade ORDER BY MAX(position) DESC LIMIT ?2"""
-    trades = [trade for (trade,) in fetch_all(connection, last, institution, limit)]
-    return [trade for trade in trades if last_status(connection, trade) not in ("MAGR", "CANC", "CANA")]
+def filter_assigned_trades(connection: sqlite3.Connection, institution: str, trades: set[str]) -> list[str]:
+    """Return those of an institution's trades that have an assignment or a reminder, the latest first."""
+    query = """SELECT trade FROM word WHERE saying IN ('taken', 'reminder') AND ?1 IN (broker, investor)
+        AND trade IN (SELECT value FROM json_each(?2)) GROUP BY trade ORDER BY MAX(position) DESC"""
+    return [trade for (trade,) in fetch_all(connection, query, institution, json.dumps(list(trades)))]
 
 
 def released_mismatches(connection: sqlite3.Connection, trades: list[str]) -> Iterator[Result]:

@@ -3,8 +3,8 @@
 The caller must check access: only those who may read all of the institution's trades, no third parties.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
-from datetime import date, datetime, timedelta
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import date, datetime
 from functools import partial
 from zoneinfo import ZoneInfo
 
@@ -20,11 +20,14 @@ from node.reporting.breaks.correction_terms import find_correction_term
 from node.reporting.breaks.counterparty_timing import describe_timing
 from node.reporting.breaks.delays import describe_delay, list_delays
 from node.reporting.breaks.models import Acts, FigurePair, OpenCause, Today, TradeExplanation, Words
-from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade
+from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
 from node.reporting.breaks.outbox_backlog import count_backlog
+from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.breaks.settlement_fails import list_settlement_fails
 from node.reporting.breaks.unknown_answers import list_unknown_answers
+from node.reporting.breaks.unlinked_rejections import group_rejections
+from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import find_trade_ids
 from node.reporting.trade_index.index import TradeIndex
@@ -48,15 +51,19 @@ def summarize_day(
     facts: OpenTradeReader | None = None,
     seconds_max: float = 1.0,
     rows_max: int = ROWS_MAX,
+    queue: WorkQueue | None = None,
 ) -> Today:
     """Summarize an institution's trades and breaks of a trade date, by default the latest with trades.
 
     facts: a cache to reuse between calls. seconds_max: the time allowed for the index to catch up first.
+    queue: the institution's work queue, for counting the items of other days.
     """
+    known = facts or OpenTradeReader()
+    unresolved = track_rejections(view, index, institution, known.rejections, seconds_max).messages
     with index.with_pending(view, seconds_max) as filled:
         now = at.astimezone(ZoneInfo(view.network.time_zone)).date()
         asked = day or index.latest_day(institution, now) or now
-        known, listed = facts or OpenTradeReader(), index.list_day(institution, asked, only_open=True)
+        listed = index.list_day(institution, asked, only_open=True)
         counts, trades = index.counted(institution, asked), known.of(view, institution, listed, at)
         reader, places = build_viewer(view, institution), known.follows(listed, _places)
         clocks = {isin: clock_for_security(view.register.now, isin, asked) for _, _, isin in places}
@@ -67,6 +74,7 @@ def summarize_day(
         open_ones, needs_you = (sum(cause.count for cause in some) for some in (found, needing))
         every = sum(n for status, n in counts.items() if status not in _GONE) - len(trades) + open_ones
         deadline, held = _deadline(view, places, clocks, asked, at), count_backlog(view, institution, at)
+        elsewhere = sum(item.day != asked for item in queue.items) if queue is not None else 0
         return Today(
             institution=view.name_of(institution),
             institution_lei=institution,
@@ -80,29 +88,44 @@ def summarize_day(
             waits=open_ones - needs_you,
             one_sided=sum(cause.count for cause in needing if cause.one_sided),
             unknown=counts[TradeStatus.UNKNOWN],
-            headline=_headline((every, open_ones, needs_you), held, at, deadline, is_past=asked < now),
+            headline=_headline(
+                (every, open_ones, needs_you, elsewhere), held, at, deadline, is_past=asked < now
+            ),
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
+            other_days=elsewhere,
             complete_from=filled.complete_from,
             settlement=_settlement(view, index, reader, institution, asked, rows_max),
-            rejected=_rejected(known, view, institution, (asked, index.latest_day(institution, now)), trades),
+            rejected=_rejected(
+                view, institution, unresolved, (asked, index.latest_day(institution, now)), trades
+            ),
             delayed=list_delays(view, institution, asked, rows_max),
         )
 
 
 def _headline(
-    counts: tuple[int, int, int], messages: int, at: datetime, deadline: datetime | None, *, is_past: bool
+    counts: tuple[int, int, int, int],
+    messages: int,
+    at: datetime,
+    deadline: datetime | None,
+    *,
+    is_past: bool,
 ) -> Words:
-    """Build the headline. counts: all trades, open trades, and trades that need the viewer.
+    """Build the headline. messages: how many of the viewer's messages wait for the ledger.
 
-    messages: how many of the viewer's messages wait for the ledger.
+    counts: the day's trades, its open ones, those that need the viewer, and queue items of other days.
     """
-    text = format_headline(*counts, deadline - at if deadline else None, is_past=is_past)
-    return (
-        join_words("join_sentences", (text, words("headline_unpublished", count=messages)))
-        if messages
-        else text
-    )
+    trades, open_ones, needs_you, elsewhere = counts
+    parts = [
+        format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)
+    ]
+    if elsewhere:
+        if open_ones and not needs_you:  # "None needs you" would be read as true of all days
+            parts = [words("headline_open", trades=trades, open=open_ones)]
+        parts.append(words("headline_other_days", count=elsewhere))
+    if messages:
+        parts.append(words("headline_unpublished", count=messages))
+    return join_words("join_sentences", parts)
 
 
 def _silence(
@@ -120,17 +143,20 @@ def _silence(
 
 
 def _rejected(
-    known: OpenTradeReader,
     view: StoreReader,
     institution: str,
+    unresolved: Sequence[RejectionSummary],
     days: tuple[date, date | None],
     trades: Iterable[OpenTrade],
 ) -> tuple[OpenCause, ...]:
     """List rejections linked to no trade. days: the requested day, and the latest with trades."""
-    asked, latest = days
-    until = asked + timedelta(days=1) if latest is not None and asked < latest else None
-    placed = [one.refusal for one in trades if one.refusal is not None]
-    return known.unplaced.of(view, institution, (asked, until), placed)
+    (asked, latest), zone = days, ZoneInfo(view.network.time_zone)
+    last = asked if latest is not None and asked < latest else date.max
+    placed = {one.refusal.key for one in trades if one.refusal is not None}
+    own = (
+        one for one in unresolved if one.key not in placed and asked <= one.at.astimezone(zone).date() <= last
+    )
+    return group_rejections(view, institution, own, unresolved)
 
 
 def _settlement(

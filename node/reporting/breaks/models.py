@@ -92,7 +92,7 @@ class Today(OutputModel):
     + waits; a near match counts once. one_sided: the part of needs_you that only the counterparty has sent.
     causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
     wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
-    fully indexed; None if all are.
+    fully indexed; None if all are. other_days: the number of work queue items that belong to other days.
 
     No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
@@ -116,6 +116,7 @@ class Today(OutputModel):
     headline: Words
     causes: tuple[OpenCause, ...]
     earlier: int = 0
+    other_days: int = 0
     complete_from: date | None = None
     settlement: tuple[OpenCause, ...] = ()
     rejected: tuple[OpenCause, ...] = ()

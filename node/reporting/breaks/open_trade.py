@@ -31,12 +31,32 @@ class UnreleasedReason(Enum):
 
 
 @dataclass(frozen=True, slots=True)
+class PartlyAcceptedFile:
+    """A file of which only some trades were accepted. arrival: the id of its raw bytes.
+
+    total: its number of trades. accepted: the number that were. named: the first of their references.
+    """
+
+    arrival: int
+    name: str
+    total: int
+    accepted: int
+    named: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class RejectionSummary:
-    """A rejected message of the viewer, with its problems. called: the sender's name for it."""
+    """A rejected message of the viewer, with its problems. called: the sender's name for it.
+
+    key: identifies it in the work queue. file: the file that it came in, if other trades of it were accepted.
+    """
 
     called: str
     at: datetime
     problems: tuple[Problem, ...]
+    key: str = ""
+    reference: str = ""
+    file: PartlyAcceptedFile | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,7 +25,6 @@ from node.reporting.breaks.counterparty_timing import TimingTracker
 from node.reporting.breaks.duplicates import DuplicateFinder
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
 from node.reporting.breaks.rejections import RejectionFinder
-from node.reporting.breaks.unlinked_rejections import UnlinkedRejections
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
@@ -65,8 +64,7 @@ class OpenTradeReader:
         self.causes = BreakFinder()
         self._known: dict[str, dict[str, tuple[IndexedTrade, OpenTrade]]] = {}
         self._listed: tuple[str, Sequence[IndexedTrade]] = "", ()  # arguments of the last call
-        self._refusals = RejectionFinder()
-        self.unplaced = UnlinkedRejections(self._refusals)
+        self.rejections = RejectionFinder()
         self._repeats = DuplicateFinder()
         self._corrections = CorrectionFinder()
         self.follows = ListMemo()
@@ -88,7 +86,7 @@ class OpenTradeReader:
             self._known[institution], self._listed = found, (institution, listed)
         held = dict(_held(view, self.follows(listed, _names), at))
         partners = dict(_partners(view, self.follows(listed, _perhaps_meant)))
-        refused = dict(self._refusals.of(view, institution, listed))
+        refused = dict(self.rejections.of(view, institution, listed))
         corrected = self._corrections.of(view, institution, listed)
         repeats = self._repeats.of(view, institution, listed)
         changing = held.keys() | partners.keys() | refused.keys() | corrected.keys() | repeats.keys()

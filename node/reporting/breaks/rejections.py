@@ -6,30 +6,41 @@ by the identifiers in its text, such as the order number.
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from canonical.contracts.facade import half_key
 from canonical.message import Role
+from canonical.problems import Problem
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.store.store import fetch_all
 from node.pipeline.clients.rejection_log import load_problems
-from node.pipeline.history.message_state import format_origin
-from node.reporting.breaks.open_trade import RejectionSummary
+from node.pipeline.history.message_state import MessageState, format_origin
+from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
 from node.reporting.breaks.resubmissions import extract_amounts
 from node.reporting.inspection.entry_times import EntryTimes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
 
-LOOKED_AT_MAX = 200  # rejected messages, the latest first
-KEPT_MAX = 1_000  # rejections that stay cached
+LOOKED_AT_MAX = 200  # rejected messages that are linked to trades, the latest first; others stand alone
+KEPT_MAX = 5_000  # rejections that stay cached
 NUMBER_CHARACTERS_MIN = 4  # shorter order numbers would match by chance
+ACCEPTED_NAMED_MAX = 10  # references of a file's accepted trades
 
-_REFUSED = """
-    SELECT refused.id, refused.reference, refused.at, problems, codes, raw.id, raw.origin
-    FROM refused JOIN submission USING (source, client) JOIN raw ON raw.id = submission.raw
-    WHERE refused.at >= ? AND refused.client IN (SELECT value FROM json_each(?))
-    ORDER BY refused.at DESC LIMIT ?
+_LATEST = """
+    SELECT id FROM refused WHERE at >= ? AND client IN (SELECT value FROM json_each(?))
+    ORDER BY at DESC LIMIT ?
+"""
+_REFUSED = "SELECT client, source, reference, at, problems, codes FROM refused WHERE id = ?"
+_ARRIVAL = "SELECT raw FROM submission WHERE source = ? AND client = ?"
+_MESSAGES = (
+    "SELECT source, fate FROM submission WHERE raw = ? AND fate IN ('answered', 'under way', 'ordered')"
+)
+_REJECTED_SOURCES = "SELECT source FROM refused WHERE at >= ? AND client = ?"
+_REFERENCES = """
+    SELECT submission ->> '$.messages[0].reference' FROM said
+    WHERE source IN (SELECT value FROM json_each(?)) ORDER BY position
 """
 _WORDS = re.compile(rb"[0-9A-Za-z_.-]+")
 
@@ -37,7 +48,8 @@ _WORDS = re.compile(rb"[0-9A-Za-z_.-]+")
 class ScannedRejection(NamedTuple):
     """A rejected message, split into tokens for finding its trade. words: all of its tokens.
 
-    amounts: its formatted numbers, converted to plain decimals.
+    amounts: its formatted numbers, converted to plain decimals. beside: the sources of the accepted messages
+    that arrived with it.
     """
 
     refusal: RejectionSummary
@@ -45,20 +57,31 @@ class ScannedRejection(NamedTuple):
     at: int
     words: frozenset[bytes]
     amounts: frozenset[bytes]
+    beside: frozenset[str]
+
+
+class _Arrival(NamedTuple):
+    """The received bytes that held a rejected message. is_final: all of their messages are processed."""
+
+    origin: str = ""
+    rows: Sequence[bytes] = ()
+    accepted: frozenset[str] = frozenset()
+    file: PartlyAcceptedFile | None = None
+    is_final: bool = True
 
 
 class RejectionFinder:
     """Finder of an institution's rejected messages, which reads each once. Not thread-safe."""
 
     def __init__(self) -> None:
-        self._known: dict[str, dict[str, ScannedRejection]] = {}
+        self._known: dict[str, ScannedRejection] = {}
 
     def of(
         self, view: StoreReader, institution: str, listed: Sequence[IndexedTrade]
     ) -> Iterator[tuple[str, RejectionSummary]]:
         """Yield the id and rejection of each trade whose last message from the institution failed."""
         first = min((trade.since for trade in listed), default=None)
-        found = self.refused(view, institution, to_microseconds(first)) if first is not None else []
+        found = self._list_latest(view, institution, to_microseconds(first)) if first is not None else []
         hours = EntryTimes(view.connection)
         for trade in listed if found else ():
             own = Role.BROKER if trade.broker == institution else Role.INVESTOR
@@ -69,41 +92,88 @@ class RejectionFinder:
                 if (refused := next(later, None)) is not None:
                     yield trade.id, refused.refusal
 
-    def refused(self, view: StoreReader, institution: str, since: int) -> list[ScannedRejection]:
-        """List the rejected messages of an institution's clients since a time, the latest first."""
-        clients = (one for one in view.settings.clients if one.institution == institution)
-        own = [one.name for one in clients if not one.drop_copy and not one.instructions]
-        known, found = self._known.get(institution, {}), {}
-        rows: dict[int, list[bytes]] = {}
-        for name, reference, at, problems, codes, raw, origin in fetch_all(
-            view.connection, _REFUSED, since, json.dumps(own), LOOKED_AT_MAX
-        ):
-            if name not in known:
-                if raw not in rows:
-                    rows[raw] = _rows(view, raw)
-                called = format_origin(origin)
-                told = load_problems(problems, codes)
-                refusal = RejectionSummary(
-                    reference if called == origin else called, from_microseconds(at), told
-                )
-                known[name] = ScannedRejection(
-                    refusal, reference, at, *_words_and_amounts(rows[raw], reference.encode())
-                )
-            found[name] = known[name]
-        self._known[institution] = found if len(known) > KEPT_MAX else known | found
-        return list(found.values())
+    def load(self, view: StoreReader, ids: Iterable[str]) -> dict[str, ScannedRejection]:
+        """Read rejections by their ids, in that order. Those of destroyed days are left out."""
+        found, arrivals = dict[str, ScannedRejection](), dict[int, _Arrival]()
+        for name in ids:
+            if name in self._known:
+                found[name] = self._known[name]
+                continue
+            for client, source, reference, at, *problems in fetch_all(view.connection, _REFUSED, name):
+                raw = next((raw for (raw,) in fetch_all(view.connection, _ARRIVAL, source, client)), 0)
+                if raw not in arrivals:
+                    arrivals[raw] = _read_arrival(view, raw, client)
+                found[name] = _scan(name, reference, at, load_problems(*problems), arrivals[raw])
+                if arrivals[raw].is_final:
+                    self._known[name] = found[name]
+        if len(self._known) > KEPT_MAX + len(found):
+            self._known = {name: one for name, one in found.items() if name in self._known}
+        return found
+
+    def _list_latest(self, view: StoreReader, institution: str, since: int) -> list[ScannedRejection]:
+        """List an institution's rejected messages since a time, the latest first, unless dismissed."""
+        own = json.dumps(list_trading_clients(view, institution))
+        ids = [name for (name,) in fetch_all(view.connection, _LATEST, since, own, LOOKED_AT_MAX)]
+        found = self.load(view, ids).values()
+        dismissed = filter_dismissed(view.connection, institution, (one.refusal.key for one in found))
+        return [one for one in found if one.refusal.key not in dismissed]
 
 
-def _rows(view: StoreReader, raw: int) -> list[bytes]:
-    (text,) = view.connection.execute("SELECT bytes FROM raw WHERE id = ?", (raw,)).fetchone()
-    return bytes(text).splitlines()
+def list_trading_clients(view: StoreReader, institution: str) -> list[str]:
+    """List the names of the clients through which an institution sends its trades."""
+    clients = (one for one in view.settings.clients if one.institution == institution)
+    return [one.name for one in clients if not one.drop_copy and not one.instructions]
 
 
-def _words_and_amounts(rows: Sequence[bytes], reference: bytes) -> tuple[frozenset[bytes], frozenset[bytes]]:
-    """Extract a message's words and amounts; in a multi-row file, only from rows with its reference."""
-    own = [row for row in rows if reference in row] if len(rows) > 1 else rows
+def build_rejection_key(name: str) -> str:
+    """Return the work queue's key of the rejection with this id."""
+    return build_item_key("rejected", name)
+
+
+def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
+    store = view.connection
+    rows = fetch_all(store, "SELECT origin, state, received, bytes FROM raw WHERE id = ?", raw)
+    if not rows:
+        return _Arrival()
+    origin, state, received, content = rows[0]
+    states = dict(fetch_all(store, _MESSAGES, raw))
+    accepted = [source for source, one in states.items() if one != MessageState.ANSWERED]
+    if accepted:  # the ledger rejects some messages too
+        rejected = {source for (source,) in fetch_all(store, _REJECTED_SOURCES, received, client)}
+        accepted = [source for source in accepted if source not in rejected]
+    file = None
+    if accepted and format_origin(origin) != origin:
+        named = tuple(
+            name for (name,) in fetch_all(store, _REFERENCES, json.dumps(accepted[:ACCEPTED_NAMED_MAX]))
+        )
+        file = PartlyAcceptedFile(raw, format_origin(origin), len(states), len(accepted), named)
+    is_final = state != "stored" and MessageState.UNDER_WAY not in states.values()
+    return _Arrival(origin, bytes(content).splitlines(), frozenset(accepted), file, is_final)
+
+
+def _scan(
+    name: str, reference: str, at: int, problems: tuple[Problem, ...], arrival: _Arrival
+) -> ScannedRejection:
+    """Name a rejection by its file if all of that was rejected, and extract its words and amounts."""
+    file = format_origin(arrival.origin)
+    is_by_reference = file == arrival.origin or (arrival.file is not None and reference)
+    called = reference if is_by_reference else file
+    refusal = RejectionSummary(
+        called, from_microseconds(at), problems, build_rejection_key(name), reference, arrival.file
+    )
+    own = _own_rows(arrival.rows, reference.encode())
     words = frozenset(word for row in own for word in _WORDS.findall(row))
-    return words, frozenset(amount for row in own for amount in extract_amounts(row))
+    amounts = frozenset(amount for row in own for amount in extract_amounts(row))
+    return ScannedRejection(refusal, reference, at, words, amounts, arrival.accepted)
+
+
+def _own_rows(rows: Sequence[bytes], reference: bytes) -> Sequence[bytes]:
+    """Return the rows of a file that have a reference, as a whole word if any does: A10 is not A1."""
+    if len(rows) <= 1:
+        return rows
+    holding = [row for row in rows if reference in row]
+    whole = re.compile(rb"(?<![0-9A-Za-z])%b(?![0-9A-Za-z])" % re.escape(reference))
+    return [row for row in holding if whole.search(row)] or holding  # fixed-width fields have no separator
 
 
 def _numbers(view: StoreReader, trade: IndexedTrade) -> set[bytes]:

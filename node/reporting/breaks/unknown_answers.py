@@ -39,10 +39,13 @@ def list_unknown_answers(view: StoreReader, institution: str, day: date) -> Iter
     for client, problems, at in rows:
         for problem in map(Problem.model_validate, json.loads(problems)):
             if problem.rule is Rule.UNKNOWN_REFERENCE:
-                yield _cause(client, institution, problem.value, from_microseconds(at).astimezone(zone))
+                yield describe_unknown_answer(
+                    client, institution, problem.value, from_microseconds(at).astimezone(zone)
+                )
 
 
-def _cause(client: str, institution: str, about: str, came: datetime) -> OpenCause:
+def describe_unknown_answer(client: str, institution: str, about: str, came: datetime) -> OpenCause:
+    """Describe a custodian's answer about an unknown reference. came: in market time."""
     said = describe_fail("fail_unknown", reference=about, custodian=client)
     return OpenCause(
         key=fail_key(client, said),

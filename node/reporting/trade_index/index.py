@@ -23,13 +23,15 @@ from node.core.store.store import fetch_all
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.trade_index.cash import CashLine, DateRange, read_cash_lines
-from node.reporting.trade_index.file import INDEX_FILE, IndexFile, IndexUnusableError
+from node.reporting.trade_index.file import INDEX_FILE, IndexFile, IndexUnusableError, write_transaction
+from node.reporting.trade_index.groups import list_open_halves
 from node.reporting.trade_index.index_update import catch_up
 from node.reporting.trade_index.near_matches import deduplicate_cash, filter_near_matched
 from node.reporting.trade_index.pending_updates import PendingTrade, PendingUpdates
 from node.reporting.trade_index.row_conversion import COLUMNS, trade_from_row
 from node.reporting.trade_index.rows import PLACES
 from node.reporting.trade_index.search_query import TRADES_MAX, SearchQuery
+from node.reporting.trade_index.search_totals import SearchTotals, total_search
 from node.reporting.trade_index.trade_search import SearchPage, find_unknown_words, search
 from node.reporting.trade_index.trades import IndexedTrade, IndexProgress
 
@@ -178,6 +180,28 @@ class TradeIndex:
             ),
         )
 
+    def list_all_failing(self, institution: str) -> list[IndexedTrade]:
+        """List the trades of all trade dates that would fail to settle, the latest first."""
+        written = self._written(
+            f"would_fail = 1 AND trade_date <= ?2 AND {_OF_INSTITUTION}", institution, date.max
+        )
+        return self._joined(written, institution, lambda one: one.would_fail)
+
+    def list_open_halves(self) -> set[str]:
+        """Return the ids of both halves of all institutions' open trades, and of some that just closed."""
+        with self._file.open() as index:
+            return {*list_open_halves(index), *(self._news.list_shown_halves() if self._news else ())}
+
+    def load_checkpoint(self, name: str) -> str | None:
+        """Return what `save_checkpoint` stored; None if the index was rebuilt since."""
+        rows = self._rows("SELECT value FROM mark WHERE name = ?", f"checkpoint {name}")
+        return rows[0][0] if rows else None
+
+    def save_checkpoint(self, name: str, value: str) -> None:
+        """Store how far a reader has got through the store. Not within `with_pending`."""
+        with self._file.open() as index, write_transaction(index):
+            index.execute("INSERT OR REPLACE INTO mark VALUES (?, ?)", (f"checkpoint {name}", value))
+
     def latest_day(self, institution: str, until: date) -> date | None:
         """Return the latest trade date with trades, up to and including `until`."""
         days, replaced = set[int](), 0
@@ -216,6 +240,11 @@ class TradeIndex:
         """Return a page of trades that match a query, latest first. Raises SearchLimitError."""
         with self._file.open() as index:
             return search(index, institution, asked)
+
+    def totals(self, institution: str, asked: SearchQuery) -> SearchTotals | None:
+        """Count and add up all trades that match a query; None if they are too many."""
+        with self._file.open() as index:
+            return total_search(index, institution, asked)
 
     def unknown(self, institution: str, words: Iterable[str]) -> tuple[str, ...]:
         """Return the search words that match none of the institution's trades."""

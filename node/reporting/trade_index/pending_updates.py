@@ -121,7 +121,7 @@ class PendingUpdates:
         outcomes = moment.outcomes_at(positions)
         names = outcomes.told | moment.instructed_since(self._known)
         if outcomes.may_merge_halves():
-            shown = [*list_open_halves(index), *(half for half, one in self._entries.items() if one.shown)]
+            shown = [*list_open_halves(index), *self.list_shown_halves()]
             names |= dict.fromkeys(filter_dropped(view.connection, shown))
         self._known, self._unsettled = moment.known, moment.unsettled
         try:
@@ -154,6 +154,10 @@ class PendingUpdates:
             if institution in (one.trade.broker, one.trade.investor) and fits(one):
                 found[number] = one.trade
         return [found[number] for number in sorted(found, reverse=True)]
+
+    def list_shown_halves(self) -> list[str]:
+        """List the halves of the pending trades that are open or would fail."""
+        return [half for half, one in self._entries.items() if one.shown]
 
     def days(self) -> set[int]:
         """Return the trade dates, as ordinals, that have gained trades."""

@@ -12,6 +12,7 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.inspection.securities import list_securities
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.report import FiguresReport
+from node.web.api.audit import AuditQuery, load_audit
 from node.web.api.document import Health, openapi_bytes
 from node.web.api.endpoints import Endpoint, PublicEndpoint
 from node.web.api.notes import NoteSubmitter, load_trade_notes, write_note
@@ -33,6 +34,7 @@ from node.web.api.submissions import find_submission
 from node.web.api.today import OverviewQuery, load_day_overview
 from node.web.api.trade_models import TradeListQuery
 from node.web.api.trades import load_trade_details, load_trade_list
+from node.web.api.work_queue import WorkQueueQuery, load_work_queue
 
 NAME_CHARACTERS_MAX = 128
 NOTE_BYTES_MAX = 32 * 1024
@@ -69,6 +71,8 @@ class QueryEndpoints:
             _NOTES: (Permission.INSTITUTION, self._notes),
             "/v1/trades/{name:.+}": (Permission.TRADES, self._trade),
             "/v1/today": (Permission.INSTITUTION, self._today),
+            "/v1/queue": (Permission.INSTITUTION, self._queue),
+            "/v1/audit": (Permission.INSTITUTION, self._audit),
             "/v1/statistics": (Permission.INSTITUTION, self._statistics),
             "/v1/scorecards": (Permission.INSTITUTION, self._scorecards),
             "/v1/rules/{name}": (Permission.INSTITUTION, self._rules),
@@ -114,6 +118,14 @@ class QueryEndpoints:
     async def _today(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         asked = parse_query(call, OverviewQuery)
         return json_response(await self._questions.ask(lambda view: load_day_overview(view, rights, asked)))
+
+    async def _queue(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        asked = parse_query(call, WorkQueueQuery)
+        return json_response(await self._questions.ask(lambda view: load_work_queue(view, rights, asked)))
+
+    async def _audit(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        asked = parse_query(call, AuditQuery)
+        return json_response(await self._questions.ask(lambda view: load_audit(view, rights, asked)))
 
     async def _rules(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         asked, sides = parse_query(call, RulesQuery), (rights.institution, _name(call))

@@ -10,6 +10,7 @@ from node.reporting.breaks.models import Today
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.parameters import Day
+from node.web.api.work_queue import WorkQueueReader
 
 
 class OverviewQuery(BaseModel):
@@ -23,4 +24,6 @@ class OverviewQuery(BaseModel):
 def load_day_overview(view: StoreReader, rights: AccessRights, asked: OverviewQuery) -> Today:
     """Load the overview of a trade date for the client's institution."""
     with TradeIndex(view.settings.data_folder) as index:
-        return summarize_day(view, index, rights.institution, asked.trade_date, datetime.now(UTC))
+        at = datetime.now(UTC)
+        queue = WorkQueueReader(rights.institution).read(view, index, at)
+        return summarize_day(view, index, rights.institution, asked.trade_date, at, queue=queue)

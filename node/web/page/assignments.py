@@ -1,46 +1,38 @@
-"""The Today screen's list of open trades that are assigned to someone or have an unanswered reminder."""
+"""The Today screen's list of assigned trades that wait for the other side."""
 
 from dataclasses import dataclass
+from itertools import islice
 
 from canonical.trade import Side
-from node.core.store import outcome_table
 from node.reporting.breaks.models import Words
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.reporting.trade_index.trades import IndexedTrade
-from node.web.action_handlers.notes import NoteThread, load_note_thread
+from node.web.action_handlers.notes import NoteThread
+from node.web.api.work_queue import list_open_threads
 from node.web.page.notes_view import NoteLine, build_note_line
 
-SPOKEN_MAX = 2_000  # trades to scan, latest note first: most are agreed soon
 SHOWN_MAX = 100
 
 
 @dataclass(frozen=True, slots=True)
 class AssignedTrade:
-    """An open trade. hand: the note that assigned it. reminder: the counterparty's, if unanswered."""
+    """An open trade. hand: the note that assigned it."""
 
     trade: str
     security: Words
     side: Side
     counterparty: str
-    hand: NoteLine | None
-    reminder: NoteLine | None
+    hand: NoteLine
 
 
-def list_assignments(view: StoreReader, institution: str) -> tuple[AssignedTrade, ...]:
-    """List an institution's assigned or reminded open trades, reminders first, at most SHOWN_MAX."""
-    found = dict[str, AssignedTrade]()
-    for name in outcome_table.open_assigned_trades(view.connection, institution, SPOKEN_MAX):
-        spoken = load_note_thread(view, institution, name)
-        if len(found) == SHOWN_MAX:
-            break
-        if spoken is None or not spoken.is_open or spoken.trade in found:
-            continue
-        shown = _shown(view, institution, spoken)
-        if shown is not None:
-            found[spoken.trade] = shown
-    return tuple(sorted(found.values(), key=lambda one: one.reminder is None))
+def list_assignments(
+    view: StoreReader, institution: str, halves: set[str], queued: set[str]
+) -> tuple[AssignedTrade, ...]:
+    """List the assigned trades among open halves that are not in the work queue, at most SHOWN_MAX."""
+    threads = (one for one in list_open_threads(view, institution, halves) if one.trade not in queued)
+    return tuple(islice(filter(None, (_shown(view, institution, one) for one in threads)), SHOWN_MAX))
 
 
 def security_label(view: StoreReader, trade: IndexedTrade) -> Words:
@@ -52,10 +44,8 @@ def security_label(view: StoreReader, trade: IndexedTrade) -> Words:
 
 
 def _shown(view: StoreReader, institution: str, spoken: NoteThread) -> AssignedTrade | None:
-    case = spoken.case
-    asks = case.reminder if case.awaits_reply_from(institution) else None
-    trade = read_indexed_trade(view.connection, spoken.trade) if case.hand or asks else None
-    if trade is None:
+    hand = spoken.case.hand
+    if hand is None or (trade := read_indexed_trade(view.connection, spoken.trade)) is None:
         return None
     other = spoken.investor if institution == spoken.broker else spoken.broker
     return AssignedTrade(
@@ -63,6 +53,5 @@ def _shown(view: StoreReader, institution: str, spoken: NoteThread) -> AssignedT
         security=security_label(view, trade),
         side=trade.side,
         counterparty=view.name_of(other),
-        hand=build_note_line(view, institution, case.hand) if case.hand else None,
-        reminder=build_note_line(view, institution, asks) if asks else None,
+        hand=build_note_line(view, institution, hand),
     )

@@ -1,4 +1,4 @@
-"""Shorten Today's lists of breaks, so that users can find the next thing to do."""
+"""Shorten Today's lists of breaks that wait for somebody else."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -8,7 +8,7 @@ from itertools import chain, islice, zip_longest
 
 from node.reporting.breaks.models import OpenCause
 
-FIRST = {"delayed": 6, "need_you": 10, "one_sided": 6, "rejected": 4, "wait": 4, "settlement": 6}
+FIRST = {"delayed": 6, "wait": 4, "settlement": 6}
 """How many break groups a section shows at first. Half of them are chosen by amount."""
 LEFT_OUT_MIN = 3  # hiding fewer saves no space: the summary needs a line
 

@@ -1,68 +1,46 @@
-"""The Today screen: a day's open trades grouped by break, who must act, and the time to the cut-off."""
+"""The Today screen: the work queue, then a day's progress and what waits for somebody else."""
 
 import json
-from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import date, timedelta
 from functools import lru_cache, partial
 from http import HTTPStatus
-from urllib.parse import quote, urlencode
+from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, parse_query
-from adapters.messages import render
-from canonical.diagnosis.cause import FIGURES
-from canonical.diagnosis.written import grouped
 from canonical.result import TradeStatus
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
-from node.reporting.breaks.break_groups import DAYS
 from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
 from node.reporting.breaks.models import Acts, OpenCause, OpenRow, Today
-from node.reporting.breaks.reasons import REFUSING, Kind
-from node.reporting.breaks.values import format_price
+from node.reporting.breaks.reasons import REFUSING
+from node.reporting.inspection.rule_proposals import list_rule_proposals
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.row_conversion import read_indexed_trade
-from node.web.page import accept_view
+from node.web.page.approvals_view import LapseNotice, list_lapse_notices
 from node.web.page.assignments import SHOWN_MAX as HANDS_MAX
 from node.web.page.assignments import AssignedTrade, list_assignments
-from node.web.page.digits import Pieces, highlight_difference
+from node.web.page.digits import Pieces
 from node.web.page.facts_cache import FactsCache
-from node.web.page.pending_approvals import load_pending_approvals
-from node.web.page.renderer import Translator, get_translator, in_language
+from node.web.page.queue_table import TodayQuery, build_table, compare_values, load_queue
+from node.web.page.renderer import Translator, get_translator
 from node.web.page.short_list import FIRST, LEFT_OUT_MIN, HiddenBreaks, select_breaks
 from node.web.page.sources import PageData
 from node.web.page.third_party_view import show_third_party_home
 from node.web.page.views import PageView, Viewer, ViewResult
 
 ROWS = 3  # shown of a break group until the user expands it
-WITH_ROWS = 5  # groups that show sample trades; more would hide the next group
 ROWS_MAX = 1_000
 DAYS_KEPT = 50
 DAYS_AHEAD = 14  # longer than any market closure
 ENDED_MAX = 50
 HANDS_FIRST = 10  # assigned trades shown at first
 WHOLE = 1_000  # width of the progress bar
-NUMBERS = (*FIGURES, "funds_quantity")
-SECTIONS = ("delayed", "need_you", "one_sided", "rejected", "wait", "settlement")
-ACCEPTED = (Kind.DIFFERS, Kind.WORD, Kind.UNAFFIRMED, Kind.FIGURES, Kind.NEARLY, Kind.ONE_SIDED)
 LEAST = 12  # minimum width of a segment, so that 6 of 1,241 is visible
 _SATURDAY = 5
-
-
-class TodayQuery(OutputModel):
-    """The Today screen's URL parameters. day: by default the latest that has trades.
-
-    all_of: the key of the break group to expand. every: the section to expand. counterparty: an LEI to filter
-    by.
-    """
-
-    day: date | None = None
-    all_of: str = ""
-    every: str = ""
-    counterparty: str = ""
 
 
 class TradeIdsQuery(OutputModel):
@@ -83,17 +61,11 @@ class ProgressSegment:
 
 @dataclass(frozen=True, slots=True)
 class BreakLine:
-    """One group of breaks on the Today screen. rows: those shown. is_whole: the user expanded it.
-
-    accept: the URL for accepting the counterparty's figures; empty if the user cannot. sends: the user can
-    send their missing side.
-    """
+    """One group of breaks on the Today screen. rows: those shown. is_whole: the user expanded it."""
 
     cause: OpenCause
     rows: tuple[OpenRow, ...]
     is_whole: bool
-    accept: str = ""
-    sends: bool = False
 
     @property
     def is_alone(self) -> bool:
@@ -103,12 +75,7 @@ class BreakLine:
     @property
     def is_agreed(self) -> bool:
         """Whether the group is about settlement or a delay, so its trades may be agreed."""
-        return _kind(self.cause) in ("settlement", "delayed")
-
-    @property
-    def is_pressed(self) -> bool:
-        """Whether the accept button is itself the next step, so that no advice is needed."""
-        return bool(self.accept) and _kind(self.cause) == Kind.DIFFERS
+        return self.cause.key.partition("-")[0] in ("settlement", "delayed")
 
     @property
     def has_figures(self) -> bool:
@@ -122,14 +89,7 @@ class BreakLine:
 
     def compared(self, row: OpenRow, say: Translator) -> tuple[Pieces, Pieces]:
         """Format a row's two values with the differences highlighted; a missing one is empty."""
-        both, field = (row.yours or "", row.theirs or ""), (row.field or "").removeprefix("total_")
-        if field == "price":
-            return highlight_difference(*(format_price(one, is_bond=row.bond is not None) for one in both))
-        if field in (*NUMBERS, "settlement_amount"):
-            return highlight_difference(*map(grouped, both))
-        if field in DAYS and all(both):
-            return highlight_difference(*(say.day(date.fromisoformat(day)) for day in both))
-        return highlight_difference(*both)
+        return compare_values(row.field or "", (row.yours, row.theirs), say, is_bond=row.bond is not None)
 
     @property
     def count(self) -> int:
@@ -143,15 +103,6 @@ class BreakLine:
 
 
 @dataclass(frozen=True, slots=True)
-class CounterpartyFilter:
-    """A counterparty in Today's filter, with its number of listed trades."""
-
-    lei: str
-    name: str
-    trades: int
-
-
-@dataclass(frozen=True, slots=True)
 class TodaySection:
     """The break groups under one heading. left_out: the hidden ones. is_whole: the user expanded it."""
 
@@ -159,6 +110,15 @@ class TodaySection:
     lines: tuple[BreakLine, ...]
     left_out: HiddenBreaks | None = None
     is_whole: bool = False
+
+
+class _DayFacts(NamedTuple):
+    """The part of the screen below the queue. beside: the previous and the next trade date."""
+
+    today: Today
+    hands: tuple[AssignedTrade, ...]
+    beside: tuple[date, date]
+    has_rule_changes: bool
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -181,56 +141,60 @@ async def _today(
     if reader.rights.hears is not None:
         return await show_third_party_home(sources, reader)
     asked, institution = parse_query(call, TodayQuery), reader.rights.institution
-    rows_max = ROWS_MAX if asked.all_of else ROWS + 1
+    queue, rows_max = await load_queue(sources, institution), ROWS_MAX if asked.all_of else ROWS + 1
 
-    def question(
-        store: StoreReader, index: TradeIndex
-    ) -> tuple[Today, str, tuple[AssignedTrade, ...], tuple[date, date]]:
+    def question(store: StoreReader, index: TradeIndex) -> _DayFacts:
         known = kept(institution, asked.day)
         with known.lock:
             found = summarize_day(
-                store, index, institution, asked.day, sources.now(), facts=known.facts, rows_max=rows_max
+                store,
+                index,
+                institution,
+                asked.day,
+                sources.now(),
+                facts=known.facts,
+                rows_max=rows_max,
+                queue=queue,
             )
-        return (
+        with index.with_pending(store, 0):
+            halves, beside = index.list_open_halves(), _adjacent_days(store, index, found)
+        today = found.at.astimezone(ZoneInfo(store.network.time_zone)).date()
+        return _DayFacts(
             found,
-            store.network.time_zone,
-            list_assignments(store, institution),
-            _adjacent_days(store, index, found),
+            list_assignments(store, institution, halves, {one.key for one in queue.items}),
+            beside,
+            has_rule_changes=any(one.is_signed for one in list_rule_proposals(store, institution, today)),
         )
 
-    key = ("today", institution, asked.day, rows_max)
-    found, zone, hands, beside = await sources.query_cached(key, question, with_news=True)
-    zoned = ZoneInfo(zone)
-    values = {
-        "today": found,
-        "hands": hands,
+    facts = await sources.query_cached(("today", institution, asked.day, rows_max), question, with_news=True)
+    found, zone = facts.today, ZoneInfo(sources.time_zone)
+    values = facts._asdict() | {
+        "asked": asked,
+        "table": build_table(queue, asked, reader, get_translator(reader.language), zone),
+        "may_act": reader.person.may(Permission.ACT),
+        "lapses": await _load_lapses(sources, reader),
+        "sections": build_sections(found, asked.all_of, counterparty=asked.counterparty, every=asked.every),
         "hands_first": HANDS_FIRST,
         "hands_max": HANDS_MAX,
-        "waiting": await load_pending_approvals(sources, reader),
-        "headline": split_headline(found, reader.language),
-        "at": found.at.astimezone(zoned).replace(second=0, microsecond=0),  # constant within a minute
-        "deadline": found.deadline and found.deadline.astimezone(zoned),
-        "zone": zone,
+        "at": found.at.astimezone(zone).replace(second=0, microsecond=0),  # constant within a minute
+        "deadline": found.deadline and found.deadline.astimezone(zone),
+        "zone": sources.time_zone,
         "parts": tuple(build_progress_bar(found)),
-        "beside": beside,
         "day_before": found.day - timedelta(days=1),
         "earlier_max": EARLIER_MAX,
     }
-    return ViewResult(
-        "today.html", values | _causes_shown(found, asked, may_act=reader.person.may(Permission.ACT))
+    return ViewResult("today.html", values)
+
+
+async def _load_lapses(sources: PageData, reader: Viewer) -> tuple[LapseNotice, ...]:
+    """Load a user's approvals that were not carried out. The store is read only if there can be any."""
+    page, person = sources.settings.page, reader.person
+    has_rule = page is not None and any(
+        one.institution == reader.rights.institution for one in page.approvals
     )
-
-
-def _causes_shown(found: Today, asked: TodayQuery, *, may_act: bool) -> dict[str, object]:
-    """Return the template values for the break groups, filtered by the URL parameters."""
-    return {
-        "asked": asked,
-        "link": partial(_link, asked),
-        "sections": build_sections(
-            found, asked.all_of, may_act=may_act, counterparty=asked.counterparty, every=asked.every
-        ),
-        "sides": list_counterparties(found) if asked.counterparty or len(found.causes) > WITH_ROWS else (),
-    }
+    if not person.may(Permission.APPROVE) and not (has_rule and person.may(Permission.ACT)):
+        return ()
+    return await sources.ask(lambda store, _: list_lapse_notices(store, reader, sources.now().date()))
 
 
 async def _ended(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
@@ -258,93 +222,40 @@ _ENDED = {
 }
 
 
-def split_headline(found: Today, language: str) -> tuple[str, str, str]:
-    """Split the headline in three, with the part on what needs the user in the middle."""
-    needs_you = render(language, "headline_needs_you", count=found.needs_you)
-    return in_language(found.headline, language).partition(needs_you)
-
-
-def _link(asked: TodayQuery, **others: str) -> str:
-    """Build the screen's URL, with some parameters replaced."""
-    told = {
-        "day": asked.day,
-        "counterparty": asked.counterparty,
-        "every": asked.every,
-        "all_of": asked.all_of,
-    }
-    return f"/?{urlencode({name: value for name, value in (told | others).items() if value})}"
-
-
-def list_counterparties(found: Today) -> tuple[CounterpartyFilter, ...]:
-    """List the counterparties of a day's breaks, those with the most trades first."""
-    counts, names = Counter[str](), dict[str, str]()
-    for cause in (*found.causes, *found.settlement):
-        counts[cause.counterparty_lei] += cause.count
-        names[cause.counterparty_lei] = cause.counterparty
-    return tuple(CounterpartyFilter(lei, names[lei], count) for lei, count in counts.most_common())
-
-
 def build_sections(
-    found: Today, all_of: str, *, may_act: bool = False, counterparty: str = "", every: str = ""
+    found: Today, all_of: str, *, counterparty: str = "", every: str = ""
 ) -> tuple[TodaySection, ...]:
-    """Sort a day's break groups into sections by who must act; each open trade is in one section.
+    """Sort a day's break groups that wait for somebody else into sections; the others are in the queue.
 
     all_of: the key of the group to expand. counterparty: an LEI to filter by. every: the section to expand.
     """
-    named = defaultdict[str, list[OpenCause]](list)
-    for cause in _with(counterparty, found.causes):
-        named["wait" if cause.acts is Acts.THEY else "one_sided" if cause.one_sided else "need_you"].append(
-            cause
-        )
-    named["settlement"] += _with(counterparty, found.settlement)
-    named["rejected"] += _with(counterparty, found.rejected)
-    named["delayed"] += _with(counterparty, found.delayed)
-    sections, lines_before = list[TodaySection](), 0
-    for name in SECTIONS:
-        shown, left_out = (
-            (named[name], None) if name == every else select_breaks(named[name], FIRST[name], wanted=all_of)
-        )
-        lines = [
-            _line(
-                cause, name, found.day, is_whole=cause.key == all_of, may_act=may_act, has_rows=at < WITH_ROWS
-            )
-            for at, cause in enumerate(shown, start=lines_before)
+    sections = list[TodaySection]()
+    for name, every_cause in (
+        ("delayed", found.delayed),
+        ("wait", found.causes),
+        ("settlement", found.settlement),
+    ):
+        causes = [
+            one for one in every_cause if one.acts is Acts.THEY and counterparty in ("", one.counterparty_lei)
         ]
-        lines_before += len(lines)
+        shown, left_out = (
+            (causes, None) if name == every else select_breaks(causes, FIRST[name], wanted=all_of)
+        )
+        lines = tuple(_line(cause, name, is_whole=cause.key == all_of) for cause in shown)
         is_whole = name == every and len(lines) >= FIRST[name] + LEFT_OUT_MIN
         if lines:
-            sections.append(TodaySection(name, tuple(lines), left_out, is_whole))
+            sections.append(TodaySection(name, lines, left_out, is_whole))
     return tuple(sections)
 
 
-def _line(
-    cause: OpenCause, section: str, day: date, *, is_whole: bool, may_act: bool, has_rows: bool
-) -> BreakLine:
-    """Build a group's line. has_rows: it is one of the first groups, which show sample trades."""
-    if section in ("settlement", "rejected", "delayed"):
-        rows = cause.rows if is_whole or len(cause.rows) == ROWS + 1 else cause.rows[:ROWS]
-        return BreakLine(cause, rows, is_whole)
+def _line(cause: OpenCause, section: str, *, is_whole: bool) -> BreakLine:
+    """Build a group's line. Several trades that wait for the other side show no samples."""
     count = len(cause.rows) + cause.more
-    shown = ROWS if (has_rows and section != "wait") or count == 1 else 0  # no samples for waiting trades
-    if is_whole or 0 < count - shown <= int(shown > 0):  # "1 more" would take as much room as the row
-        shown = count
-    accept = _accepting(cause, day) if may_act and section != "wait" else ""
-    return BreakLine(cause, cause.rows[:shown], is_whole, accept, sends=may_act and section == "one_sided")
-
-
-def _with(counterparty: str, causes: Iterable[OpenCause]) -> Iterator[OpenCause]:
-    return (one for one in causes if counterparty in ("", one.counterparty_lei))
-
-
-def _accepting(cause: OpenCause, day: date) -> str:
-    """Return the URL for accepting: the bulk screen, or a single trade's own screen."""
-    if cause.count > 1 or _kind(cause) == Kind.NEARLY:
-        return accept_view.accept_url(cause.key, day) if _kind(cause) in ACCEPTED else ""
-    return f"/trades/{quote(cause.rows[0].trade, safe='')}" if _kind(cause) == Kind.DIFFERS else ""
-
-
-def _kind(cause: OpenCause) -> str:
-    return cause.key.partition("-")[0]
+    if (
+        is_whole or count == 1 or (section != "wait" and count == ROWS + 1)
+    ):  # "1 more" takes as much room as a row
+        return BreakLine(cause, cause.rows, is_whole)
+    return BreakLine(cause, () if section == "wait" else cause.rows[:ROWS], is_whole)
 
 
 def build_progress_bar(found: Today) -> Iterator[ProgressSegment]:

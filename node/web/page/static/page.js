@@ -8,7 +8,7 @@ const one = (id) => document.getElementById(id);
 // It is told while the reader stays. Who keeps the address, or comes back to it, does not read it again.
 
 const TOLD = ["told", "noted", "answered", "done", "waiting", "changed"];
-const asked = location.href;
+let asked = location.href; // the queue's filters change it
 
 {
   const kept = new URL(asked), told = TOLD.filter((name) => kept.searchParams.has(name));
@@ -137,7 +137,8 @@ async function catchUp() {
 
 async function ask() {
   const headers = known ? { "If-None-Match": known } : {};
-  const reply = await fetch(asked, { headers, cache: "no-store" });
+  const address = asked, reply = await fetch(address, { headers, cache: "no-store" });
+  if (address !== asked) return; // the answer to the new address follows
   if (reply.status === 401 || reply.redirected) return end();
   if (reply.status !== 304) {
     if (!reply.ok) return tell("failing");
@@ -146,11 +147,12 @@ async function ask() {
     patch(one("main"), fresh.getElementById("main"));
     const token = fresh.querySelector("input[name=token]")?.value;
     for (const field of document.querySelectorAll("input[name=token]")) field.value = token;
-    known = reply.headers.get("ETag") || "";
+    known = address === asked && reply.headers.get("ETag") || "";
     [...document.querySelectorAll("form[data-check]")].filter((form) => typedIn.has(form) || isTyped(form)).forEach(check);
     document.title = fresh.title;
     if (one("headline")?.dataset.heard !== heard) one("heard").textContent = one("headline").textContent;
     await tick();
+    document.dispatchEvent(new Event("patched"));
   }
   seen = new Date(reply.headers.get("Date") || Date.now()); // the reader's clock may be wrong
   tell("");
@@ -317,9 +319,10 @@ window.addEventListener("submit", (event) => { // after all that may hold it bac
 // ---- Keys ---------------------------------------------------------------------------------------------------
 
 function move(step) {
-  const stops = [...document.querySelectorAll("main a.go, main tbody a")].filter((stop) => stop.offsetParent);
+  const stops = [...document.querySelectorAll("main .go, main tbody a")].filter((stop) => stop.offsetParent);
   if (!stops.length) return;
-  let place = stops.indexOf(document.activeElement);
+  const row = document.activeElement.matches("input") && document.activeElement.closest("tr");
+  let place = stops.indexOf(row ? row.querySelector(".go, a") : document.activeElement);
   if (place < 0) {
     const covered = document.querySelector("header").getBoundingClientRect().bottom;
     place = stops.findIndex((stop) => stop.getBoundingClientRect().top > covered);
@@ -334,12 +337,14 @@ const KEYS = {
   j: () => move(1),
   k: () => move(-1),
   "/": () => document.querySelector("input[type=search]")?.focus(),
+  u: () => one("back")?.click(),
+  Escape: () => one("back")?.click(),
   "?": () => one("keys").showModal(),
 };
 
 function press(event) {
   if (event.ctrlKey || event.metaKey || event.altKey || event.isComposing) return;
-  const field = event.target.closest?.("input, textarea, select, dialog");
+  const field = event.target.closest?.("input:not([type=checkbox]), textarea, select, dialog");
   if (event.key === "Escape" && field?.matches("input[type=search]")) field.blur();
   if (field || localStorage.getItem("keys") === "off") return;
   const tab = document.querySelectorAll("header nav a")[event.key - 1];
@@ -348,6 +353,12 @@ function press(event) {
   event.preventDefault();
   act();
 }
+
+// For queue.js: the place in the work queue, and whether a form was sent since it was left.
+const PLACE = "queue-place", ACTED = "queue-acted";
+window.addEventListener("submit", ({ target, defaultPrevented }) => {
+  if (!defaultPrevented && target.getAttribute("method") === "post" && target.id !== "bulk") sessionStorage.setItem(ACTED, "yes");
+});
 
 // What cannot be shown now is shown as soon as it can be.
 async function tryAgain() {

@@ -68,7 +68,7 @@ async def test_a_detail_is_proposed_by_one_and_approved_by_another(page: Page):
     assert (await browser.post(f"{PATH}/answer", **answer)).to.endswith("?told=forbidden")
 
     other, text = await opened(page, "suzuki")
-    assert f'href="{PATH}">SSI changes' in (await other.get("/")).text
+    assert f'href="{PATH}"><bdi>SSI<' in (await other.get("/")).text
     assert 'name="approves"' in text
     assert "12345" in text
     assert (await other.post(PATH, **form)).status == 403

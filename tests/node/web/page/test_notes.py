@@ -27,7 +27,6 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace
 from node.reporting.inspection.user_activity import list_user_activity
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.page import today_view
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -133,12 +132,8 @@ async def test_one_of_two_has_a_trade_in_hand(scene: Scene, pages: dict[str, Pag
     hand = re.search(r"Assigned to:</b> <bdi>(\w+)</bdi>, <bdi>Investor", sato.text)
     assert hand
     assert "Unassign" not in sato.text
-    assert f"Assigned <bdi>{hand[1]}" in (await sato.browser.get("/")).text
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(today_view, "HANDS_FIRST", 0)
-        [folded] = re.findall(r"<details.*?</details>", (await sato.browser.get("/")).text, re.DOTALL)
-        assert "1 more" in folded
-        assert f"Assigned <bdi>{hand[1]}" in folded
+    await pages["sp1"].look()
+    assert f"Assigned </span><bdi>{hand[1]}</bdi> (<bdi>Investor" in (await sato.browser.get("/")).text
     has, colleague = (tanaka, suzuki) if hand[1] == "Tanaka" else (suzuki, tanaka)
     assert "Assign to me" not in await has.look()
     assert "Reassign to me" in await colleague.look(), "at the end of a shift, in one press"
@@ -147,7 +142,8 @@ async def test_one_of_two_has_a_trade_in_hand(scene: Scene, pages: dict[str, Pag
     await has.look()
     assert await has.say("handed_back") == "done"
     await scene.settled()
-    assert "Assigned <bdi>" not in (await sato.browser.get("/")).text
+    await pages["sp1"].look()
+    assert "Assigned <" not in (await sato.browser.get("/")).text
 
 
 async def test_a_reminder_stands_on_today_until_it_is_answered(scene: Scene, pages: dict[str, Page]):
@@ -155,10 +151,12 @@ async def test_a_reminder_stands_on_today_until_it_is_answered(scene: Scene, pag
     assert await tanaka.say("reminder") == "done"
     await scene.settled()
     assert "Remind Broker" not in await tanaka.look()
+    await pages["sp1"].look()
     assert "Investor asks" in (await sato.browser.get("/")).text
     assert "Investor waits for an answer" in await sato.look()
     assert await sato.say("note", "we look into it") == "done"
     await scene.settled()
+    await pages["sp1"].look()
     assert "Investor asks" not in (await sato.browser.get("/")).text
     assert "Remind Broker" in await tanaka.look()
 

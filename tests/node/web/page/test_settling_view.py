@@ -1,7 +1,7 @@
 """The page tells what is agreed, what custodians were told, and what has settled."""
 
 from collections.abc import AsyncIterator
-from datetime import date
+from datetime import date, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
@@ -30,7 +30,8 @@ from node.reporting.breaks.models import Acts
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.inspection.rejections import list_rejected_messages, read_rejection_texts
 from node.reporting.inspection.trade_trace import trace
-from node.web.page.today_view import build_sections
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
 
 CASH = "/cash.csv?day=2026-11-25"
 
@@ -118,10 +119,10 @@ async def test_an_answer_that_belongs_to_nothing_is_shown(scene: Scene):
             == "custodian answers about YNOBODYSNUMBER00, which is not one of your instructions."
         )
         assert list(list_unknown_answers(view, BROKER, day)) == []
-        line = next(
-            iter(build_sections(day_of(scene.sp2, INVESTOR).model_copy(update={"settlement": (told,)}), ""))
-        )
-        assert line.lines[0].cause is told
+        with TradeIndex(scene.sp2.folder) as index:
+            queue = WorkQueueReader(INVESTOR).read(view, index, from_microseconds(at) + timedelta(days=400))
+        [item] = (one for one in queue.items if one.reference == "YNOBODYSNUMBER00")
+        assert (item.title, item.dismissible) == (told.title, item.key)
 
         [refused] = list_rejected_messages(view, "custodian", None, 1)
         assert not refused.answered

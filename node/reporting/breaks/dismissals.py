@@ -1,0 +1,38 @@
+"""Dismissed items of the work queue: rejected messages and settlement exceptions that were handled elsewhere.
+
+A dismissal is a user action on the ledger, so all of the institution's SPs and its auditors see it.
+"""
+
+import hashlib
+import json
+import sqlite3
+from collections.abc import Iterable
+from typing import Final
+
+from node.core.store.store import fetch_all
+
+DISMISS: Final = "dismiss"
+"""The `act` of the user action."""
+
+_DISMISSED = """
+    SELECT id FROM deed WHERE institution = ?1 AND id IN (SELECT value FROM json_each(?2)) UNION
+    SELECT json_extract(CAST(body AS TEXT), '$.id') FROM outbox WHERE kind = 'deed' AND sender = ?1
+"""
+
+
+def build_item_key(kind: str, *parts: str) -> str:
+    """Return the key of an item that can be dismissed. An item with other parts is a new one."""
+    text = "\n".join(parts)
+    return f"{kind}-{hashlib.sha256(text.encode()).hexdigest()[:24]}"
+
+
+def build_dismissal_id(key: str) -> str:
+    """Return the id of the user action that dismisses an item."""
+    return f"{DISMISS}:{key}"
+
+
+def filter_dismissed(connection: sqlite3.Connection, institution: str, keys: Iterable[str]) -> set[str]:
+    """Return the item keys that the institution has dismissed."""
+    asked = {build_dismissal_id(key): key for key in keys}
+    rows = fetch_all(connection, _DISMISSED, institution, json.dumps(list(asked))) if asked else ()
+    return {asked[name] for (name,) in rows if name in asked}

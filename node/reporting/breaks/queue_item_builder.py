@@ -1,0 +1,97 @@
+"""Build work queue items: their deadline, market and amount."""
+
+from datetime import UTC, date, datetime, time
+from functools import cache
+from typing import Any, Final
+
+from canonical.amounts import plain
+from canonical.calculation.arithmetic import gross_of
+from canonical.currencies import MINOR_UNITS
+from canonical.rules.rounding import Mode
+from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
+from node.core.store.archive_table import count_entries
+from node.reporting.breaks.models import Words
+from node.reporting.breaks.queue_models import QueueCause, QueuedTrade, QueueItem
+from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.trades import IndexedTrade
+
+END_OF_DAY: Final = time(23, 59, 59)
+
+
+class QueueItemBuilder:
+    """Builder of one institution's items, as of one moment and one snapshot of the store."""
+
+    def __init__(self, view: StoreReader, institution: str, at: datetime) -> None:
+        self.view, self.institution, self.at = view, institution, at
+        self._securities = SecurityNames(view.register.now)
+        self._position = count_entries(view.connection)
+        self._clock = cache(lambda isin, day: clock_for_security(view.register.now, isin, day))
+        self._deadlines: dict[tuple[str, str, date, str], datetime] = {}
+
+    def for_trade(
+        self, trade: IndexedTrade, cause: QueueCause, *, was_agreed: bool = False, **fields: Any
+    ) -> QueueItem:
+        """Build an item about a trade. was_agreed: its deadline is its settlement date."""
+        clock = self._clock(trade.isin, trade.trade_date)
+        if was_agreed or not trade.is_open:
+            deadline = clock.moment(trade.settlement_date, END_OF_DAY).astimezone(UTC)
+        else:
+            deadline = self._matching_deadline(trade, clock)
+        references = (trade.broker_references, trade.investor_references)
+        own, theirs = references if trade.broker == self.institution else references[::-1]
+        amount = _gross_amount(trade)
+        found = {
+            "key": trade.id,
+            "group": cause.value,
+            "reference": next(iter((*own, *theirs)), trade.id),
+            "day": trade.trade_date,
+            "trade": self._describe(trade, clock),
+            "amount": amount,
+            "currency": trade.currency if amount is not None else None,
+        }
+        return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found | fields)
+
+    def without_trade(self, arose: datetime, cause: QueueCause, **fields: Any) -> QueueItem:
+        """Build an item that is due by the end of the day on which it arose."""
+        clock = self._clock(None, arose.date())
+        day = clock.at(arose).date()
+        deadline = clock.moment(day, END_OF_DAY).astimezone(UTC)
+        found: dict[str, Any] = {"group": cause.value, "day": day} | fields
+        return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
+
+    def _matching_deadline(self, trade: IndexedTrade, clock: TradingClock) -> datetime:
+        """Return the rules' next deadline, or else their last; without any, the end of the trade date."""
+        sides, day, register = (trade.broker, trade.investor), trade.trade_date, self.view.register
+        key = (*sides, day, clock.name)
+        if key not in self._deadlines:
+            has_rules = not register.agreed.missing(*sides)
+            times = list_trade_deadlines(register, sides, day, self._position, clock) if has_rules else ()
+            last = max(times, default=clock.moment(day, END_OF_DAY))
+            self._deadlines[key] = min((one for one in times if one > self.at), default=last).astimezone(UTC)
+        return self._deadlines[key]
+
+    def _describe(self, trade: IndexedTrade, clock: TradingClock) -> QueuedTrade:
+        other = trade.investor if trade.broker == self.institution else trade.broker
+        english, japanese = (
+            self._securities.label(trade.isin, trade.japan_code, one) for one in ("en", "ja")
+        )
+        return QueuedTrade(
+            id=trade.id,
+            security=Words(en=english, ja=japanese),
+            side=trade.side,
+            quantity=plain(trade.quantity) if trade.quantity is not None else None,
+            is_bond=bond_terms_of(self.view.register.now, trade.isin, trade.bond) is not None,
+            counterparty=self.view.name_of(other),
+            counterparty_lei=other,
+            market=clock.name,
+            settlement_date=trade.settlement_date,
+        )
+
+
+def _gross_amount(trade: IndexedTrade) -> str | None:
+    """Return quantity times price. The net amount is not used: it may be withheld from the viewer."""
+    if trade.quantity is None or trade.price is None or trade.currency not in MINOR_UNITS:
+        return None
+    quantity = trade.quantity * ((trade.bond and trade.bond.factor) or 1)
+    return plain(gross_of(quantity, trade.price, MINOR_UNITS[trade.currency], Mode.DOWN))

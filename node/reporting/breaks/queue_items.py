@@ -1,0 +1,190 @@
+"""List the work queue's breaks, rejected messages and settlement exceptions."""
+
+import sys
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import date, timedelta
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+from canonical.problems import Rule
+from node.reporting.breaks.bilingual_text import join_words, words
+from node.reporting.breaks.break_groups import DAYS, MONEY
+from node.reporting.breaks.break_texts import describe_problem, field_name
+from node.reporting.breaks.day_summary import build_viewer
+from node.reporting.breaks.delays import list_delays
+from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.models import Acts, FigurePair, OpenCause, OpenRow, Words
+from node.reporting.breaks.open_trade import BreakViewer, RejectionSummary
+from node.reporting.breaks.open_trade_reader import OpenTradeReader
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.breaks.reasons import REFUSING, Kind
+from node.reporting.breaks.settlement_fails import fail_key, find_settlement_issues
+from node.reporting.breaks.unknown_answers import describe_unknown_answer
+from node.reporting.breaks.unlinked_rejections import describe_files, suggest_resending
+from node.reporting.breaks.unresolved_rejections import UnresolvedRejections
+from node.reporting.trade_index.row_conversion import read_indexed_trade
+from node.reporting.trade_index.store_snapshot import StoreMarks, StoreSnapshot
+from node.reporting.trade_index.trades import IndexedTrade
+
+PROBLEMS_MAX: Final = 2  # of one rejected message
+_CAUSES_BY_KIND: Final[Mapping[str, QueueCause]] = {
+    Kind.REFUSED: QueueCause.REJECTED,
+    Kind.REJECTED: QueueCause.REFUSED,
+    Kind.OVER: QueueCause.FUNDS,
+    **dict.fromkeys((Kind.ONE_SIDED, Kind.SPLIT, Kind.FIGURES, Kind.WORD, Kind.OWN), QueueCause.UNSENT),
+    **dict.fromkeys((Kind.CANCEL_ASKED, Kind.AMEND_ASKED), QueueCause.CONSENT),
+}
+_CAUSES_BY_FIELD: Final = {
+    "quantity": QueueCause.QUANTITY,
+    "price": QueueCause.PRICE,
+    "account": QueueCause.FUNDS,
+    **dict.fromkeys(DAYS, QueueCause.DATES),
+    **dict.fromkeys((*MONEY, "gross", "fees", "net", "settlement_amount"), QueueCause.CHARGES),
+}
+
+
+def list_break_items(
+    builder: QueueItemBuilder,
+    listed: Sequence[IndexedTrade],
+    facts: OpenTradeReader,
+    rejected: UnresolvedRejections,
+) -> Iterator[QueueItem]:
+    """Yield an item for each open trade on which the institution must act, and each other rejection."""
+    view, institution = builder.view, builder.institution
+    trades, files = facts.of(view, institution, listed, builder.at), describe_files(rejected.messages)
+    indexed, refusals = {one.id: one for one in listed}, {one.id: one.refusal for one in trades}
+    placed = set[str]()
+    for cause in facts.causes.of(
+        trades, build_viewer(view, institution), sys.maxsize, on_error=view.report_error
+    ):
+        rows = defaultdict[str, list[OpenRow]](list)
+        for row in cause.rows if cause.acts is not Acts.THEY else ():
+            rows[row.trade].append(row)
+        for name, own in rows.items():
+            fields, kind = _describe_break(cause, own), _classify(cause, own[0])
+            if kind is QueueCause.REJECTED and (refusal := refusals[name]) is not None:
+                fields |= _describe_rejection(refusal, files)
+                placed.add(refusal.key)
+            yield builder.for_trade(indexed[name], kind, was_agreed=kind is QueueCause.CONSENT, **fields)
+    for one in rejected.messages:
+        if one.key not in placed:
+            fields = _describe_rejection(one, files) | {
+                "key": one.key,
+                "reference": one.reference or one.called,
+            }
+            yield builder.without_trade(one.at, QueueCause.REJECTED, **fields)
+
+
+def _classify(cause: OpenCause, row: OpenRow) -> QueueCause:
+    by_field = _CAUSES_BY_FIELD.get((row.field or "").removeprefix("total_"), QueueCause.OTHER)
+    return _CAUSES_BY_KIND.get(cause.key.partition("-")[0], by_field)
+
+
+def _describe_break(cause: OpenCause, rows: Sequence[OpenRow]) -> dict[str, Any]:
+    fields: dict[str, Any] = {
+        "group": cause.key,
+        "title": cause.title,
+        "step": cause.step,
+        "recurring": cause.habit,
+    }
+    row = rows[0]
+    if row.field is not None and row.field not in REFUSING:
+        name = field_name(row.field)
+        figure = FigurePair(
+            account=row.account, field=row.field, name=name, yours=row.yours, theirs=row.theirs
+        )
+        fields |= {"figure": figure, "more_figures": len(rows) - 1}
+    return fields
+
+
+def _describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) -> dict[str, Any]:
+    distinct = {(one.field, one.rule): one for one in reversed(refusal.problems)}  # each by its first line
+    problems = [one for one in refusal.problems if distinct[one.field, one.rule] is one][:PROBLEMS_MAX]
+    file = files.get(refusal.file.arrival) if refusal.file is not None else None
+    why = join_words("join_sentences", map(describe_problem, problems))
+    return {
+        "group": QueueCause.REJECTED.value,
+        "title": words("queue_rejected", reference=refusal.called, problems=why),
+        "step": suggest_resending(refusal),
+        "note": file,
+        "dismissible": refusal.key,
+    }
+
+
+class SettlementItems:
+    """Lister of settlement exceptions. Not thread-safe.
+
+    A trade past its settlement date that needs nobody here is skipped until it or an instruction changes.
+    """
+
+    def __init__(self) -> None:
+        self._idle: dict[str, IndexedTrade] = {}
+        self._marks: StoreMarks | None = None
+
+    def list_items(
+        self, builder: QueueItemBuilder, failing: Sequence[IndexedTrade], rejected: UnresolvedRejections
+    ) -> list[QueueItem]:
+        """List the exceptions on which the institution must act, unless they were dismissed."""
+        view, snapshot = builder.view, StoreSnapshot(builder.view.connection)
+        changed = snapshot.instructed_since(self._marks) if self._marks is not None else {}
+        viewer = build_viewer(view, builder.institution)
+        due = [one for one in failing if one.id in changed or self._idle.get(one.id) != one]
+        found = [item for trade in due for item in _list_fails(builder, trade, viewer)]
+        found += (*_list_manual_changes(builder), *_list_unknown_answers(builder, rejected.answers))
+        dismissed = filter_dismissed(view.connection, builder.institution, (one.key for one in found))
+        items = [one for one in found if one.key not in dismissed]
+        needed, before = {one.trade.id for one in items if one.trade}, builder.at.date() - timedelta(days=1)
+        self._idle = {one.id: one for one in failing if one.id not in needed and one.settlement_date < before}
+        self._marks = snapshot.known
+        return items
+
+
+def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakViewer) -> Iterator[QueueItem]:
+    """Yield one item with all of a trade's exceptions. Only an overdue one can be dismissed."""
+    issues = find_settlement_issues(builder.view, trade, viewer, builder.institution, is_late=False)
+    texts = list({one.said.title.en: one.said for one in issues if one.acts is not Acts.THEY}.values())
+    if texts:
+        other = trade.investor if trade.broker == builder.institution else trade.broker
+        item = builder.for_trade(
+            trade,
+            QueueCause.SETTLEMENT,
+            key=build_item_key("settlement", trade.id, str(trade.changed), *(one.title.en for one in texts)),
+            group=fail_key(other, texts[0]),
+            title=join_words("join_sentences", (one.title for one in texts)),
+            step=texts[0].step,
+        )
+        yield item.model_copy(update={"dismissible": item.key}) if item.overdue else item
+
+
+def _list_manual_changes(builder: QueueItemBuilder) -> Iterator[QueueItem]:
+    """Yield the trades that changed after the institution instructed them by hand."""
+    view = builder.view
+    for cause in list_delays(view, builder.institution, date(2000, 1, 1), sys.maxsize):
+        for row in cause.rows if cause.acts is Acts.YOU else ():
+            if (trade := read_indexed_trade(view.connection, row.trade)) is not None:
+                key = build_item_key("manual", trade.id, str(trade.changed))
+                texts = {"title": cause.title, "step": cause.step, "note": cause.text}
+                yield builder.for_trade(
+                    trade,
+                    QueueCause.SETTLEMENT,
+                    was_agreed=True,
+                    key=key,
+                    dismissible=key,
+                    group=cause.key,
+                    **texts,
+                )
+
+
+def _list_unknown_answers(
+    builder: QueueItemBuilder, answers: Iterable[tuple[str, RejectionSummary]]
+) -> Iterator[QueueItem]:
+    zone = ZoneInfo(builder.view.network.time_zone)
+    for custodian, one in answers:
+        about = next(problem.value for problem in one.problems if problem.rule is Rule.UNKNOWN_REFERENCE)
+        cause = describe_unknown_answer(custodian, builder.institution, about, one.at.astimezone(zone))
+        texts = {"title": cause.title, "step": cause.step, "group": cause.key}
+        yield builder.without_trade(
+            one.at, QueueCause.SETTLEMENT, key=one.key, dismissible=one.key, reference=about, **texts
+        )

@@ -1,0 +1,152 @@
+"""The models of the work queue: everything that needs an institution, of all days. Times are in UTC."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+from datetime import date, datetime
+from decimal import Decimal
+from enum import StrEnum
+
+from canonical.amounts import plain, total
+from canonical.identifiers import Lei
+from canonical.trade import Side
+from node.core.base.output_model import OutputModel
+from node.reporting.breaks.models import FigurePair, Words
+
+
+class QueueCause(StrEnum):
+    """Why an item is in the queue. A trade is there once, under its first cause."""
+
+    QUANTITY = "quantity"
+    PRICE = "price"
+    CHARGES = "charges"  # commission, tax, fees, interest, and the amounts that follow from them
+    FUNDS = "funds"
+    DATES = "dates"
+    OTHER = "other"  # any other term differs, or a trade may be there twice
+    REFUSED = "refused"  # the counterparty or the trust bank does not accept the trade or its figures
+    UNSENT = "unsent"  # the institution has not sent its side, or not all of it
+    REJECTED = "rejected"  # a message of the institution was not accepted
+    CONSENT = "consent"
+    APPROVAL = "approval"
+    SETTLEMENT = "settlement"
+    REMINDER = "reminder"
+    RULES = "rules"  # the counterparty has signed a change of the rules
+
+
+class QueuedTrade(OutputModel):
+    """The trade of a queue item. market: empty without one. is_bond: the quantity is a face amount."""
+
+    id: str
+    security: Words
+    side: Side
+    quantity: str | None
+    is_bond: bool
+    counterparty: str
+    counterparty_lei: Lei
+    market: str
+    settlement_date: date
+
+
+class QueuedProposal(OutputModel):
+    """A pending proposal. act: as in the API's actions, or "list" or "ssi". person: who made it."""
+
+    id: str
+    act: str
+    person: str
+    full_name: str
+
+
+class QueueItem(OutputModel):
+    """One thing to do. key: stable while it lasts; the trade's id if the trade is open.
+
+    group: shared by items with the same explanation. title: what is wrong. step: what to do. note: more
+    about it, such as the accepted trades of its file. day: the trade date, or else the day on which it arose.
+    amount, currency: the trade's quantity times price. figure: the first mismatch. more_figures: how many
+    others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
+    reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
+    it off the queue. recurring: a change of the rules would end this difference.
+    """
+
+    key: str
+    cause: QueueCause
+    group: str
+    title: Words
+    step: Words | None
+    note: Words | None = None
+    reference: str
+    day: date
+    deadline: datetime
+    overdue: bool
+    trade: QueuedTrade | None = None
+    amount: str | None = None
+    currency: str | None = None
+    figure: FigurePair | None = None
+    more_figures: int = 0
+    proposal: QueuedProposal | None = None
+    assignee: str | None = None
+    assignee_firm: str | None = None
+    reminded: datetime | None = None
+    dismissible: str | None = None
+    recurring: bool = False
+
+
+class WorkQueue(OutputModel):
+    """Everything that needs an institution: by deadline, then currency code, then the largest amount first.
+
+    count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
+    the `offset` of the following items; None at the end. complete: false while old days are still being read.
+    """
+
+    institution: str
+    institution_lei: Lei
+    at: datetime
+    count: int
+    overdue: int
+    totals: dict[str, str]
+    items: tuple[QueueItem, ...]
+    next: int | None = None
+    complete: bool = True
+
+
+class QueueFilter(OutputModel):
+    """Filters of the work queue. counterparty: an LEI. cause: a cause, or the `group` of an item."""
+
+    counterparty: str = ""
+    market: str = ""
+    cause: str = ""
+    day: date | None = None
+
+    def matches(self, item: QueueItem) -> bool:
+        """Return whether an item passes all filters."""
+        trade = item.trade
+        return (
+            self.counterparty in ("", trade and trade.counterparty_lei)
+            and self.market in ("", trade and trade.market)
+            and self.cause in ("", item.cause, item.group)
+            and self.day in (None, item.day)
+        )
+
+
+def sort_items(items: Iterable[QueueItem]) -> tuple[QueueItem, ...]:
+    """Sort by deadline, then by currency and the largest amount. Items without an amount come last."""
+    return tuple(
+        sorted(
+            items,
+            key=lambda one: (
+                one.deadline,
+                one.amount is None,
+                one.currency or "",
+                -Decimal(one.amount or 0),
+                one.reference,
+                one.key,
+            ),
+        )
+    )
+
+
+def sum_amounts(items: Iterable[QueueItem]) -> dict[str, str]:
+    """Total the items' amounts for each currency."""
+    amounts = defaultdict[str, list[Decimal]](list)
+    for item in items:
+        if item.amount is not None and item.currency is not None:
+            amounts[item.currency].append(Decimal(item.amount))
+    return {currency: plain(total(amounts[currency])) for currency in sorted(amounts)}

@@ -1,0 +1,212 @@
+"""Track an institution's rejected messages, of any age, until they are resent or dismissed.
+
+A rejection is resolved once its sender has sent another message with one of its identifiers, or with the same
+trade. A checkpoint in the trade index lists the unresolved ones, so each submission is examined only once.
+"""
+
+import json
+import time
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from pydantic import BaseModel
+from pydantic_core import from_json
+
+from canonical.problems import Rule
+from node.core.store import decrypted_table
+from node.core.store.archive_table import count_entries
+from node.core.store.store import fetch_all
+from node.reporting.breaks.dismissals import filter_dismissed
+from node.reporting.breaks.open_trade import RejectionSummary
+from node.reporting.breaks.rejections import (
+    NUMBER_CHARACTERS_MIN,
+    RejectionFinder,
+    ScannedRejection,
+    build_rejection_key,
+    list_trading_clients,
+)
+from node.reporting.breaks.resubmissions import TradeFingerprint, build_fingerprint, is_resubmission
+from node.reporting.inspection.entry_times import EntryTimes
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+
+POSITIONS_AT_ONCE: Final = 5_000
+
+_LAST = "SELECT COALESCE((SELECT MAX(rowid) FROM refused), 0), COALESCE((SELECT MAX(at) FROM refused), 0)"
+# Neither condition is enough alone: a rowid is reused after a deletion, and a clock may be set back.
+_NEW = """
+    SELECT id, client, reference, at, problems FROM refused
+    WHERE rowid IN (SELECT rowid FROM refused WHERE rowid > ?1 UNION SELECT rowid FROM refused WHERE at > ?2)
+    AND client IN (SELECT value FROM json_each(?3)) ORDER BY at
+"""
+_KEPT = "SELECT id FROM refused WHERE id IN (SELECT value FROM json_each(?))"
+
+
+class UnresolvedRejections(NamedTuple):
+    """The rejections that still need an institution, the latest first.
+
+    answers: custodians' answers about unknown instructions, with the custodian's name. is_complete: false
+    while old rejections are still being checked; those are left out.
+    """
+
+    messages: tuple[RejectionSummary, ...]
+    answers: tuple[tuple[str, RejectionSummary], ...]
+    is_complete: bool
+
+
+class _Waiting(BaseModel):
+    """An unresolved rejection. position: where on the ledger the search for its resubmission continues."""
+
+    client: str
+    reference: str
+    position: int
+
+
+class _Checkpoint(BaseModel):
+    """The unresolved rejections by id, oldest first. row, at: of the last rejection that was read.
+
+    size: of the ledger. answers: the custodian's name for each rejected answer.
+    """
+
+    clients: tuple[list[str], list[str]]
+    row: int = 0
+    at: int = 0
+    size: int = 0
+    waiting: dict[str, _Waiting] = {}
+    answers: dict[str, str] = {}
+
+
+def track_rejections(
+    view: StoreReader, index: TradeIndex, institution: str, finder: RejectionFinder, seconds_max: float
+) -> UnresolvedRejections:
+    """Bring an institution's unresolved rejections up to date, for about `seconds_max`, and return them."""
+    custodians = [
+        one.name for one in view.settings.clients if one.instructions and one.institution == institution
+    ]
+    clients, name = (list_trading_clients(view, institution), custodians), f"rejections {institution}"
+    saved, size = index.load_checkpoint(name), count_entries(view.connection)
+    state = _Checkpoint.model_validate_json(saved) if saved else None
+    if state is None or state.clients != clients:
+        state = _Checkpoint(clients=clients)
+    if state.size <= size:  # else another process has seen a later snapshot
+        _add_new(view, state, size)
+        _drop_gone(view, institution, state)
+        until = time.monotonic() + seconds_max
+        while _resolve_some(view, institution, state, finder, size) and time.monotonic() < until:
+            pass
+        state.size = size if state.waiting else 0  # nothing is written while nothing is rejected
+        if (text := state.model_dump_json()) != saved:
+            index.save_checkpoint(name, text)
+    checked = [
+        name for name, one in reversed(state.waiting.items()) if one.position + POSITIONS_AT_ONCE >= size
+    ]
+    answers = finder.load(view, reversed(state.answers))
+    return UnresolvedRejections(
+        tuple(one.refusal for one in finder.load(view, checked).values()),
+        tuple((state.answers[name], one.refusal) for name, one in answers.items()),
+        is_complete=len(checked) == len(state.waiting),
+    )
+
+
+def _add_new(view: StoreReader, state: _Checkpoint, size: int) -> None:
+    """Add the rejections since the checkpoint. A message that is rejected repeatedly is kept once."""
+    trading, custodians = state.clients
+    rows = fetch_all(view.connection, _NEW, state.row, state.at, json.dumps([*trading, *custodians]))
+    [(state.row, state.at)] = fetch_all(view.connection, _LAST)
+    times = EntryTimes(view.connection)
+    latest = {(one.client, one.reference): name for name, one in state.waiting.items()}
+    for name, client, reference, at, problems in rows:
+        rules = {problem["rule"] for problem in json.loads(problems)}
+        if client in custodians:
+            if Rule.UNKNOWN_REFERENCE in rules:
+                state.answers[name] = client
+        elif rules - {Rule.DUPLICATE}:
+            if reference:
+                state.waiting.pop(latest.get((client, reference), ""), None)
+                latest[client, reference] = name
+            position = bisect_right(range(size), at, key=times.at)
+            state.waiting[name] = _Waiting(client=client, reference=reference, position=position)
+
+
+def _drop_gone(view: StoreReader, institution: str, state: _Checkpoint) -> None:
+    """Drop the rejections that were dismissed, or destroyed with their day."""
+    ids = json.dumps([*state.waiting, *state.answers])
+    keys = {build_rejection_key(name): name for (name,) in fetch_all(view.connection, _KEPT, ids)}
+    kept = {keys[key] for key in keys.keys() - filter_dismissed(view.connection, institution, keys)}
+    state.waiting = {name: one for name, one in state.waiting.items() if name in kept}
+    state.answers = {name: client for name, client in state.answers.items() if name in kept}
+
+
+def _resolve_some(
+    view: StoreReader, institution: str, state: _Checkpoint, finder: RejectionFinder, size: int
+) -> bool:
+    """Examine the next submissions for resubmissions, and return whether more remain."""
+    first = min((one.position for one in state.waiting.values()), default=size)
+    if first >= size:
+        return False
+    end = min(first + POSITIONS_AT_ONCE, size)
+    later = _LaterMessages(decrypted_table.texts_from(view.connection, first, institution, end - 1))
+    due = finder.load(view, [name for name, one in state.waiting.items() if one.position < end])
+    references = {one.reference for one in state.waiting.values()}
+    for name, rejection in due.items():
+        since = state.waiting[name].position
+        if later.has_identifier(rejection, since) or later.take_trade(rejection, since, references):
+            del state.waiting[name]
+        else:
+            state.waiting[name].position = end
+    return end < size
+
+
+class _LaterMessages:
+    """Accepted submissions, searchable by identifier and by amount."""
+
+    def __init__(self, texts: list[tuple[int, str]]) -> None:
+        self._sources: dict[int, str] = {}
+        self._references = defaultdict[str, list[int]](list)
+        self._numbers = defaultdict[bytes, list[int]](list)
+        self._deals = defaultdict[bytes, list[TradeFingerprint]](list)
+        self._taken = set[str]()
+        for position, text in texts:
+            submission = from_json(text)
+            self._sources[position] = submission["source"]
+            for message in submission["messages"]:
+                self._references[message["reference"]].append(position)
+                for number in _list_numbers(message):
+                    self._numbers[number].append(position)
+                if (deal := build_fingerprint(message, position)) is not None:
+                    for amount in deal.amounts:
+                        self._deals[amount].append(deal)
+
+    def has_identifier(self, rejection: ScannedRejection, since: int) -> bool:
+        """Return whether a message from a position on has the rejected one's reference or order number."""
+        same = [*self._references.get(rejection.reference, ())]
+        same += (position for word in rejection.words for position in self._numbers.get(word, ()))
+        return any(self._follows(position, rejection, since) for position in same)
+
+    def take_trade(self, rejection: ScannedRejection, since: int, references: set[str]) -> bool:
+        """Return whether a message under another reference has the rejected trade.
+
+        A message resolves one rejection; if it reuses one of the rejected `references`, only that one.
+        """
+        words = rejection.words | rejection.amounts
+        for deal in (deal for word in words for deal in self._deals.get(word, ())):
+            is_free = deal.reference not in self._taken and deal.reference not in references
+            if (
+                is_free
+                and self._follows(deal.position, rejection, since)
+                and is_resubmission(deal, words, rejection.refusal.problems)
+            ):
+                self._taken.add(deal.reference)
+                return True
+        return False
+
+    def _follows(self, position: int, rejection: ScannedRejection, since: int) -> bool:
+        """Return whether a submission was sent after a rejected message, and not in the same file."""
+        return position >= since and self._sources[position] not in rejection.beside
+
+
+def _list_numbers(message: Mapping[str, Any]) -> Iterator[bytes]:
+    names = (message["reference"], *(link["value"] for link in message.get("links", ())))
+    return (name.encode() for name in names if len(name) >= NUMBER_CHARACTERS_MIN)

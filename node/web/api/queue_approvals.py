@@ -1,0 +1,104 @@
+"""The work queue's approvals: colleagues' proposals, and rule changes that the counterparty has signed."""
+
+from collections.abc import Iterator, Mapping
+from datetime import date, datetime, time, timedelta
+from typing import Final
+from zoneinfo import ZoneInfo
+
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.store.store import fetch_all
+from node.pipeline.settlement.ssi import list_ssi_changes
+from node.pipeline.trade_notes.user_action import UserAction
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.reporting.inspection.rule_proposals import list_rule_proposals
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.row_conversion import read_indexed_trade
+from node.web.trade_actions.approval import DAYS_BACK, ActionProposal, list_proposals
+from node.web.uploads.approval import UPLOAD_ACTION, list_upload_proposals
+
+SSI_ACTION: Final = "ssi"
+
+_UNANSWERED = """
+    SELECT DISTINCT trade FROM deed AS proposal WHERE institution = ?1 AND day < ?2
+    AND deed ->> 'did' = 'proposed'
+    AND NOT EXISTS (SELECT 1 FROM deed WHERE institution = ?1 AND id = 'answer:' || proposal.id)
+"""
+
+
+class ApprovalItems:
+    """Lister of pending approvals, which looks through older days' proposals once a day. Not thread-safe."""
+
+    def __init__(self) -> None:
+        self._day: date | None = None
+        self._older: set[str] = set()  # trades whose proposals are older than DAYS_BACK
+
+    def list_items(self, builder: QueueItemBuilder, breaks: Mapping[str, QueueItem]) -> Iterator[QueueItem]:
+        """Yield the approvals. One for a trade has its key, and shows the figures of its item in `breaks`."""
+        view, institution = builder.view, builder.institution
+        today = builder.at.astimezone(ZoneInfo(view.network.time_zone)).date()
+        for one in self._list_proposals(view, institution, today):
+            if (trade := read_indexed_trade(view.connection, one.deed.trade)) is not None:
+                proposal, before = _name_proposal(one.deed, one.offer.act), breaks.get(trade.id)
+                yield builder.for_trade(
+                    trade,
+                    QueueCause.APPROVAL,
+                    title=words(
+                        "queue_proposed", person=proposal.full_name, act=words(f"act_{proposal.act}")
+                    ),
+                    step=words("advice_approval"),
+                    proposal=proposal,
+                    figure=before and before.figure,
+                )
+        for deed in list_upload_proposals(view, institution, today):
+            yield _build_item(builder, _name_proposal(deed, UPLOAD_ACTION), deed.at, deed.words)
+        for name, proposed, answer in list_ssi_changes(view.connection, institution):
+            if answer is None:
+                full_name = proposed.full_name or proposed.person
+                proposal = QueuedProposal(
+                    id=name, act=SSI_ACTION, person=proposed.person, full_name=full_name
+                )
+                yield _build_item(builder, proposal, proposed.at, "SSI")
+        yield from _list_rule_changes(builder, today)
+
+    def _list_proposals(self, view: StoreReader, institution: str, today: date) -> list[ActionProposal]:
+        if self._day != today:
+            first = (today - timedelta(days=DAYS_BACK)).isoformat()
+            self._older = {trade for (trade,) in fetch_all(view.connection, _UNANSWERED, institution, first)}
+            self._day = today
+        older = [one for trade in self._older for one in list_proposals(view, institution, trade=trade)]
+        self._older = {one.deed.trade for one in older}
+        return [*older, *list_proposals(view, institution, today=today)]
+
+
+def _name_proposal(deed: UserAction, act: str) -> QueuedProposal:
+    return QueuedProposal(id=deed.id, act=act, person=deed.person, full_name=deed.full_name or deed.person)
+
+
+def _build_item(builder: QueueItemBuilder, proposal: QueuedProposal, at: int, reference: str) -> QueueItem:
+    return builder.without_trade(
+        from_microseconds(at),
+        QueueCause.APPROVAL,
+        key=f"proposal-{proposal.id}",
+        reference=reference,
+        title=words(f"queue_proposed_{proposal.act}", person=proposal.full_name),
+        step=words("advice_approval"),
+        proposal=proposal,
+    )
+
+
+def _list_rule_changes(builder: QueueItemBuilder, today: date) -> Iterator[QueueItem]:
+    """Yield the rule changes that lack this institution's signature, due on the day before they start."""
+    view = builder.view
+    for one in list_rule_proposals(view, builder.institution, today):
+        if not one.is_signed:
+            start = one.act.from_trade_date
+            yield builder.without_trade(
+                datetime.combine(start - timedelta(days=1), time(12), ZoneInfo(view.network.time_zone)),
+                QueueCause.RULES,
+                key=f"rules-{one.id}",
+                reference=one.id,
+                title=words("queue_rules_signed", name=view.name_of(one.counterparty), day=start),
+                step=words("advice_rules"),
+            )

@@ -1,0 +1,136 @@
+"""Assemble an institution's work queue, for the page, the API and `yakujo today`.
+
+The caller must check access: only those who may read all of the institution's trades, no third parties.
+"""
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from typing import Annotated, Final
+
+from pydantic import ConfigDict, Field
+
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.store import outcome_table
+from node.pipeline.clients.permissions import AccessRights
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.open_trade_reader import OpenTradeReader
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_items import SettlementItems, list_break_items
+from node.reporting.breaks.queue_models import (
+    QueueCause,
+    QueueFilter,
+    QueueItem,
+    WorkQueue,
+    sort_items,
+    sum_amounts,
+)
+from node.reporting.breaks.unresolved_rejections import track_rejections
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.trades import IndexedTrade
+from node.web.action_handlers.notes import NoteThread, load_note_thread
+from node.web.api.queue_approvals import ApprovalItems
+
+ITEMS_MAX: Final = 1_000  # in one response
+
+
+class WorkQueueQuery(QueueFilter):
+    """The parameters of /v1/queue. counterparty: an LEI. cause: a cause, or the `group` of an item."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    offset: Annotated[int, Field(ge=0)] = 0
+    limit: Annotated[int, Field(ge=1, le=ITEMS_MAX)] = 100
+
+
+class WorkQueueReader:
+    """Reader of one institution's work queue, which rereads only what has changed. Not thread-safe."""
+
+    def __init__(self, institution: str) -> None:
+        self._institution = institution
+        self._facts = OpenTradeReader()
+        self._settlement = SettlementItems()
+        self._approvals = ApprovalItems()
+        self._listed: Sequence[IndexedTrade] = ()
+
+    def read(self, view: StoreReader, index: TradeIndex, at: datetime, seconds_max: float = 1.0) -> WorkQueue:
+        """Return the whole queue. seconds_max: the time allowed for catching up with the store first."""
+        institution = self._institution
+        rejected = track_rejections(view, index, institution, self._facts.rejections, seconds_max)
+        with index.with_pending(view, seconds_max) as progress:
+            listed, failing = index.list_open(institution), index.list_all_failing(institution)
+            halves = index.list_open_halves()
+        if listed != self._listed:  # the reader of facts recognises an unchanged list by its identity
+            self._listed = listed
+        builder = QueueItemBuilder(view, institution, at)
+        items = {one.key: one for one in list_break_items(builder, self._listed, self._facts, rejected)}
+        items |= {one.key: one for one in self._approvals.list_items(builder, items)}
+        items |= {one.key: one for one in self._settlement.list_items(builder, failing, rejected)}
+        trades = {one.id: one for one in listed}
+        for thread in list_open_threads(view, institution, halves):
+            if thread.trade in trades and (item := _with_notes(builder, trades[thread.trade], thread, items)):
+                items[item.key] = item
+        return WorkQueue(
+            institution=view.name_of(institution),
+            institution_lei=institution,
+            at=at,
+            count=len(items),
+            overdue=sum(one.overdue for one in items.values()),
+            totals=sum_amounts(items.values()),
+            items=sort_items(items.values()),
+            complete=progress.is_whole and rejected.is_complete,
+        )
+
+
+def load_work_queue(view: StoreReader, rights: AccessRights, asked: WorkQueueQuery) -> WorkQueue:
+    """Load a page of the work queue for the client's institution."""
+    with TradeIndex(view.settings.data_folder) as index:
+        queue = WorkQueueReader(rights.institution).read(view, index, datetime.now(UTC))
+    return select_page(queue, [one for one in queue.items if asked.matches(one)], asked.offset, asked.limit)
+
+
+def select_page(queue: WorkQueue, items: Sequence[QueueItem], offset: int, limit: int) -> WorkQueue:
+    """Return a queue with the counts of `items`, and one page of them."""
+    end = offset + limit
+    return queue.model_copy(
+        update={
+            "count": len(items),
+            "overdue": sum(one.overdue for one in items),
+            "totals": sum_amounts(items),
+            "items": tuple(items[offset:end]),
+            "next": end if end < len(items) else None,
+        }
+    )
+
+
+def list_open_threads(view: StoreReader, institution: str, halves: set[str]) -> Iterator[NoteThread]:
+    """Yield the notes of the institution's open trades with an assignment or a reminder, the latest first."""
+    seen = set[str]()
+    for name in outcome_table.filter_assigned_trades(view.connection, institution, halves):
+        thread = load_note_thread(view, institution, name)
+        if thread is not None and thread.is_open and thread.trade not in seen:
+            seen.add(thread.trade)
+            yield thread
+
+
+def _with_notes(
+    builder: QueueItemBuilder, trade: IndexedTrade, thread: NoteThread, items: dict[str, QueueItem]
+) -> QueueItem | None:
+    """Return a trade's item with its assignee and reminder. A reminder queues a waiting trade too."""
+    case, item, name_of = thread.case, items.get(trade.id), builder.view.name_of
+    reminder = case.reminder if case.awaits_reply_from(builder.institution) else None
+    if item is None and reminder is not None:
+        title = words("queue_reminded", name=name_of(reminder.institution))
+        item = builder.for_trade(trade, QueueCause.REMINDER, title=title, step=words("advice_reminder"))
+    if item is None:
+        return None
+    hand = case.hand
+    return item.model_copy(
+        update={
+            "assignee": hand and hand.person,
+            "assignee_firm": name_of(hand.institution)
+            if hand and hand.institution != builder.institution
+            else None,
+            "reminded": reminder and from_microseconds(reminder.at),
+        }
+    )

@@ -1,0 +1,289 @@
+"""The work queue as the page shows it: its rows, its filters, and the advice for each group of items."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from functools import partial
+from threading import Lock
+from typing import Annotated, Final
+from urllib.parse import quote, urlencode
+from weakref import WeakKeyDictionary
+from zoneinfo import ZoneInfo
+
+from pydantic import Field
+
+from canonical.diagnosis.cause import FIGURES
+from canonical.diagnosis.written import grouped
+from node.core.base.identity import is_same_person
+from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.bilingual_text import join_words, words
+from node.reporting.breaks.break_groups import DAYS
+from node.reporting.breaks.models import Words
+from node.reporting.breaks.queue_item_builder import END_OF_DAY
+from node.reporting.breaks.queue_models import QueueCause, QueueFilter, QueueItem, WorkQueue
+from node.reporting.breaks.values import format_price
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.queue_approvals import SSI_ACTION
+from node.web.api.work_queue import WorkQueueReader, select_page
+from node.web.page.day_fields import TypedDay
+from node.web.page.digits import Pieces, highlight_difference
+from node.web.page.renderer import Translator
+from node.web.page.sources import PageData
+from node.web.page.views import Viewer
+from node.web.users.user import User
+
+PAGE_ITEMS: Final = 100
+GROUPS_MAX: Final = 6  # with their own advice; the others stand under their cause
+_NUMBERS: Final = (*FIGURES, "funds_quantity", "settlement_amount")
+_DIFFERENCES: Final = (
+    QueueCause.QUANTITY,
+    QueueCause.PRICE,
+    QueueCause.CHARGES,
+    QueueCause.FUNDS,
+    QueueCause.DATES,
+)
+_BULK_ACTIONS: Final = {
+    QueueCause.UNSENT: "accept dispute",
+    QueueCause.CONSENT: "consent refuse",
+    QueueCause.REJECTED: "",
+    QueueCause.REMINDER: "withdraw",
+}
+_READERS: Final = WeakKeyDictionary[PageData, dict[str, tuple[WorkQueueReader, Lock]]]()
+
+
+class TodayQuery(QueueFilter):
+    """The home screen's URL parameters: the queue's filters, of which `day` also chooses the day's progress.
+
+    all_of: the key of a waiting group to expand. every: a section of the day to expand.
+    """
+
+    day: TypedDay | None = None
+    mine: bool = False
+    page: Annotated[int, Field(ge=1)] = 1
+    all_of: str = ""
+    every: str = ""
+
+    @property
+    def is_filtered(self) -> bool:
+        """Whether any filter is set."""
+        return any((self.mine, self.counterparty, self.market, self.cause, self.day))
+
+    def link(self, **changes: object) -> str:
+        """Build the screen's URL, with some parameters replaced."""
+        values = {**dict(self), "mine": int(self.mine), **changes}
+        query = urlencode({name: one for name, one in values.items() if one and (name, one) != ("page", 1)})
+        return f"/?{query}" if query else "/"
+
+
+@dataclass(frozen=True, slots=True)
+class QueueRow:
+    """An item for one user. due: its deadline in the network's time zone. link: empty without a screen.
+
+    actions: the bulk actions that may apply, separated by spaces. can_approve: the user may answer it.
+    """
+
+    item: QueueItem
+    due: datetime
+    link: str
+    actions: str
+    can_approve: bool
+
+    @property
+    def has_time(self) -> bool:
+        """Whether the deadline is a time, not just the end of its day."""
+        return self.due.time() != END_OF_DAY
+
+    @property
+    def field(self) -> str:
+        """The name of the row's checkbox."""
+        return "trade" if self.item.trade and self.item.key == self.item.trade.id else "item"
+
+    def compared(self, say: Translator) -> tuple[Pieces, Pieces]:
+        """Format both sides' values of the first mismatch."""
+        figure, trade = self.item.figure, self.item.trade
+        assert figure is not None and trade is not None, "only trades have figures"  # noqa: PT018
+        return compare_values(figure.field, (figure.yours, figure.theirs), say, is_bond=trade.is_bond)
+
+
+@dataclass(frozen=True, slots=True)
+class QueueAdvice:
+    """The advice for a group of items. key: its value of the filter `cause`. first: its most urgent item."""
+
+    key: str
+    count: int
+    title: Words
+    step: Words | None
+    first: QueueItem
+    is_recurring: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class QueueTable:
+    """The page of the queue that a user asked for. whole: the unfiltered queue. shown: the filtered one.
+
+    first: the number of the first row. choices: value, label and count of each filter's options.
+    """
+
+    whole: WorkQueue
+    shown: WorkQueue
+    rows: tuple[QueueRow, ...]
+    first: int
+    page: int
+    mine: int
+    advice: tuple[QueueAdvice, ...]
+    choices: dict[str, list[tuple[str, str, int]]]
+
+
+async def load_queue(sources: PageData, institution: str) -> WorkQueue:
+    """Load an institution's whole queue; all of its users share one query."""
+
+    def question(store: StoreReader, index: TradeIndex) -> WorkQueue:
+        with lock:
+            return reader.read(store, index, sources.now())
+
+    reader, lock = _READERS.setdefault(sources, {}).setdefault(
+        institution, (WorkQueueReader(institution), Lock())
+    )
+    return await sources.query_cached(("queue", institution), question, with_news=True)
+
+
+def build_table(
+    queue: WorkQueue, asked: TodayQuery, reader: Viewer, say: Translator, zone: ZoneInfo
+) -> QueueTable:
+    """Filter the queue for a user. A page past the end, as after clearing the last one, shows the last."""
+    is_mine = partial(_is_mine, reader.person)
+    items = [one for one in queue.items if asked.matches(one) and (not asked.mine or is_mine(one))]
+    page = min(asked.page, max(1, -(-len(items) // PAGE_ITEMS)))
+    shown = select_page(queue, items, (page - 1) * PAGE_ITEMS, PAGE_ITEMS)
+    back = asked.link(page=page)
+    return QueueTable(
+        whole=queue,
+        shown=shown,
+        rows=tuple(_build_row(one, reader.person, zone, back) for one in shown.items),
+        first=(page - 1) * PAGE_ITEMS + 1,
+        page=page,
+        mine=sum(map(is_mine, queue.items)),
+        advice=_join_alike(_list_advice(items)),
+        choices=_list_choices(queue.items, asked, say),
+    )
+
+
+def compare_values(
+    field: str, values: tuple[str | None, str | None], say: Translator, *, is_bond: bool
+) -> tuple[Pieces, Pieces]:
+    """Format two values of a field with the differences highlighted; a missing one is empty."""
+    both, field = (values[0] or "", values[1] or ""), field.removeprefix("total_")
+    if field == "price":
+        return highlight_difference(*(format_price(one, is_bond=is_bond) for one in both))
+    if field in _NUMBERS:
+        return highlight_difference(*map(grouped, both))
+    if field in DAYS and all(both):
+        return highlight_difference(*(say.day(date.fromisoformat(day)) for day in both))
+    if field in ("side", "quantity_type"):
+        return highlight_difference(*(say.texts.get(f"value_{one}", one) for one in both))
+    return highlight_difference(*both)
+
+
+def _can_approve(person: User, item: QueueItem) -> bool:
+    proposal = item.proposal
+    return (
+        proposal is not None
+        and person.may(Permission.APPROVE)
+        and not is_same_person((person.name, person.full_name), (proposal.person, proposal.full_name))
+    )
+
+
+def _is_mine(person: User, item: QueueItem) -> bool:
+    """Return whether an item is assigned to a user, or awaits an approval that the user can give."""
+    is_assigned = item.assignee_firm is None and item.assignee == person.full_name
+    return is_assigned or _can_approve(person, item)
+
+
+def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str) -> QueueRow:
+    can_approve, actions = _can_approve(person, item), list[str]()
+    if item.proposal is not None:
+        actions += ["approve"] if can_approve and item.trade else []
+    elif person.may(Permission.ACT):
+        if item.trade is not None and item.key == item.trade.id:
+            actions += _BULK_ACTIONS.get(item.cause, "accept withdraw dispute").split()
+        actions += ["dismiss"] if item.dismissible else []
+    link = _link(item, back, can_approve=can_approve)
+    return QueueRow(item, item.deadline.astimezone(zone), link, " ".join(actions), can_approve)
+
+
+def _link(item: QueueItem, back: str, *, can_approve: bool) -> str:
+    if item.trade is not None:
+        notes = "#notes" if item.cause is QueueCause.REMINDER else ""
+        return f"/trades/{quote(item.trade.id, safe='')}?{urlencode({'back': back})}{notes}"
+    if item.cause is QueueCause.RULES:
+        return f"/rules#{quote(item.reference, safe='')}"
+    if item.proposal is not None and item.proposal.act == SSI_ACTION:
+        return "/settlement"
+    return f"/lists/{quote(item.proposal.id, safe='')}" if item.proposal and can_approve else ""
+
+
+def _list_advice(items: Sequence[QueueItem]) -> Iterator[QueueAdvice]:
+    """Yield the advice for the largest groups with one explanation, then for the rest by cause."""
+    groups = defaultdict[str, list[QueueItem]](list)
+    for item in items:
+        groups[item.group].append(item)
+    explained = [key for key, some in groups.items() if _has_own_advice(key, some)]
+    own = sorted(explained, key=lambda key: -len(groups[key]))[:GROUPS_MAX]
+    for key in own:
+        first = groups[key][0]
+        step = _general_advice(first.cause) if first.figure is not None else first.step
+        yield QueueAdvice(key, len(groups[key]), first.title, step, first, first.recurring)
+    rest = defaultdict[QueueCause, list[QueueItem]](list)
+    for item in (one for one in items if one.group not in own):
+        rest[item.cause].append(item)
+    by_advice = defaultdict[Words, list[QueueCause]](list)
+    for cause in rest:
+        by_advice[_general_advice(cause)].append(cause)
+    for step, causes in by_advice.items():
+        title = join_words("join_comma", (words(f"cause_{one}") for one in causes))
+        count = sum(len(rest[one]) for one in causes)
+        yield QueueAdvice(causes[0] if len(causes) == 1 else "", count, title, step, rest[causes[0]][0])
+
+
+def _join_alike(advice: Iterable[QueueAdvice]) -> tuple[QueueAdvice, ...]:
+    """Put the groups with the same next step side by side, so that the page shows the step once."""
+    by_step = defaultdict[Words | None, list[QueueAdvice]](list)
+    for one in advice:
+        by_step[one.step].append(one)
+    return tuple(one for alike in by_step.values() for one in alike)
+
+
+def _general_advice(cause: QueueCause) -> Words:
+    return words("advice_difference" if cause in _DIFFERENCES else f"advice_{cause}")
+
+
+def _has_own_advice(key: str, items: Sequence[QueueItem]) -> bool:
+    """Return whether a group's explanation says more than its cause, and is not in its rows already."""
+    first = items[0]
+    if first.cause is QueueCause.SETTLEMENT:
+        return True
+    return first.figure is not None and key != first.cause and (len(items) > 1 or first.recurring)
+
+
+def _list_choices(
+    items: Sequence[QueueItem], asked: TodayQuery, say: Translator
+) -> dict[str, list[tuple[str, str, int]]]:
+    """List each filter's options, the most frequent first. A chosen one stays, even without items."""
+    trades = [one.trade for one in items if one.trade is not None]
+    names = {one.counterparty_lei: one.counterparty for one in trades}
+    names |= {cause.value: say(f"cause_{cause}") for cause in QueueCause}
+    counts = {
+        "counterparty": Counter(one.counterparty_lei for one in trades),
+        "market": Counter(one.market for one in trades if one.market),
+        "cause": Counter(one.cause.value for one in items),
+    }
+    for name, counted in counts.items():
+        if (chosen := getattr(asked, name)) and chosen not in counted:
+            counted[chosen] = sum(one.group == chosen for one in items)
+    names.setdefault(asked.cause, say("queue_one_group"))
+    return {
+        name: [(value, names.get(value, value), count) for value, count in counted.most_common()]
+        for name, counted in counts.items()
+    }

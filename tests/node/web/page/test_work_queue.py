@@ -1,0 +1,261 @@
+"""The work queue holds everything that needs a firm, of all days, and nothing else."""
+
+import re
+from collections import Counter
+from collections.abc import AsyncIterator, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from datetime import UTC, date, datetime, timedelta
+from html import unescape
+from pathlib import Path
+
+import pytest
+import pytest_asyncio
+from acting_pages import acting_page
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from network_setup import BROKER, INVESTOR, RIVAL
+from page_browser import Browser, Page
+from page_views import AT
+from random_days import PlannedTrade, Story, plan_days, send_days
+from scene import Node, Scene, in_folder, running
+
+from node.core.store import decrypted_table
+from node.core.store.store import STORE_FILE, read_store
+from node.pipeline.trade_notes.user_action import iter_user_actions
+from node.reporting.breaks import rejections, unresolved_rejections
+from node.reporting.breaks.day_summary import summarize_day
+from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.file import INDEX_FILE, delete_index
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
+from node.web.page import queue_table
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+
+LONG = 60.0
+CAUSES = {
+    "broker": {Story.COMMISSION: "charges", Story.PRICE: "price", Story.INVESTOR_ONLY: "unsent"},
+    "investor": {
+        Story.COMMISSION: "charges",
+        Story.PRICE: "price",
+        Story.BROKER_ONLY: "unsent",
+        Story.REJECTED: "rejected",
+    },
+}
+
+
+@contextmanager
+def reading(node: Node) -> Iterator[tuple[StoreReader, TradeIndex]]:
+    with closing(read_store(node.folder / STORE_FILE)) as connection, TradeIndex(node.folder) as index:
+        connection.execute("BEGIN")
+        yield StoreReader(node.settings, node.network, connection), index
+
+
+def queue_of(node: Node, institution: str, at: datetime = AT, seconds: float = LONG) -> WorkQueue:
+    with reading(node) as (view, index):
+        return WorkQueueReader(institution).read(view, index, at, seconds)
+
+
+def references(queue: WorkQueue) -> list[str]:
+    return [one.reference for one in queue.items]
+
+
+def reference_of(trade: PlannedTrade, side: str) -> str:
+    """A side's own reference, or the other's if it has sent nothing."""
+    is_own = CAUSES[side][trade.story] != "unsent"
+    return f"{'B' if (side == 'broker') == is_own else 'A'}{trade.number}"
+
+
+def from_file(name: str) -> str:
+    return f"{name}:1.1:{'0' * 64}"
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+async def test_the_queue_equals_what_the_messages_imply(tmp_path: Path, seed: int):
+    """A reader that follows the store, a new one, and one with a rebuilt index all agree with the plan."""
+    trades = plan_days(seed, 40)
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        firms = {BROKER: scene.sp1, INVESTOR: scene.sp2, RIVAL: scene.sp2}
+        followers = {lei: WorkQueueReader(lei) for lei in firms}
+        for count in (20, 40):
+            await send_days(scene, trades[count - 20 : count], f"part{count}")
+            for lei, node in firms.items():
+                with reading(node) as (view, index):
+                    queue = followers[lei].read(view, index, AT, LONG)
+                check_queue(queue, lei, trades[:count])
+                assert queue_of(node, lei) == queue
+        for lei, node in firms.items():
+            delete_index(node.folder / INDEX_FILE)
+            check_queue(queue_of(node, lei), lei, trades)
+            years_later = queue_of(node, lei, datetime.now(UTC) + timedelta(days=1000))
+            assert sorted(references(years_later)) == sorted(references(queue_of(node, lei)))
+            assert years_later.overdue == years_later.count
+
+
+def check_queue(queue: WorkQueue, lei: str, trades: list[PlannedTrade]) -> None:
+    side = "broker" if lei == BROKER else "investor"
+    needed = [one for one in trades if lei in (BROKER, one.investor) and one.story in CAUSES[side]]
+    expected = Counter((reference_of(one, side), CAUSES[side][one.story]) for one in needed)
+    assert Counter((one.reference, one.cause.value) for one in queue.items) == expected
+    booked = sorted(
+        (one for one in needed if one.story is not Story.REJECTED), key=lambda one: (one.day, -one.value)
+    )
+    assert [(one.reference, one.amount) for one in queue.items if one.trade] == [
+        (reference_of(one, side), str(one.value)) for one in booked
+    ]
+    assert (queue.count, queue.complete) == (len(needed), True)
+    assert queue.totals == ({"JPY": str(sum(one.value for one in booked))} if booked else {})
+    assert sum(one.overdue for one in queue.items if one.trade) == sum(one.day < AT.date() for one in booked)
+
+
+async def test_the_deadline_is_the_next_of_the_rules_and_then_their_last(tmp_path: Path):
+    async with running(
+        in_folder(tmp_path, MemoryLedger(), deadlines={"remind_at": ["15:50", "16:00"]})
+    ) as scene:
+        await scene.sp1.arrives("broker", report("B1"))
+        await scene.settled()
+        items = [queue_of(scene.sp2, INVESTOR, AT + timedelta(minutes=n)).items[0] for n in (0, 20, 30)]
+    assert [(f"{one.deadline:%H:%M}", one.overdue) for one in items] == [
+        ("06:50", False),
+        ("07:00", False),
+        ("07:00", True),
+    ]
+
+
+async def test_a_new_day_does_not_hide_earlier_ones(tmp_path: Path):
+    early, late = plan_days(4, 2)
+    early = replace(early, story=Story.PRICE, day=date(2026, 11, 18), investor=INVESTOR)
+    late = replace(late, story=Story.INVESTOR_ONLY, day=date(2026, 11, 20), investor=INVESTOR)
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        await send_days(scene, [early, late])
+        queue = queue_of(scene.sp2, INVESTOR)
+        with reading(scene.sp2) as (view, index):
+            today = summarize_day(view, index, INVESTOR, None, AT, queue=queue)
+    assert today.headline.en == "The only trade is open. 1 item of other days needs you."
+    assert (today.needs_you, today.other_days) == (0, 1)
+
+
+async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
+    """A1 is part of the accepted reference A10, and all five trades have the same figures."""
+    rows = [
+        block(name, order="", fund="F1" if len(name) == 3 else "NO")
+        for name in ("A1", "A10", "A2", "A11", "A12")
+    ]
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        await scene.sp2.arrives("investor", file(*rows), from_file("day.csv"))
+        await scene.settled()
+        queue = queue_of(scene.sp2, INVESTOR)
+        assert references(queue) == ["A1", "A2"]
+        assert queue.items[0].title.en.startswith("Your message A1 was not accepted. ファンドコード, line 2")
+        note = "3 of the 5 trades in day.csv were accepted: A10, A11, A12. Still missing: A1, A2."
+        assert {one.note and one.note.en for one in queue.items} == {note}
+        with reading(scene.sp2) as (view, index):
+            [cause] = summarize_day(view, index, INVESTOR, None, AT).rejected
+        assert cause.text.en.endswith(note)
+        await scene.sp2.arrives("investor", file(block("A1", order="")), from_file("again.csv"))
+        await scene.settled()
+        [left] = queue_of(scene.sp2, INVESTOR).items
+        assert left.note is not None
+        assert left.note.en.endswith("Still missing: A2.")
+
+
+async def test_no_cap_hides_a_rejection_and_history_is_read_once(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(rejections, "LOOKED_AT_MAX", 2)
+    monkeypatch.setattr(unresolved_rejections, "POSITIONS_AT_ONCE", 2)
+    names = [f"A10{number}" for number in range(8)]
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        await scene.sp2.arrives("investor", file(*(block(name, fund="NO") for name in names)))
+        await scene.settled()
+        await scene.sp2.arrives("investor", file(*map(block, names[3:])))
+        await scene.settled()
+        hurried = queue_of(scene.sp2, INVESTOR, seconds=0)
+        assert not hurried.complete
+        assert not set(references(hurried)) & set(names[3:]), "what was resent is not shown meanwhile"
+        assert references(queue_of(scene.sp2, INVESTOR)) == names[:3]
+        monkeypatch.setattr(decrypted_table, "texts_from", lambda *_: pytest.fail("the ledger is read again"))
+        assert references(queue_of(scene.sp2, INVESTOR)) == names[:3]
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def served(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[tuple[Scene, Page]]:
+    """A100 to A103 differ in price, B104 is the broker's alone, and A105 and A106 were rejected."""
+    stories = [*[Story.PRICE] * 4, Story.BROKER_ONLY, Story.REJECTED, Story.REJECTED]
+    trades = [
+        replace(one, story=story, investor=INVESTOR)
+        for one, story in zip(plan_days(5, 7), stories, strict=True)
+    ]
+    async with acting_page(tmp_path_factory.mktemp("queue")) as (scene, page):
+        await send_days(scene, trades)
+        yield scene, page
+
+
+async def signed_in(page: Page, name: str) -> Browser:
+    browser = page.browser()
+    await browser.sign_in(page.sign_ins, name)
+    await browser.get("/")
+    return browser
+
+
+async def listed(page: Page, browser: Browser, path: str = "/") -> set[str]:
+    await page.look()
+    return set(re.findall(r'<td class="ref" title="([^"]+)"', (await browser.get(path)).text))
+
+
+async def test_filters_and_pages_are_in_the_address(
+    served: tuple[Scene, Page], monkeypatch: pytest.MonkeyPatch
+):
+    scene, page = served
+    browser = await signed_in(page, "tanaka")
+    prices = {"A100", "A101", "A102", "A103"}
+    assert await listed(page, browser, f"/?cause=price&counterparty={BROKER}&market=") == prices
+    assert await listed(page, browser, "/?cause=unsent") == {"B104"}
+    assert await listed(page, browser, "/?market=US") == await listed(page, browser, "/?mine=1") == set()
+    assert "?back=%2F%3Fcause%3Dprice" in (await browser.get("/?cause=price")).text
+    assert (await browser.get("/?page=0")).status == 400
+    trade = next(one.key for one in queue_of(scene.sp2, INVESTOR).items if one.reference == "A102")
+    await browser.post(f"/trades/{trade}/say", saying="taken", after="")
+    await scene.settled()
+    assert await listed(page, browser, "/?mine=1") == {"A102"}
+    assert await listed(page, await signed_in(page, "suzuki"), "/?mine=1") == set()
+    monkeypatch.setattr(queue_table, "PAGE_ITEMS", 3)
+    [following] = re.findall(r'href="([^"]+)" rel="next"', (await browser.get("/?cause=price")).text)
+    pages = [await listed(page, browser, path) for path in ("/?cause=price", unescape(following))]
+    assert ([len(one) for one in pages], pages[0] | pages[1]) == ([3, 1], prices)
+    assert await listed(page, browser, "/?cause=price&page=9") == pages[1]
+
+
+async def test_only_its_own_firm_dismisses_a_rejection_and_that_is_recorded(served: tuple[Scene, Page]):
+    scene, page = served
+    keys = {one.reference: one.key for one in queue_of(scene.sp2, INVESTOR).items}
+    form = {"item": keys["A105"], "trade": keys["A100"], "back": "/?cause=rejected"}
+    clerk, reader, rival, gone = [
+        await signed_in(page, name) for name in ("tanaka", "mori", "rival", "suzuki")
+    ]
+    for cookie in gone.cookies.values():
+        page.sign_ins.end(cookie)
+    assert 'checkbox" form=' not in (await reader.get("/")).text
+    assert (await reader.post("/dismiss", **form, reason="no")).status == 403
+    assert (await gone.post("/dismiss", **form, reason="no")).status == 401
+    foreign = (await rival.post("/dismiss", **form, reason="no")).text
+    assert ("Nothing to dismiss" in foreign, "A105" in foreign) == (True, False)
+    assert re.search(r"A105.*These stay.*A100", (await clerk.post("/dismiss", **form)).text, re.DOTALL)
+    assert "give a reason" in (await clerk.post("/dismiss", **form, reason=" ")).text
+    assert "A105" in await listed(page, clerk)
+    assert (await clerk.post("/dismiss", **form, reason="booked twice")).to == "/?cause=rejected"
+    assert await listed(page, reader, "/?cause=rejected") == {"A106"}
+    await scene.settled()
+    delete_index(scene.sp2.folder / INDEX_FILE)
+    assert set(references(queue_of(scene.sp2, INVESTOR))) == keys.keys() - {"A105"}
+    with reading(scene.sp2) as (view, _):
+        [(action, position, *_)] = iter_user_actions(view.connection, INVESTOR)
+    assert (action.person, action.act, action.offer, action.words) == (
+        "tanaka",
+        "dismiss",
+        "A105",
+        "booked twice",
+    )
+    assert position is not None
