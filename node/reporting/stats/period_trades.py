@@ -4,7 +4,8 @@ The trade index says which trades there are. Each is counted once and then cache
 cost depends on the period and not on the store's history.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, time
 from enum import StrEnum
@@ -13,6 +14,7 @@ from threading import Lock
 from time import monotonic
 from typing import NamedTuple
 
+from canonical.message import Role
 from node.core.store.store import fetch_all
 from node.reporting.breaks.open_trade import BreakViewer
 from node.reporting.breaks.settlement_fails import find_settlement_issues
@@ -26,13 +28,20 @@ from node.reporting.trade_index.period_rows import PeriodRow, list_period
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 
 TRADES_MAX = 250_000  # per report
+FAILS_MAX = 5_000  # per report; they are not cached
 CACHED_MAX = 2 * TRADES_MAX
 BATCH = 500  # trades per extract
 
+_INSTRUCTED = """SELECT DISTINCT trade FROM instruction
+    WHERE institution = ? AND trade IN (SELECT value FROM json_each(?))"""
 _UNINDEXED = """
     SELECT COUNT(*), MAX(position) FROM decided WHERE finality = 'disputed'
     UNION ALL SELECT COUNT(*), MAX(position) FROM act WHERE act LIKE '{"act":"shred"%'
 """  # disputes and destroyed days: they can change a trade's statistics and leave its row as it is
+
+
+class TooManyFailsError(Exception):
+    """A period has more than FAILS_MAX trades that may fail to settle."""
 
 
 class Standing(StrEnum):
@@ -90,7 +99,7 @@ class PeriodCounter:
     ) -> list[PeriodTrade] | Progress:
         """Return a period's trades, latest first, or the progress if `seconds_max` was not enough.
 
-        The next call continues the work. Raises StatisticsError, IndexUnusableError.
+        The next call continues the work. Raises StatisticsError, IndexUnusableError, TooManyFailsError.
         """
         until = monotonic() + seconds_max
         rows = list_period(store.settings.data_folder, period.institution, period.days, period.counterparty)
@@ -106,7 +115,8 @@ class PeriodCounter:
             counts = [self._cached[row.id][1] for row in rows]
         finally:
             self._lock.release()
-        return list(_classify(store, period, today, zip(rows, counts, strict=True)))
+        fails = dict(_find_fails(store, period.institution, rows, today))
+        return list(_classify(store, period, fails, zip(rows, counts, strict=True)))
 
     def _expire(self, store: StoreReader, rows: Sequence[PeriodRow]) -> None:
         """Empty the cache after a dispute or a destroyed day, and keep it within its limit."""
@@ -130,7 +140,10 @@ class PeriodCounter:
 
 
 def _classify(
-    store: StoreReader, period: Period, today: date, trades: Iterable[tuple[PeriodRow, TradeCount | None]]
+    store: StoreReader,
+    period: Period,
+    fails: Mapping[str, Fail],
+    trades: Iterable[tuple[PeriodRow, TradeCount | None]],
 ) -> Iterator[PeriodTrade]:
     """Compare each trade with its cut-off. One without a count is of a destroyed day, and is left out."""
     cutoffs = MatchCutoffs(store.register.now, period.by)
@@ -143,17 +156,27 @@ def _classify(
             standing = Standing.ON_TIME
         else:
             standing = Standing.LATE
-        fail = _find_fail(store, period.institution, row, today) if row.would_fail else None
-        yield PeriodTrade(row, count, standing, fail)
+        yield PeriodTrade(row, count, standing, fails.get(row.id))
 
 
-def _find_fail(store: StoreReader, institution: str, row: PeriodRow, today: date) -> Fail | None:
-    """Return a trade's settlement problem if it concerns this firm, as Today decides it."""
-    trade = read_indexed_trade(store.connection, row.id)
-    if trade is None:
-        return None
-    reader = BreakViewer(store.register.now.by_lei[institution].role, {})
-    is_late = trade.trade_date < today and trade.settlement_date < today
-    if next(find_settlement_issues(store, trade, reader, institution, is_late=is_late), None) is None:
-        return None
-    return Fail.OVERDUE if is_late else Fail.AT_RISK
+def _find_fails(
+    store: StoreReader, institution: str, rows: Iterable[PeriodRow], today: date
+) -> Iterator[tuple[str, Fail]]:
+    """Yield the trades with a settlement problem that concerns this firm, as Today decides it."""
+    marked = {
+        row.id: max(row.trade_date, row.settlement_date) < today.toordinal() for row in rows if row.would_fail
+    }
+    late = [name for name, is_late in marked.items() if is_late]
+    suspects = [name for name, is_late in marked.items() if not is_late]
+    for first in range(0, len(late), BATCH):  # after the settlement date, only instructions count
+        among = json.dumps(late[first : first + BATCH])
+        suspects += [name for (name,) in fetch_all(store.connection, _INSTRUCTED, institution, among)]
+    if len(suspects) > FAILS_MAX:
+        raise TooManyFailsError
+    for name in suspects:
+        trade = read_indexed_trade(store.connection, name)
+        if trade is None:
+            continue
+        reader = BreakViewer(Role.BROKER if trade.broker == institution else Role.INVESTOR, {})
+        if next(find_settlement_issues(store, trade, reader, institution, is_late=marked[name]), None):
+            yield name, Fail.OVERDUE if marked[name] else Fail.AT_RISK

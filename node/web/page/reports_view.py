@@ -13,7 +13,15 @@ from adapters.links.http.call import HttpRequest
 from node.pipeline.clients.permissions import Permission
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.stats.period_figures import DURATIONS, TRADES, add_amount, select_trades
-from node.reporting.stats.period_trades import TRADES_MAX, Period, PeriodCounter, PeriodTrade, Progress
+from node.reporting.stats.period_trades import (
+    FAILS_MAX,
+    TRADES_MAX,
+    Period,
+    PeriodCounter,
+    PeriodTrade,
+    Progress,
+    TooManyFailsError,
+)
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.period_rows import count_period
 from node.reporting.trade_index.search_query import SearchQuery
@@ -97,7 +105,7 @@ def _build(
             return ViewResult("reports_waiting.html", values, HTTPStatus.SERVICE_UNAVAILABLE)
         template, more = present(_Counted(store, index, reader, query, address, found))
     except ReportAddressError as error:
-        limits = {"days": DAYS_MAX, "trades": TRADES_MAX}
+        limits = {"days": DAYS_MAX, "trades": TRADES_MAX, "fails": FAILS_MAX}
         values |= {"wrong": get_translator(reader.language)(str(error), **limits), "typed": query}
         return ViewResult("reports_waiting.html", values, HTTPStatus.BAD_REQUEST)
     return ViewResult(template, values | more)
@@ -127,7 +135,10 @@ def _count(
     sizes = count_period(store.settings.data_folder, period.institution, period.days)
     if sum(size for lei, size in sizes.items() if period.counterparty in ("", lei)) > TRADES_MAX:
         raise ReportAddressError("reports_wrong_size")
-    return counter.count(store, period, today, COUNT_SECONDS)
+    try:
+        return counter.count(store, period, today, COUNT_SECONDS)
+    except TooManyFailsError:
+        raise ReportAddressError("reports_wrong_size") from None
 
 
 def _report(counted: _Counted) -> tuple[str, dict[str, Any]]:

@@ -21,6 +21,7 @@ from node.reporting.stats.period_trades import Period, PeriodCounter, PeriodTrad
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.renderer import get_translator
+from node.web.page.report_tables import ReportWording
 
 DAY, BY = date(2026, 11, 20), time(9, 20)
 
@@ -83,6 +84,7 @@ def test_currencies_are_never_added(tmp_path: Path):
     figures = sum_figures(trades)
     [cause] = [name for name in figures.causes if ".commission." in name]
     assert figures.amounts[cause] == {"JPY": Decimal(100_005), "USD": Decimal(1_055 + 2_005)}
+    assert ReportWording(get_translator("en")).money(figures.amounts[cause]["USD"], "USD") == "3,060.00 USD"
     assert [len(select_trades(trades, cause, one)) for one in ("", "JPY", "USD", "EUR")] == [3, 1, 2, 0]
 
 

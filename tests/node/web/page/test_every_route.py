@@ -97,6 +97,7 @@ async def test_staff_of_another_institution_finds_nothing(page: Page):
     await other.sign_in(page.sign_ins, "rival")
     shown = await own.get("/")
     assert MARK in shown.text
+    assert MARK in (await own.get("/reports/trades")).text
     for view in page.site.views:
         if view.path != "/changes" and view.right is not Permission.NODE:
             shown = await other.get(address(view))
