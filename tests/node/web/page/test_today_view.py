@@ -18,7 +18,7 @@ from scene import in_folder, running
 
 from node.reporting.breaks.models import OpenCause, Today, Words
 from node.web.page import today_view
-from node.web.page.today_view import WHOLE, build_progress_bar, build_sections, list_counterparties
+from node.web.page.today_view import WHOLE, build_progress_bar, build_sections
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 MARKUP = "<b>T3</b>"
@@ -46,12 +46,10 @@ def words_of(text: str) -> str:
 
 async def test_today_says_what_is_open_and_who_must_act(seen: PageViewer):
     shown = words_of(await seen.text("/"))
+    assert "2 items need you. Worth 170,730,000 yen · 20 Nov 2026, 15:36 in Tokyo." in shown
+    assert "Today A2 buy 7203 Toyota Motor Broker Commission F1 50,00056,910 85,365,000 JPY" in shown
+    assert "buy 7203 Toyota Motor Broker You have not sent this trade 85,365,000 JPY" in shown
     assert "2 of 3 trades are open. 2 need you" in shown
-    assert "20 Nov 2026, 15:36 in Tokyo." in shown
-    assert "6,910 yen apart" in shown
-    assert re.search(
-        r"Need you, by cause 1 Commission.*reported by the other side only 1 Broker reports", shown
-    )
 
 
 async def test_the_arrows_lead_past_days_without_trades(seen: PageViewer):
@@ -114,7 +112,7 @@ async def test_the_bar_has_room_for_few_of_many():
 @pytest.mark.parametrize("path", ["/", "/trades", "/cash?day=2026-11-25", "trade"])
 async def test_japanese_days_are_written_in_one_way(seen: PageViewer, path: str):
     if path == "trade":
-        [path, *_] = re.findall(r'href="(/trades/\w+)"', await seen.text("/"))
+        [path, *_] = re.findall(r'href="(/trades/\w+)', await seen.text("/"))
     shown = words_of(await seen.text(path, language="ja"))
     assert "2026/11/2" in shown
     assert not re.search(r"\d月|\d{4}-\d\d", shown)
@@ -124,7 +122,7 @@ LEIS = ("529900T8BM49AURSDO55", "5493001KJTIIGC8Y1R12")
 
 
 def day_with(*counts: int, rows: int = 4, amounts: Mapping[int, str] | None = None) -> Today:
-    """A day on which so many trades have a cause, with each counterparty in turn.
+    """A day on which so many trades wait for a cause, with each counterparty in turn.
 
     amounts: by how much money causes differ, by their places; 1 yen where it says nothing.
     """
@@ -141,7 +139,7 @@ def day_with(*counts: int, rows: int = 4, amounts: Mapping[int, str] | None = No
         OpenCause(
             **{
                 "key": f"word-{n}",
-                "acts": "you",
+                "acts": "they",
                 "whose": said,
                 "one_sided": False,
                 "title": said,
@@ -167,8 +165,8 @@ def day_with(*counts: int, rows: int = 4, amounts: Mapping[int, str] | None = No
 
 
 async def test_a_day_with_dozens_of_causes_can_be_overlooked():
-    (section,) = build_sections(day_with(*[9] * 20, 1), "", every="need_you")
-    assert [len(line.rows) for line in section.lines] == [3] * 5 + [0] * 15 + [1]
+    (section,) = build_sections(day_with(*[9] * 20, 1), "", every="wait")
+    assert [len(line.rows) for line in section.lines] == [0] * 20 + [1]
     assert {line.count for line in section.lines[:-1]} == {9}, "each says how many there are"
 
 
@@ -177,14 +175,14 @@ async def test_a_day_with_many_causes_shows_the_most_pressing_and_says_what_is_l
     day = day_with(*[2] * 40, *[1] * 47, amounts={60: "9000000", 86: "350.5"})
     (section,) = build_sections(day, "")
     shown = [line.cause.key for line in section.lines]
-    assert shown == [f"word-{n}" for n in (0, 1, 2, 3, 4, 5, 6, 7, 60, 86)]
+    assert shown == [f"word-{n}" for n in (0, 1, 60, 86)]
     left = section.left_out
     assert left is not None
-    assert (left.causes, left.trades, left.next) == (77, 32 * 2 + 45, "word-8")
-    assert left.money == (("77", "JPY"),)
+    assert (left.causes, left.trades, left.next) == (83, 38 * 2 + 45, "word-2")
+    assert left.money == (("83", "JPY"),)
     (section,) = build_sections(day, "word-50")
     assert "word-50" in [line.cause.key for line in section.lines], "all its trades were asked for"
-    (section,) = build_sections(day, "", every="need_you")
+    (section,) = build_sections(day, "", every="wait")
     assert (len(section.lines), section.left_out, section.is_whole) == (87, None, True)
 
 
@@ -192,33 +190,32 @@ async def test_what_is_left_out_is_one_link_away(seen: PageViewer, monkeypatch: 
     """Without a script, too. With all trades of one cause the other causes stay."""
     monkeypatch.setattr(today_view, "summarize_day", lambda *_, **__: day_with(9, *[1] * 29))
     short = await seen.text("/?day=2026-11-18")
-    assert "20 more reasons with 20 trades, 20 yen apart Show all 30" in words_of(short)
-    [path] = re.findall(r'href="([^"]*every=need_you)#word-10"', short)
+    assert "26 more reasons with 26 trades, 26 yen apart Show all 30" in words_of(short)
+    [path] = re.findall(r'href="([^"]*every=wait)#word-4"', short)
     every = await seen.text(unescape(path))
     assert every.count("<article") == 30
-    [path] = re.findall(r'href="([^"]*all_of=word-0)#word-0"', every)
+    [path] = re.findall(r'href="([^"]*all_of=word-0[^"#]*)#word-0"', every)
     assert (await seen.text(unescape(path))).count("<article") == 30
-    assert "ほか20件の原因 約定20件、20円 の差異 30件すべて表示" in words_of(
+    assert "ほか26件の原因 約定26件、26円 の差異 30件すべて表示" in words_of(
         await seen.text("/?day=2026-11-18", language="ja")
     )
 
 
 async def test_a_few_more_causes_are_not_left_out():
-    (section,) = build_sections(day_with(*[1] * 12), "")
-    assert (len(section.lines), section.left_out, section.is_whole) == (12, None, False)
+    (section,) = build_sections(day_with(*[1] * 6), "")
+    assert (len(section.lines), section.left_out, section.is_whole) == (6, None, False)
 
 
 async def test_one_counterparty_is_chosen_on_the_page(seen: PageViewer):
     assert "Commission" in await seen.text(f"/?counterparty={BROKER}")
     other = words_of(await seen.text(f"/?counterparty={RIVAL}"))
-    assert "Nothing is open with this counterparty. " in other
+    assert "No item matches these filters." in other
     assert "Commission" not in other
     assert "Commission" in await seen.text("/?counterparty=")
 
 
 async def test_one_counterparty_is_shown_alone():
     day = day_with(9, 8, 2)
-    assert [(one.lei, one.trades) for one in list_counterparties(day)] == [(LEIS[0], 11), (LEIS[1], 8)]
     (section,) = build_sections(day, "", counterparty=LEIS[1])
     assert [line.cause.count for line in section.lines] == [8]
 
