@@ -71,6 +71,19 @@ class FundCash:
         """The amounts by column name."""
         return _amounts(self)
 
+    @property
+    def unknown(self) -> dict[str, int]:
+        """How many amounts the sums lack, by column name. The direction of such an amount is not kept."""
+        return {
+            "cash_net": self.whole.unstated,
+            "cash_change": abs(self.theirs.unstated - self.open.unstated),
+        }
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it has open trades, even if only the counterparty states them in this currency."""
+        return bool(self.open.trades or self.theirs.trades)
+
 
 @dataclass(frozen=True, slots=True)
 class DayCash:
@@ -122,14 +135,19 @@ class DayCash:
         return _amounts(self)
 
     @property
+    def unknown(self) -> Counter[str]:
+        """How many amounts the sums lack, by column name."""
+        return sum((Counter(fund.unknown) for fund in self.funds), Counter[str]())
+
+    @property
     def with_open(self) -> tuple[FundCash, ...]:
         """The funds with open trades."""
-        return tuple(fund for fund in self.funds if fund.open.trades)
+        return tuple(fund for fund in self.funds if fund.is_open)
 
     @property
     def without_open(self) -> "DayCash":
         """A copy with only the funds that have no open trades."""
-        return replace(self, funds=tuple(fund for fund in self.funds if not fund.open.trades))
+        return replace(self, funds=tuple(fund for fund in self.funds if not fund.is_open))
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,7 +176,8 @@ class CashPage:
         """The all-zero columns, which are hidden to save space. The net column always stays."""
         told = [fund.amounts for one in self.shown for fund in one.funds]
         names = told[0].keys() - {"cash_net"} if told else ()
-        return frozenset(name for name in names if not any(one[name] for one in told))
+        unknown = {name for one in self.shown for name in one.unknown}
+        return frozenset(name for name in names if name not in unknown and not any(one[name] for one in told))
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -281,11 +300,17 @@ async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> As
 
 
 def _row(of: DayCash, fund: FundCash) -> list[object]:
-    """Format a fund as an export row, with plain numbers that a spreadsheet can calculate with."""
+    """Format a fund as an export row, with plain numbers. A sum of only unknown amounts is left empty."""
     agreed, still, whole = fund.agreed, fund.open, fund.whole
-    amounts = (agreed.pays, still.pays, agreed.receives, still.receives, whole.net, fund.may_change)
+    sums = (
+        *((part.pays, part.unstated) for part in (agreed, still)),
+        *((part.receives, part.unstated) for part in (agreed, still)),
+        (whole.net, whole.unstated),
+        (fund.may_change, fund.unknown["cash_change"]),
+    )
+    amounts = ("" if unknown and not amount else f"{amount:f}" for amount, unknown in sums)
     counts = (whole.trades, still.trades, whole.unstated)
     carried_out = (fund.instructed.pays, fund.settled.pays, fund.instructed.receives, fund.settled.receives)
     cells = (of.day.isoformat(), text(fund.account), text(fund.investor), of.currency)
     told = (f"{amount:f}" for amount in carried_out)
-    return [*cells, *(f"{amount:f}" for amount in amounts), *counts, *told]
+    return [*cells, *amounts, *counts, *told]

@@ -20,6 +20,8 @@ from node.consortium.setup.settings import NodeSettings, SettingsError, load_val
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.permissions import AccessRights, Permission
+from node.reporting.breaks.models import Words
+from node.reporting.breaks.problem_texts import describe_field
 from node.reporting.inspection.client_traffic import ClientTraffic, count_client_traffic
 from node.reporting.inspection.config_errors import list_config_errors
 from node.reporting.inspection.rejections import list_rejected_messages
@@ -58,12 +60,15 @@ class ClientLine:
 
 
 class ProblemLine(NamedTuple):
-    """A rejected message's problem. text, value: empty without access. lines: its line numbers."""
+    """A rejected message's problem. subject: its field; with the value only if the operator has access.
+
+    text: empty without access. lines: its line numbers.
+    """
 
     field: str
+    subject: Words
     rule: str
     text: str
-    value: str
     lines: str
 
 
@@ -85,10 +90,11 @@ class RejectionLine:
     @property
     def told(self) -> list["ProblemLine"]:
         """The distinct problems, each with all its line numbers."""
-        lines = dict[tuple[str, str, str, str], list[int]]()
+        lines = dict[tuple[str, Words, str, str], list[int]]()
         for one in self.problems:
             text, value = (one.text, one.value) if self.has_leave else ("", "")
-            found = lines.setdefault((one.field, one.rule, text, value), [])
+            subject = describe_field(one.model_copy(update={"value": value, "line": None}))
+            found = lines.setdefault((one.field, subject, one.rule, text), [])
             found += [one.line] if one.line else []
         return [ProblemLine(*said, format_ranges(found)) for said, found in lines.items()]
 

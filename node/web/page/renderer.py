@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from jinja2 import DictLoader, Environment, StrictUndefined
-from markupsafe import escape
 
 from adapters.links.http.call import HttpResponse
 from adapters.messages import LANGUAGES, TEXTS
@@ -181,6 +180,7 @@ def _localize_names(page: str, institutions: Iterable[Institution], language: st
     Queries and their cached sentences serve both languages, so this comes last. Raw messages and the values
     of form fields stay as they are.
     """
+    escape = _environment().filters["escape"]
     stated = ((str(escape(one.name)), one) for one in institutions if len(one.names) > 1)
     names = {name: str(escape(one.name_in(language))) for name, one in stated if name in page}
     if not names:

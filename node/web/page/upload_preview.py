@@ -17,11 +17,12 @@ from node.onboarding.mapping_tools.column_guess import format_examples
 from node.pipeline.clients.rejection_log import latest_rejection
 from node.pipeline.clients.staff import staff_name
 from node.reporting.breaks.japanese_problems import translate_problem
+from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
-from node.web.page.renderer import Translator
+from node.web.page.renderer import Translator, in_language
 from node.web.page.views import ViewResult
 from node.web.uploads.changes import Outcome, PreviewedTrade
 from node.web.uploads.findings import Finding
@@ -176,7 +177,11 @@ def describe(say: Translator, finding: Finding | Problem) -> str:
     problem = finding if isinstance(finding, Problem) else finding.problem
     if problem is not None:
         of_file = say.texts.get(f"problem_{problem.field}_{problem.rule}")  # advice that fits spreadsheets
-        return (of_file or translate_problem(problem)) if say.language == "ja" else problem.text
+        if of_file and say.language == "ja":
+            return of_file
+        if isinstance(finding, Problem) or finding.column is None:
+            return in_language(describe_problem(problem.model_copy(update={"line": None})), say.language)
+        return translate_problem(problem) if say.language == "ja" else problem.text  # beside its marked cell
     assert isinstance(finding, Finding)
     values = {name: _number(one) if isinstance(one, Decimal) else one for name, one in finding.values.items()}
     if "meaning" in values:

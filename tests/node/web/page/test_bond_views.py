@@ -24,12 +24,12 @@ IN_YEN = "80=1000|154=231400|737=34767850|736=JPY|155=150.25|156=M"
 AMOUNTS = r":(?:19A|92B|36B|97A)::((?:SETT|OCMT|EXCH|ACRU|CASH)\S+)"
 
 
-def message(head: str, party: str, block: str, fund: str, source: str) -> bytes:
+def message(head: str, party: str, block: str, fund: str, source: str, order: str = "O1") -> bytes:
     details = (
         f"85=1|{source}|787=S|781=2|782=DTCYUS33|783=B|784=10|782=AGNTJPJT|783=B|784=30|801=1|785=9|786=10"
     )
     text = (
-        f"{head}|857=1|73=1|11=O1|55=[N/A]|{block}|75=20261120|64=20261124|453=1|{party}|78=1|79=F1|{fund}"
+        f"{head}|857=1|73=1|11={order}|55=[N/A]|{block}|75=20261120|64=20261124|453=1|{party}|78=1|79=F1|{fund}"
         f"|{details.replace('DTCYUS33', 'MGTCBEBE') if source else ''}"
     )
     return fix(*(part.partition("=")[::2] for part in text.split("|") if part))
