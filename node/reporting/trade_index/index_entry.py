@@ -12,6 +12,7 @@ from canonical.trade import Side
 from node.pipeline.history.trade_results import filter_differing_details
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.trade_summary import StoredTrade, TradeSummary
+from node.reporting.trade_index.amount_terms import build_amount_terms
 from node.reporting.trade_index.cash_flows import (
     AGREED,
     ARE_AGREED,
@@ -38,7 +39,7 @@ class IndexEntry(NamedTuple):
     since: int  # ledger time of its first message, in microseconds
     amount: str | None
     flows: list[CashFlow]
-    words: str  # search terms, one per line
+    words: str  # search terms, one per line, and then those of amounts
     would_fail: bool  # see node.reporting.trade_index.settlement_status
 
 
@@ -61,7 +62,7 @@ def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> It
             since=times.at(summary.opened),
             amount=_amount(flows, halves[0], own, summary) if halves else None,
             flows=flows,
-            words=_search_words(summary, halves, own),
+            words=_search_words(summary, halves, own) + build_amount_terms(halves, own),
             would_fail=would_fail(store, summary, custodians, may_differ=summary.id in unlike),
         )
 

@@ -7,7 +7,7 @@ from node.consortium.network.network_file import Network
 from node.core.store.store import fetch_all
 from node.reporting.trade_index.text_folding import fold_text
 
-SECURITY, INSTITUTION, FUND = "security", "institution", "fund"
+SECURITY, INSTITUTION, FUND, FUND_NAME = "security", "institution", "fund", "fund name"
 LETTERS_MIN = 2  # shortest partial name, such as 日産
 
 
@@ -18,13 +18,13 @@ def write_names(index: sqlite3.Connection, network: Network) -> None:
 
 
 def resolve_name(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
-    """Return the codes that a text names: a fund by a whole alias, others by part of a name."""
+    """Return the codes that a text names: a FUND by a whole alias, others by part of a name."""
     if kind == FUND:
         looked_for = f"\n{text}\n"
-    elif len(text) >= LETTERS_MIN:
-        looked_for = text
-    else:
+    elif kind == FUND_NAME and text.isdecimal():  # more likely a code or a figure
         return []
+    else:
+        looked_for = text if len(text) >= LETTERS_MIN else f" {text}\n"  # as in "Asset Management A"
     query = "SELECT DISTINCT means FROM called WHERE kind = ? AND instr(name, ?) > 0"
     return [means for (means,) in fetch_all(index, query, kind, looked_for)]
 
@@ -41,6 +41,8 @@ def _names(network: Network) -> Iterator[tuple[str, str, str]]:
     for fund in network.funds:
         if fund.aliases:
             yield FUND, _joined(*(alias.code for alias in fund.aliases)), fund.account.code
+        if names_of_fund := [one.code for one in fund.aliases if " " in one.code or not one.code.isascii()]:
+            yield FUND_NAME, _joined(*names_of_fund), fund.account.code
 
 
 def _joined(*names: str | None) -> str:

@@ -10,7 +10,7 @@ from canonical.amounts import total
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.reporting.trade_index.search_query import SearchQuery
-from node.reporting.trade_index.trade_search import SECONDS_MAX, _Query
+from node.reporting.trade_index.trade_search import SECONDS_MAX, SearchSql
 
 TOTALLED_MAX: Final = 200_000  # trades
 _STEPS: Final = 20_000  # SQLite steps between timeout checks
@@ -45,7 +45,7 @@ class SearchTotals:
 
 def total_search(index: sqlite3.Connection, institution: str, asked: SearchQuery) -> SearchTotals | None:
     """Add up a search on all of its pages; None if it has over TOTALLED_MAX trades, or takes too long."""
-    query = _Query(index, institution, replace(asked, before=None))
+    query = SearchSql(index, institution, replace(asked, before=None))
     until = time.monotonic() + SECONDS_MAX
     index.set_progress_handler(lambda: time.monotonic() > until, _STEPS)
     try:

@@ -17,9 +17,10 @@ from typing import Any
 from adapters.mapping.short_references import parse_alias
 from canonical.amounts import plain
 from canonical.identifiers import INVISIBLE
-from canonical.message import whole_reference
+from canonical.message import Role, whole_reference
 from node.core.store.store import fetch_all
-from node.reporting.trade_index.names import FUND, INSTITUTION, SECURITY, resolve_name
+from node.reporting.trade_index.amount_terms import list_amount_terms, without_amount_terms
+from node.reporting.trade_index.names import FUND, FUND_NAME, INSTITUTION, SECURITY, resolve_name
 from node.reporting.trade_index.row_conversion import COLUMNS, trade_from_row
 from node.reporting.trade_index.rows import PARTS, to_fixed_point
 from node.reporting.trade_index.search_query import (
@@ -48,6 +49,12 @@ _HAS_FIGURE = f"""
     SELECT 1 FROM trade WHERE {_IS_FIGURE} AND relationship IN (SELECT value FROM json_each(?))
     ORDER BY number DESC LIMIT 1
 """  # noqa: S608 - constants; latest first, as most searches are for recent trades
+_IS_STATED = "trade.number IN (SELECT rowid FROM letters WHERE letters MATCH ?)"
+_HAS_STATED = """
+    SELECT 1 FROM letters CROSS JOIN trade ON trade.number = letters.rowid
+    WHERE letters MATCH ? AND relationship IN (SELECT value FROM json_each(?)) LIMIT 1
+"""
+_HAS_ANY_PART = "EXISTS (SELECT 1 FROM json_each(?) WHERE instr(shown.words, value) > 0)"
 _IS_PRICE = """trade.number IN (
     SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? UNION ALL
     SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? AND json_array_length(facts) > 11
@@ -89,7 +96,7 @@ def search(index: sqlite3.Connection, institution: str, asked: SearchQuery) -> S
     """Return a page of an institution's trades that match a query. Raises SearchLimitError."""
     asked.check()
     limit = max(1, min(asked.limit, TRADES_MAX))
-    query = _Query(index, institution, asked)
+    query = SearchSql(index, institution, asked)
     until = time.monotonic() + SECONDS_MAX
     index.set_progress_handler(lambda: time.monotonic() > until, _STEPS)
     try:
@@ -115,7 +122,7 @@ def find_unknown_words(index: sqlite3.Connection, institution: str, words: Itera
             return
 
 
-class _Query:
+class SearchSql:
     """SQL builder for a search. User input only ever appears as bound values."""
 
     def __init__(self, index: sqlite3.Connection, institution: str, asked: SearchQuery) -> None:
@@ -126,6 +133,8 @@ class _Query:
         self._before = _LAST if asked.before is None else asked.before
         self._others = dict(fetch_all(index, _OTHERS, institution))
         self._relationships = json.dumps(sorted(self._others))
+        is_broker = fetch_all(index, "SELECT 1 FROM relationship WHERE broker = ? LIMIT 1", institution)
+        self._role = Role.BROKER if is_broker else Role.INVESTOR
         self._is_by_day = False
         self._is_by_price = False
         self._of_trade(asked)  # first: SQLite tests conditions in order
@@ -135,9 +144,8 @@ class _Query:
             self._add(*_any_of(codes, "isin", "japan_code"))
             self._look_for(f"\n{fold_text(code)}\n" for code in codes)
         if fund := _clean(asked.fund):
-            self._any_part(
-                [f"\n{fold_text(account)}\n" for account in (fund, *resolve_name(index, FUND, fund))]
-            )
+            accounts = resolve_name(index, FUND, fund) or resolve_name(index, FUND_NAME, fund)
+            self._any_part([f"\n{fold_text(account)}\n" for account in (fund, *accounts)])
         if reference := _clean(asked.reference):
             self._any_part(_parts(reference))
         for word in filter(None, map(_clean, asked.words)):
@@ -211,15 +219,13 @@ class _Query:
         if trade is not None:
             self._add("trade.number = ?", trade[0])
             return
-        parts = [
-            *_parts(word),
-            *(f"\n{fold_text(account)}\n" for account in resolve_name(self._index, FUND, word)),
-        ]
+        accounts = resolve_name(self._index, FUND, word) or resolve_name(self._index, FUND_NAME, word)
+        parts = [*_parts(word), *(f"\n{fold_text(account)}\n" for account in accounts)]
         codes, sides = resolve_name(self._index, SECURITY, word), self._with(word)
         if _FIGURE.fullmatch(word) and not codes and not self._has(word):
             self._of_figure(Decimal(word), word)
             return
-        ways = [("instr(shown.words, ?) > 0", [part]) for part in parts]
+        ways = [_has_any(parts)]
         if codes:
             condition, *values = _any_of(codes, "isin", "japan_code")
             ways.append((condition, values))
@@ -232,10 +238,16 @@ class _Query:
         self._add(" OR ".join(way for way, _ in ways), *(value for _, values in ways for value in values))
 
     def _of_figure(self, figure: Decimal, word: str = "") -> None:
-        """Match a number as an amount or quantity if one exists, else as a date, else as a price."""
+        """Match a number as an amount or quantity if one exists, else as a date, else as a price.
+
+        An amount is the list's, or one that either side has stated and the reader may see.
+        """
         parts, others = to_fixed_point(figure), self._relationships
+        terms = " OR ".join(map(_letters_of, list_amount_terms(figure, self._role)))
         if Decimal(parts) == figure * PARTS and self._index.execute(_HAS_FIGURE, (parts, others)).fetchone():
-            self._add(_IS_FIGURE, parts)
+            self._add(f"{_IS_FIGURE} OR {_IS_STATED}", parts, terms)
+        elif self._index.execute(_HAS_STATED, (terms, others)).fetchone():
+            self._add(_IS_STATED, terms)
         elif day := _day_in(word):
             self._add("trade_date = ?", day.toordinal())
         else:
@@ -252,7 +264,8 @@ class _Query:
     def _any_part(self, parts: list[str]) -> None:
         """Require one of `parts` among a trade's search terms."""
         self._look_for(parts)
-        self._add(" OR ".join("instr(shown.words, ?) > 0" for _ in parts), *parts)
+        condition, values = _has_any(parts)
+        self._add(condition, *values)
 
     def _look_for(self, parts: Iterable[str]) -> None:
         """Add a trigram lookup for any of `parts`, unless there are too many."""
@@ -267,7 +280,14 @@ class _Query:
 
 def _clean(text: str) -> str:
     """Normalize search text and strip invisible characters."""
-    return fold_text(INVISIBLE.sub("", text)).strip()
+    return without_amount_terms(fold_text(INVISIBLE.sub("", text))).strip()
+
+
+def _has_any(parts: list[str]) -> tuple[str, list[str]]:
+    """Return the SQL condition and values for any of `parts` among a trade's search terms."""
+    if len(parts) > _WAYS_MAX:  # such as a word in the names of all funds
+        return _HAS_ANY_PART, [json.dumps(parts)]
+    return " OR ".join("instr(shown.words, ?) > 0" for _ in parts), parts
 
 
 def _parts(word: str) -> list[str]:
