@@ -85,6 +85,7 @@ POST /v1/trades/C2/notes        | 400                     | 400                 
 /v1/trades/C2/acts              | investor                | -                    | 404         | 404      | 404     | 404         | 404      | 401
 POST /v1/trades/C2/acts         | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 /v1/today                       | C2 counts               | counts               | 404         | 404      | 404     | counts      | -        | 401
+/v1/queue                       | C2                      | -                    | 404         | 404      | 404     | -           | -        | 401
 /v1/statistics                  | G1 counts               | counts               | 404         | 404      | 404     | G1 counts   | -        | 401
 /v1/statistics?{csv}            | counts                  | counts               | 404         | 404      | 404     | counts      | -        | 401
 /v1/scorecards                  | counts                  | counts               | 404         | 404      | 404     | counts      | -        | 401

@@ -57,6 +57,7 @@ class RejectionSummary:
     key: str = ""
     reference: str = ""
     file: PartlyAcceptedFile | None = None
+    file_name: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -109,6 +109,8 @@ def _describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) -
         "title": words("queue_rejected", reference=refusal.called, problems=why),
         "step": suggest_resending(refusal),
         "note": file,
+        "message": refusal.reference or None,
+        "file": refusal.file_name or None,
         "dismissible": refusal.key,
     }
 

@@ -63,7 +63,8 @@ class QueueItem(OutputModel):
     amount, currency: the trade's quantity times price. figure: the first mismatch. more_figures: how many
     others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
     reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
-    it off the queue. recurring: a change of the rules would end this difference.
+    it off the queue. recurring: a change of the rules would end this difference. message, file: the
+    reference of a rejected message, and the name of the file that held it.
     """
 
     key: str
@@ -81,6 +82,8 @@ class QueueItem(OutputModel):
     currency: str | None = None
     figure: FigurePair | None = None
     more_figures: int = 0
+    message: str | None = None
+    file: str | None = None
     proposal: QueuedProposal | None = None
     assignee: str | None = None
     assignee_firm: str | None = None

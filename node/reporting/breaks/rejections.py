@@ -155,11 +155,10 @@ def _scan(
     name: str, reference: str, at: int, problems: tuple[Problem, ...], arrival: _Arrival
 ) -> ScannedRejection:
     """Name a rejection by its file if all of that was rejected, and extract its words and amounts."""
-    file = format_origin(arrival.origin)
-    is_by_reference = file == arrival.origin or (arrival.file is not None and reference)
-    called = reference if is_by_reference else file
+    file = format_origin(arrival.origin) if format_origin(arrival.origin) != arrival.origin else ""
+    called = (reference or file) if arrival.file is not None else (file or reference)
     refusal = RejectionSummary(
-        called, from_microseconds(at), problems, build_rejection_key(name), reference, arrival.file
+        called, from_microseconds(at), problems, build_rejection_key(name), reference, arrival.file, file
     )
     own = _own_rows(arrival.rows, reference.encode())
     words = frozenset(word for row in own for word in _WORDS.findall(row))

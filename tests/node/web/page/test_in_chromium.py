@@ -61,11 +61,11 @@ async def shown(tmp_path: Path) -> AsyncIterator[Shown]:
 
 async def test_what_becomes_agreed_is_ticked_in_its_place(shown: Shown):
     async with signed_in(shown.browser, shown.page, "tanaka") as tab:
-        await expect(tab.locator("h1")).to_contain_text("3 need you")
+        await expect(tab.locator("h1")).to_contain_text("3 items need you")
         await tab.keyboard.press("j")
         held = await tab.evaluate_handle("document.activeElement")
         await shown.scene.sp2.arrives("investor", file(block("A3", order="T3")))
-        await expect(tab.locator("h1")).to_have_text("2 of 3 trades are open. 2 need you.")
+        await expect(tab.locator("h1")).to_have_text("2 items need you.")
         await expect(tab.locator(".became")).to_have_text("✓ agreed")
         assert await tab.evaluate("held => held.isConnected && held === document.activeElement", held)
         assert await tab.locator("#heard").text_content() == await tab.locator("h1").text_content()
@@ -75,11 +75,11 @@ async def test_what_becomes_agreed_is_ticked_in_its_place(shown: Shown):
 
 async def test_a_lost_connection_is_told_at_once_and_the_page_catches_up(shown: Shown):
     async with signed_in(shown.browser, shown.page, "tanaka") as tab:
-        await expect(tab.locator("h1")).to_contain_text("open")
+        await expect(tab.locator("h1")).to_contain_text("need you")
         before = await tab.locator("h1").inner_text()
         await tab.context.set_offline(True)
         await expect(tab.locator("#state")).to_contain_text("The connection is lost")
-        await shown.scene.sp2.arrives("investor", file(block("A9", order="T9", security="6758")))
+        await shown.scene.sp1.arrives("broker", report("B9", order="T9", isin="JP3435000009"))
         await shown.scene.settled()
         assert await tab.locator("h1").inner_text() == before
         await tab.context.set_offline(False)

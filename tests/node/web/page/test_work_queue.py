@@ -14,14 +14,20 @@ import pytest_asyncio
 from acting_pages import acting_page
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import Browser, Page
+from page_users import person
 from page_views import AT
 from random_days import PlannedTrade, Story, plan_days, send_days
 from scene import Node, Scene, in_folder, running
 
+from canonical.encoding import canonical_bytes
+from canonical.settlement.standing_details import StandingDetail
+from canonical.trade import SettlementSide
 from node.core.store import decrypted_table
 from node.core.store.store import STORE_FILE, read_store
+from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.breaks import rejections, unresolved_rejections
 from node.reporting.breaks.day_summary import summarize_day
@@ -29,7 +35,7 @@ from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import INDEX_FILE, delete_index
 from node.reporting.trade_index.index import TradeIndex
-from node.web.api.work_queue import WorkQueueReader
+from node.web.api.work_queue import WorkQueueQuery, WorkQueueReader, load_work_queue
 from node.web.page import queue_table
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -180,6 +186,48 @@ async def test_no_cap_hides_a_rejection_and_history_is_read_once(
         assert references(queue_of(scene.sp2, INVESTOR)) == names[:3]
 
 
+async def test_settlement_exceptions_consents_and_reminders_stay_until_they_are_handled(tmp_path: Path):
+    """B1 names a wrong agent, the broker asks to cancel B2, and B3 waits for the asset manager."""
+    years_later = AT + timedelta(days=800)
+    async with acting_page(tmp_path) as (scene, page):
+        own = StandingDetail(
+            since=date(2020, 1, 1), place="JJSDJPJT", own=SettlementSide(agent="CUSTJPJT", account="1")
+        )
+        scene.sp2.change(
+            "INSERT INTO standing_detail VALUES (?, ?, ?)", INVESTOR, "", canonical_bytes(own).decode()
+        )
+        await scene.sp1.arrives("broker", report("B1", order="T1", investor_agent="WRNGJPJT"))
+        await scene.sp1.arrives("broker", report("B2", order="T2"))
+        await scene.sp1.arrives("broker", report("B3", order="T3"))
+        await scene.sp2.arrives("investor", file(block("A1", order="T1"), block("A2", order="T2")))
+        await scene.settled()
+        await scene.sp1.arrives("broker", broker_cancellation("B2-X", "B2"))
+        await scene.settled()
+        items = {one.reference: one for one in queue_of(scene.sp2, INVESTOR).items}
+        assert {name: one.cause for name, one in items.items()} == {"A2": "consent", "B3": "unsent"}
+        assert items["A2"].deadline == datetime(2026, 11, 25, 14, 59, 59, tzinfo=UTC)
+        await (await signed_in(page, "tanaka")).post(
+            f"/trades/{items['B3'].key}/say", saying="reminder", after=""
+        )
+        await scene.settled()
+        reminder, fail = queue_of(scene.sp1, BROKER).items
+        assert (reminder.reference, reminder.cause, reminder.title.en) == (
+            "B3",
+            "reminder",
+            "Investor asks for an answer.",
+        )
+        assert (fail.reference, fail.cause, fail.dismissible) == ("B1", "settlement", None)
+        late = queue_of(scene.sp1, BROKER, years_later).items[1]
+        assert (late.key, late.overdue, late.dismissible) == (fail.key, True, fail.key)
+        assert scene.sp1.desk is not None
+        what = {"items": [{"key": late.key, "trade": "", "reference": "B1"}], "reason": "settled by hand"}
+        for role, status, left in (("look", "forbidden", ["B3", "B1"]), ("act", "done", ["B3"])):
+            assert (
+                await scene.sp1.desk.handle_as(person("sato", BROKER, role), "dismiss", what)
+            ).told == status
+            assert references(queue_of(scene.sp1, BROKER, years_later)) == left
+
+
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def served(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[tuple[Scene, Page]]:
     """A100 to A103 differ in price, B104 is the broker's alone, and A105 and A106 were rejected."""
@@ -226,6 +274,27 @@ async def test_filters_and_pages_are_in_the_address(
     pages = [await listed(page, browser, path) for path in ("/?cause=price", unescape(following))]
     assert ([len(one) for one in pages], pages[0] | pages[1]) == ([3, 1], prices)
     assert await listed(page, browser, "/?cause=price&page=9") == pages[1]
+
+
+async def test_search_finds_a_rejected_trade_for_its_own_firm(served: tuple[Scene, Page]):
+    _, page = served
+    clerk, rival = [await signed_in(page, name) for name in ("tanaka", "rival")]
+    for query in ("words=a106", "reference=A106", "words=.csv+106"):
+        assert "Your message A106 was not accepted" in (await clerk.get(f"/trades?{query}")).text
+        assert "not accepted" not in (await rival.get(f"/trades?{query}")).text
+    assert "not accepted" not in (await clerk.get("/trades?words=A100")).text
+
+
+async def test_the_api_filters_and_pages(served: tuple[Scene, Page]):
+    def load(institution: str, **asked: object) -> WorkQueue:
+        rights = AccessRights("client", institution, frozenset(Permission))
+        with reading(served[0].sp2) as (view, _):
+            return load_work_queue(view, rights, WorkQueueQuery.model_validate(asked))
+
+    first, rest = load(INVESTOR, cause="price", limit=3), load(INVESTOR, cause="price", offset=3)
+    assert (first.count, first.next, rest.next, first.totals) == (4, 3, None, rest.totals)
+    assert sorted(references(first) + references(rest)) == ["A100", "A101", "A102", "A103"]
+    assert load(RIVAL).items == ()
 
 
 async def test_only_its_own_firm_dismisses_a_rejection_and_that_is_recorded(served: tuple[Scene, Page]):

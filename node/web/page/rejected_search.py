@@ -1,0 +1,26 @@
+"""Find a firm's rejected messages for the search of trades: they are in no trade, so the index lacks them."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.trade_index.text_folding import fold_text
+from node.web.page.queue_table import load_queue
+from node.web.page.sources import PageData
+from node.web.page.views import Viewer
+
+FOUND_MAX: Final = 20  # the work queue has all
+
+
+async def search_rejected(sources: PageData, reader: Viewer, asked: Mapping[str, str]) -> list[QueueItem]:
+    """List the unresolved rejections whose reference or file name has all the words of a search."""
+    words = fold_text(f"{asked.get('words', '')} {asked.get('reference', '')}").split()
+    if not words or reader.rights.hears is not None:
+        return []
+    queue = await load_queue(sources, reader.rights.institution)
+    rejected = (one for one in queue.items if one.cause is QueueCause.REJECTED)
+    return [one for one in rejected if all(word in _names(one) for word in words)][:FOUND_MAX]
+
+
+def _names(item: QueueItem) -> str:
+    return fold_text("\n".join((item.reference, item.message or "", item.file or "")))
