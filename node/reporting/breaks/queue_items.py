@@ -10,13 +10,14 @@ from zoneinfo import ZoneInfo
 from canonical.problems import Rule
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.break_groups import DAYS, MONEY
-from node.reporting.breaks.break_texts import describe_problem, field_name
+from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.day_summary import build_viewer
 from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.models import Acts, FigurePair, OpenCause, OpenRow, Words
 from node.reporting.breaks.open_trade import BreakViewer, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
+from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.reasons import REFUSING, Kind

@@ -11,10 +11,10 @@ from typing import Final
 
 from canonical.problems import Problem, Rule
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
-from node.reporting.breaks.break_texts import describe_problem
 from node.reporting.breaks.fail_texts import FailText
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
+from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.breaks.settlement_fails import KEY_CHARACTERS
 from node.reporting.inspection.store_reader import StoreReader
 
