@@ -62,7 +62,7 @@ def headline(page: Page) -> str:
 
 
 def test_by_mouse_from_a_cause_to_its_trade_and_to_cash(today: Page):
-    expect(today.get_by_role("heading", level=1)).to_have_text(re.compile(r"^\d+ of \d+ trades are open\. "))
+    expect(today.get_by_role("heading", level=1)).to_have_text(re.compile(r"^\d+ items need you\."))
     today.locator("main a[href^='/trades/']").first.click()
     expect(today.get_by_text("Needs you.")).to_be_visible()
     figures = today.get_by_role("table", name="Figures of ").first
@@ -86,7 +86,7 @@ def test_by_keyboard_alone(today: Page):
 
 def test_the_choice_of_the_language_stays(today: Page):
     today.get_by_role("link", name="日本語").click()
-    expect(today.get_by_role("heading", level=1)).to_contain_text("照合未了")
+    expect(today.get_by_role("heading", level=1)).to_contain_text("要対応")
     today.goto(f"{origin(today)}/cash")
     assert today.locator("html").get_attribute("lang") == "ja"
     today.get_by_role("link", name="English").click()
@@ -152,7 +152,7 @@ def test_what_a_trade_asks_for_closes_it_while_today_is_open(today: Page, folder
     (box / ".correction").write_bytes(rows.encode("cp932"))
     (box / ".correction").rename(box / "correction.csv")
     today.evaluate("window.isTheSame = true")
-    expect(today.get_by_role("heading", level=1)).to_contain_text(f"{is_open - 1} of", timeout=SOON)
+    expect(today.get_by_role("heading", level=1)).to_contain_text(f"{is_open - 1} items", timeout=SOON)
     assert today.evaluate("window.isTheSame")
 
 
@@ -166,7 +166,7 @@ def test_accepting_the_other_sides_figures_closes_a_trade(today: Page):
     accept.click()
     expect(today.locator(".why.settled")).to_be_visible(timeout=SOON)
     today.goto(origin(today))
-    assert headline(today).startswith(f"{before - 1} of")
+    assert headline(today).startswith(f"{before - 1} items")
 
 
 def test_an_address_signs_in_once(browser: Browser, addresses: dict[str, str], page: Page):

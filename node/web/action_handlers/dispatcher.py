@@ -14,7 +14,7 @@ from node.core.store.internal_errors import report_error
 from node.core.store.store import Store
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.store_reader import KnownRules
-from node.web.action_handlers import approvals, notes, ssi_changes, trade_requests, uploads
+from node.web.action_handlers import approvals, dismissals, notes, ssi_changes, trade_requests, uploads
 from node.web.action_handlers.protocol import (
     ActionHandler,
     ActionRequest,
@@ -33,6 +33,7 @@ HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "answer": (approvals.handle_approval, None),  # takes the lock itself, and waits for the ledger without it
     "answer details": (ssi_changes.handle_ssi_approval, LockScope.DETAILS),
     "correct": (trade_requests.handle_correction, LockScope.TRADES),
+    "dismiss": (dismissals.handle_dismissal, None),
     "list": (uploads.handle_upload, LockScope.TRADES),
     "propose details": (ssi_changes.handle_ssi_proposal, LockScope.DETAILS),
     "word": (notes.handle_note, LockScope.NOTES),

@@ -19,6 +19,7 @@ from canonical.base import Model
 from canonical.message import NODE_KINDS, Kind, Message
 from node.core.base.output_model import OutputModel
 from node.reporting.breaks.models import Today
+from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.securities import ListedSecurities
 from node.reporting.stats.report import FiguresReport
 from node.web.api.actions import ActTaken, ActWanted, TradeActs
@@ -31,6 +32,7 @@ from node.web.api.statistics import CSV, Scorecards, ScorecardsQuery, Statistics
 from node.web.api.submissions import SubmissionShown
 from node.web.api.today import OverviewQuery
 from node.web.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
+from node.web.api.work_queue import WorkQueueQuery
 
 VERSION = "1"
 _OF_NODES = (*NODE_KINDS, Kind.TRUST_BANK_AFFIRMATION)  # a trust bank itself sends an affirmation
@@ -183,6 +185,15 @@ OPERATIONS = (
         "What is open on a trade date, by cause, and who must act. In English and Japanese.",
         {200: Today},
         OverviewQuery,
+        refuses=(404,),
+    ),
+    ApiOperation(
+        "get_queue",
+        "get",
+        "/v1/queue",
+        "Everything that needs your institution, of all days, by deadline and amount.",
+        {200: WorkQueue},
+        WorkQueueQuery,
         refuses=(404,),
     ),
     ApiOperation(

@@ -28,6 +28,7 @@ from node.reporting.trade_index.search_query import (
 from node.web.page.export import Rows, csv_response, text
 from node.web.page.facts_cache import FactsCache
 from node.web.page.renderer import Translator, get_translator
+from node.web.page.rejected_search import search_rejected
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import TradeLine, TradeLines, search_trade_lines, wait_for_full_index
 from node.web.page.views import PageView, Viewer, ViewResult
@@ -93,6 +94,7 @@ async def _trades(
     found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     values = {
         "page": found,
+        "rejected": await search_rejected(sources, reader, asked),
         "asked": asked,
         "states": tuple(STATES),
         "has_conditions": bool(asked.keys() - {"words", "before"}),
