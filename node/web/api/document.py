@@ -23,6 +23,7 @@ from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.securities import ListedSecurities
 from node.reporting.stats.report import FiguresReport
 from node.web.api.actions import ActTaken, ActWanted, TradeActs
+from node.web.api.audit import AuditQuery
 from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
 from node.web.api.notes import TradeNotes, WrittenNote
 from node.web.api.rules import RelationshipRules, RulesQuery
@@ -33,6 +34,7 @@ from node.web.api.submissions import SubmissionShown
 from node.web.api.today import OverviewQuery
 from node.web.api.trade_models import ListedTrade, TradeListQuery, TradePage, TradeShown
 from node.web.api.work_queue import WorkQueueQuery
+from node.web.audit_trail.models import AuditPage
 
 VERSION = "1"
 _OF_NODES = (*NODE_KINDS, Kind.TRUST_BANK_AFFIRMATION)  # a trust bank itself sends an affirmation
@@ -130,6 +132,15 @@ OPERATIONS = (
     ),
     ApiOperation(
         "list_trades", "get", "/v1/trades", "Your trades, the latest first.", {200: TradePage}, TradeListQuery
+    ),
+    ApiOperation(
+        "get_audit",
+        "get",
+        "/v1/audit",
+        "What your people did and approved, with the values before and after, the latest first.",
+        {200: AuditPage},
+        AuditQuery,
+        refuses=(404,),
     ),
     ApiOperation(
         "get_notes",
