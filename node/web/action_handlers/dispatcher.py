@@ -9,12 +9,21 @@ from typing import Any, Final
 from adapters.link import Receive
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
+from node.core.keys.keyring import KeyRing
 from node.core.rules.document import RulesDocument
 from node.core.store.internal_errors import report_error
 from node.core.store.store import Store
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.store_reader import KnownRules
-from node.web.action_handlers import approvals, dismissals, notes, ssi_changes, trade_requests, uploads
+from node.web.action_handlers import (
+    approvals,
+    dismissals,
+    notes,
+    rule_changes,
+    ssi_changes,
+    trade_requests,
+    uploads,
+)
 from node.web.action_handlers.protocol import (
     ActionHandler,
     ActionRequest,
@@ -36,6 +45,8 @@ HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "dismiss": (dismissals.handle_dismissal, None),
     "list": (uploads.handle_upload, LockScope.TRADES),
     "propose details": (ssi_changes.handle_ssi_proposal, LockScope.DETAILS),
+    "request rules": (rule_changes.handle_signing_request, None),
+    "submit rules": (rule_changes.handle_signed_rules, None),
     "word": (notes.handle_note, LockScope.NOTES),
 }
 
@@ -52,10 +63,11 @@ async def _resume(tools: HandlerContext) -> None:
 class ActionDispatcher:
     """Routes each user request to its handler, under a lock per firm and scope; a busy lock gives LATER."""
 
-    def __init__(self, settings: NodeSettings, network: Network) -> None:
+    def __init__(self, settings: NodeSettings, network: Network, ring: KeyRing | None = None) -> None:
         self.replication = Replication()
         self._settings = settings
         self._network = network
+        self._ring = ring
         self._roster = Roster(settings.data_folder)
         self._tools: HandlerContext | None = None
 
@@ -63,7 +75,8 @@ class ActionDispatcher:
         self, receive: Receive, store: Store, queued: asyncio.Event, rules: KnownRules = dict
     ) -> None:
         """Resume unfinished approvals, then accept requests until cancelled."""
-        self._tools = tools = HandlerContext(self._settings, self._network, receive, store, queued, rules)
+        tools = HandlerContext(self._settings, self._network, receive, store, queued, rules, self._ring)
+        self._tools = tools
         try:
             await _resume(tools)
             await asyncio.Event().wait()

@@ -16,6 +16,7 @@ from adapters.link import Receive
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.output_model import OutputModel
+from node.core.keys.keyring import KeyRing
 from node.core.store.store import STORE_FILE, Store, read_store
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.store_reader import KnownRules, StoreReader
@@ -79,6 +80,7 @@ class HandlerContext:
     """The node's services that action handlers use.
 
     receive: accepts a message as from any link. store: the writer. queued: set it after adding to the outbox.
+    ring: the node's keys; without it, a handler that needs them loads them.
     completions: tasks that wait for an approval to reach the ledger, by firm and proposal.
     """
 
@@ -88,6 +90,7 @@ class HandlerContext:
     store: Store
     queued: asyncio.Event
     rules: KnownRules = field(default=dict)
+    ring: KeyRing | None = None
     locks: defaultdict[tuple[str, LockScope], asyncio.Lock] = field(
         default_factory=lambda: defaultdict(asyncio.Lock)
     )

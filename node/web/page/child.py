@@ -10,6 +10,7 @@ import structlog
 from adapters.crash_report import error_location
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
+from node.core.keys.keyring import KeyRing
 from node.core.base.worker_process import start_process, stop_process
 from node.core.store.internal_errors import report_request_error
 from node.web.action_handlers.dispatcher import ActionDispatcher
@@ -32,10 +33,10 @@ log = structlog.get_logger(__name__)
 class PageSupervisor:
     """Keeps the page's process running, and passes its users' requests to `desk`."""
 
-    def __init__(self, settings: NodeSettings, network: Network) -> None:
+    def __init__(self, settings: NodeSettings, network: Network, ring: KeyRing | None = None) -> None:
         self._settings = settings
         self._network = network
-        self.desk = ActionDispatcher(settings, network)
+        self.desk = ActionDispatcher(settings, network, ring)
         self._process: asyncio.subprocess.Process | None = None
         self._requests: set[asyncio.Task[None]] = set()
 
