@@ -10,8 +10,8 @@ import structlog
 from adapters.crash_report import error_location
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
-from node.core.keys.keyring import KeyRing
 from node.core.base.worker_process import start_process, stop_process
+from node.core.keys.keyring import KeyRing
 from node.core.store.internal_errors import report_request_error
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import (

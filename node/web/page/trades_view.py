@@ -27,8 +27,8 @@ from node.reporting.trade_index.search_query import (
 )
 from node.web.page.export import Rows, csv_response, text
 from node.web.page.facts_cache import FactsCache
-from node.web.page.renderer import Translator, get_translator
 from node.web.page.rejected_search import search_rejected
+from node.web.page.renderer import Translator, get_translator
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import TradeLine, TradeLines, search_trade_lines, wait_for_full_index
 from node.web.page.views import PageView, Viewer, ViewResult
