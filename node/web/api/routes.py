@@ -71,10 +71,7 @@ class QueryEndpoints:
             _NOTES: (Permission.INSTITUTION, self._notes),
             "/v1/trades/{name:.+}": (Permission.TRADES, self._trade),
             "/v1/today": (Permission.INSTITUTION, self._today),
-<<<<<<< Updated upstream
             "/v1/queue": (Permission.INSTITUTION, self._queue),
-=======
->>>>>>> Stashed changes
             "/v1/audit": (Permission.INSTITUTION, self._audit),
             "/v1/statistics": (Permission.INSTITUTION, self._statistics),
             "/v1/scorecards": (Permission.INSTITUTION, self._scorecards),
@@ -122,13 +119,10 @@ class QueryEndpoints:
         asked = parse_query(call, OverviewQuery)
         return json_response(await self._questions.ask(lambda view: load_day_overview(view, rights, asked)))
 
-<<<<<<< Updated upstream
     async def _queue(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         asked = parse_query(call, WorkQueueQuery)
         return json_response(await self._questions.ask(lambda view: load_work_queue(view, rights, asked)))
 
-=======
->>>>>>> Stashed changes
     async def _audit(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         asked = parse_query(call, AuditQuery)
         return json_response(await self._questions.ask(lambda view: load_audit(view, rights, asked)))
