@@ -12,7 +12,7 @@ import pytest
 import pytest_asyncio
 from chromium import barriers, chromium, signed_in
 from memory_ledger import MemoryLedger
-from network_setup import BROKER, INVESTOR, RIVAL, identity_of
+from network_setup import BROKER, INVESTOR, RIVAL, identity_of, keys_of
 from page_browser import Browser, Page, served_page
 from page_users import let_in, person
 from rule_agreements import document
@@ -22,6 +22,7 @@ from test_acts import asking_of
 
 from canonical.rules import Rules
 from node.core.keys.identity import create_identity
+from node.core.keys.keyring import KeyRing
 from node.operations.governance.signing_requests import (
     SigningRequest,
     build_signing_request,
@@ -63,7 +64,7 @@ class Sides:
 async def sides(tmp_path: Path) -> AsyncIterator[Sides]:
     scene = in_folder(tmp_path / "nodes", MemoryLedger())
     for node in (scene.sp1, scene.sp2):
-        node.desk = ActionDispatcher(node.settings, node.network)
+        node.desk = ActionDispatcher(node.settings, node.network, KeyRing(keys_of(node.sp)))
     async with running(scene), AsyncExitStack() as stack:
         await scene.settled()
         let_in(scene.sp1.folder, person("sato", BROKER, "act"), person("reader", BROKER))
