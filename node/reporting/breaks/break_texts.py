@@ -1,6 +1,7 @@
 """Chooses the texts that say why trades are open and what to do. The texts are in `breaks.*.toml`."""
 
 import re
+from dataclasses import replace
 from datetime import timedelta
 from decimal import Decimal
 
@@ -26,6 +27,7 @@ from node.reporting.breaks.japanese_problems import NO_FIELDS, translate_problem
 from node.reporting.breaks.models import Acts, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.reasons import Kind, is_wrong
+from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.values import format_price
 
 _ENGLISH_NAMES, _JAPANESE_NAMES = (
@@ -104,7 +106,7 @@ def format_title(group: BreakGroup) -> Words:
     reason = group.reason
     if reason.kind is Kind.DIFFERS:
         return _mismatch_title(group)
-    code = f"break_{reason.kind}{'_own' if group.is_own else ''}"
+    code = f"break_{_kind_code(group)}{'_own' if group.is_own else ''}"
     return words(
         "break_rejected_by_trust_bank" if reason.kind is Kind.REJECTED and reason.by is None else code,
         name=group.name,
@@ -113,6 +115,13 @@ def format_title(group: BreakGroup) -> Words:
         reason=words("break_reason" if reason.says else "break_no_reason", text=reason.says),
         reference=group.refusal.called if reason.kind is Kind.REFUSED else "",
     )
+
+
+def _kind_code(group: BreakGroup) -> str:
+    """Return the kind in a break's text codes. A rejected block or allocation has texts of its own."""
+    if group.reason.kind is not Kind.REJECTED or group.field != "response":
+        return group.reason.kind
+    return "allocation_rejected" if group.reason.by is Role.BROKER else "block_rejected"
 
 
 def acting_party(acts: Acts, name: str, kind: Kind | None = None) -> Words:
@@ -209,6 +218,8 @@ def describe_extent(group: BreakGroup) -> Words:
     """Describe which trades a break affects, and by how much."""
     if group.reason.kind is Kind.REFUSED:
         return join_words("join_sentences", map(describe_problem, group.refusal.problems[:2]))
+    if group.reason.kind is Kind.REJECTED and any(parted.account for _, parted in group.parted):
+        return _rejected_funds(group)
     if group.reason.kind in (Kind.ONE_SIDED, Kind.REJECTED) or not group.parted:
         return _deals(group)
     text = _one_difference(group) if len(group.parted) == 1 else _differences(group)
@@ -240,6 +251,21 @@ def _deals(group: BreakGroup) -> Words:
     if value:
         deals = words("extent_value", deals=deals, count=count, amount=_money(value, group.currency))
     return words("extent", text=deals)
+
+
+def _rejected_funds(group: BreakGroup) -> Words:
+    """Name the first trade and the rejected funds, and give the value of these funds alone."""
+    deals, count = describe_deal(group.trades[0]), len(group.trades)
+    if count > 1:
+        deals = words("extent_more", deal=deals, count=count - 1)
+    accounts = [one.code for trade in group.trades for one in list_rejected_funds(trade.funds)]
+    funds = words(
+        "one_fund" if len(accounts) == 1 else "count_funds", account=accounts[0], count=len(accounts)
+    )
+    parts = [replace(one, quantity=one.rejected_quantity) for one in group.trades]
+    if value := total_notional(parts):
+        funds = words("extent_value", deals=funds, count=len(accounts), amount=_money(value, group.currency))
+    return words("extent_one", place=deals, figures=funds)
 
 
 def _one_difference(group: BreakGroup) -> Words:
@@ -291,7 +317,7 @@ def next_step(group: BreakGroup) -> Words | None:
     """Describe what the viewer should do about a break; None if it can only wait."""
     if group.acts is Acts.THEY:
         return None
-    if (code := f"step_{group.reason.kind}") in TEXTS["en"]:
+    if (code := f"step_{_kind_code(group)}") in TEXTS["en"]:
         return words(code, name=group.name, reference=group.corrects)
     correction = _correction(group)
     code = "step_correct" if group.acts is Acts.YOU else "step_check"

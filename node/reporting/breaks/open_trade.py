@@ -97,6 +97,7 @@ class OpenTrade:
     over: frozenset[Role] = frozenset()
     partner: Partner | None = None
     candidates: int = 0
+    rejected_quantity: str | None = None  # of the funds that a side has rejected
     held: UnreleasedReason | None = None
     refusal: RejectionSummary | None = None
     corrects: tuple[str, ...] = ()

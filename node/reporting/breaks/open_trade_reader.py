@@ -24,6 +24,7 @@ from node.reporting.breaks.corrections import CorrectionFinder, find_own_correct
 from node.reporting.breaks.counterparty_timing import TimingTracker
 from node.reporting.breaks.duplicates import DuplicateFinder
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
+from node.reporting.breaks.rejected_funds import read_rejected_quantity
 from node.reporting.breaks.rejections import RejectionFinder
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
@@ -179,6 +180,7 @@ def _with_results(view: StoreReader, trade: OpenTrade) -> OpenTrade:
         lacks=lacks,
         over=over,
         candidates=len(last.candidates),
+        rejected_quantity=read_rejected_quantity(view, trade.id, every),
     )
 
 
