@@ -1,9 +1,24 @@
-"""Find a party's reference for a trade, even if its message has none, like a FIX acknowledgement."""
+"""Find a party's own reference for a trade.
 
+Its message may have none, like a FIX acknowledgement, or one that an action on the page has generated.
+"""
+
+import re
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from typing import Final
 
-from node.core.store import outcome_table
+from canonical.message import Cancellation, Message, Role
+from canonical.result import Source
+from canonical.submission import Submission
+from node.core.store import decrypted_table, outcome_table
+
+_GENERATED: Final = re.compile(r"P[A-Z2-7]{13}[A-Z0-9]{2}")  # see node.web.trade_actions.offers
+
+
+def is_generated(reference: str) -> bool:
+    """Return whether a reference has the form of those that actions on the page generate."""
+    return _GENERATED.fullmatch(reference) is not None
 
 
 def find_own_references(
@@ -18,3 +33,67 @@ def find_own_references(
     if named or not every:
         return list(named)
     return outcome_table.last_block_reference(connection, trade, author)
+
+
+def find_booked_references(
+    connection: sqlite3.Connection, trade: str, author: Role, said: Iterable[tuple[str, str]]
+) -> list[str]:
+    """Like `find_own_references`, but with the firm's earlier references in place of generated ones.
+
+    A generated reference stays only if the firm has never given the trade one of its own.
+    """
+    every = list(said)
+    booked = [each for one in every for each in _booked(connection, trade, author, *one)]
+    return find_own_references(connection, trade, author, booked or every)
+
+
+def _booked(
+    connection: sqlite3.Connection, trade: str, author: Role, reference: str, digest: str
+) -> Iterator[tuple[str, str]]:
+    if not is_generated(reference):
+        yield reference, digest
+        return
+    originals = list(_find_originals(connection, reference, digest))
+    yield from ((one.reference, one.raw) for one in originals)
+    request = outcome_table.change_request_before(connection, trade, digest) if not originals else None
+    for one in request.block.sources if request is not None else ():  # a consent replaces without naming
+        if one.author is author and one.raw != digest:
+            yield from _booked(connection, trade, author, one.reference, one.raw)
+
+
+def _find_originals(connection: sqlite3.Connection, reference: str, digest: str) -> Iterator[Source]:
+    """Yield the firm's own messages that a generated one replaces or cancels, through earlier actions."""
+    for submission in decrypted_table.submissions_of(connection, digest, distinct=True):
+        message = next((one for one in submission.messages if one.reference == reference), None)
+        if message is not None:
+            yield from _originals(connection, submission.sender, message)
+
+
+def _originals(connection: sqlite3.Connection, sender: str, message: Message) -> Iterator[Source]:
+    seen, role = {message.reference}, Role.BROKER if sender == message.broker.lei else Role.INVESTOR
+    while (name := message.cancels if isinstance(message, Cancellation) else message.replaces) is not None:
+        earlier = _find_accepted(connection, sender, name, message) if name not in seen else None
+        if earlier is None:
+            return
+        named = [one for one in earlier.messages if one.reference == name]
+        if not is_generated(name):
+            yield from (
+                Source(author=role, kind=one.kind, reference=name, raw=earlier.source) for one in named
+            )
+            return
+        seen.add(name)
+        message = next((one for one in named if one.kind is message.kind), named[0])
+
+
+def _find_accepted(
+    connection: sqlite3.Connection, sender: str, name: str, like: Message
+) -> Submission | None:
+    """Return the submission that the matching accepted under a reference, between the same two firms."""
+    for one in decrypted_table.submissions_with(connection, name, sender):
+        first = one.messages[0]
+        is_it = (first.broker.lei, first.investor.lei) == (like.broker.lei, like.investor.lei) and any(
+            message.reference == name for message in one.messages
+        )
+        if is_it and decrypted_table.submissions_by(connection, one.source, sender, accepted=True):
+            return one
+    return None

@@ -13,6 +13,7 @@ from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Kind, Role
 from canonical.result import Difference, FundState, parting
 from canonical.rules.rounding import Mode
+from node.pipeline.history.own_references import is_generated
 from node.reporting.breaks.models import Acts
 from node.reporting.breaks.open_trade import BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.reasons import BreakReason, FieldMismatch, classify_break
@@ -252,7 +253,9 @@ def _corrected(trade: OpenTrade, fund: FundState | None, reader: Role) -> str | 
         stated = [each.reference for each in own if each.kind in _FIGURES] or [each.reference for each in own]
         names = tuple(dict.fromkeys(stated))
     else:
-        names = trade.references.get(reader, ())
+        sources = (each for one in trade.funds for each in one.sources if each.author is reader)
+        replacing = (each.reference for each in sources if is_generated(each.reference))
+        names = tuple(dict.fromkeys(replacing)) or trade.references.get(reader, ())
     return names[0] if len(names) == 1 else None
 
 

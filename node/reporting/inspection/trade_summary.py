@@ -18,7 +18,7 @@ from canonical.result import Result, TradeStatus
 from canonical.trade import BondTerms, Side
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.finality import UNKNOWN
-from node.pipeline.history.own_references import find_own_references
+from node.pipeline.history.own_references import find_booked_references
 from node.pipeline.history.trade_results import TradeProgress, find_last, has_results, read_progress
 from node.reporting.inspection.half_outline import HalfOutline, read_halves
 
@@ -59,7 +59,7 @@ class TradeSummary:
     changed: int | None  # ledger position of the last result
     funds_matched: int
     funds_total: int
-    broker_references: tuple[str, ...]  # of the messages in force
+    broker_references: tuple[str, ...]  # the firm's own, also where an action on the page replaced them
     investor_references: tuple[str, ...]
     bond: BondTerms | None = field(default=None, kw_only=True)  # of the first side that states a bond
 
@@ -190,6 +190,6 @@ def _summarize(
         changed=progress.changed,
         funds_matched=progress.funds_matched,
         funds_total=progress.funds_total,
-        broker_references=tuple(find_own_references(connection, name, Role.BROKER, brokers)),
-        investor_references=tuple(find_own_references(connection, name, Role.INVESTOR, investors)),
+        broker_references=tuple(find_booked_references(connection, name, Role.BROKER, brokers)),
+        investor_references=tuple(find_booked_references(connection, name, Role.INVESTOR, investors)),
     )

@@ -266,10 +266,11 @@ def build_trade_row(
     if not trade.halves and last is not None:
         block, standing = BlockState(status=last.block.status), None
 
-    def references(role: Role, in_force: tuple[str, ...]) -> tuple[str, ...]:
-        said = [(one.reference, one.raw) for one in block.sources if one.author is role]
+    def references(role: Role, booked: tuple[str, ...]) -> tuple[str, ...]:
+        sources = (*block.sources, *(one.source for half in trade.halves for one in half.statements))
+        said = [(one.reference, one.raw) for one in sources if one.author is role]
         return tuple(
-            find_own_references(view.connection, summary.id, role, [*said, *((one, "") for one in in_force)])
+            find_own_references(view.connection, summary.id, role, [*said, *((one, "") for one in booked)])
         )
 
     return TradeRow(
