@@ -43,6 +43,10 @@ class Act(StrEnum):
     CANCEL = "cancel"  # consent to the counterparty's cancellation
     REFUSE = "refuse"
     CORRECT = "correct"  # edit one's own figures
+    WITHDRAW = "withdraw"  # cancel one's own trade
+    DISPUTE = "dispute"  # reject the counterparty's trade: "not our trade"
+    RETRACT = "retract"  # take back one's own dispute, or request to change an agreed trade
+    PAIR = "pair"  # correct one's own trade so that it pairs with a likely partner
 
 
 class ApprovalSettings(BaseModel):

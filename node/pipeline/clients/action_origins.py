@@ -12,6 +12,10 @@ _DONE: Final = {
     "cancel": "consented to cancel",
     "refuse": "refused the change",
     "correct": "corrected the own figures",
+    "withdraw": "cancelled the own trade",
+    "dispute": "rejected the other side's trade",
+    "retract": "took back the own rejection or request",
+    "pair": "corrected the own trade to pair it",
 }
 """By the name of an act."""
 

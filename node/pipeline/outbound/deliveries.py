@@ -12,10 +12,10 @@ from canonical.answer import Answer, AnswerStatus, Finality
 from canonical.base import Canonical
 from canonical.encoding import digest
 from canonical.message import Cancellation, Message
-from canonical.result import Result
+from canonical.result import Result, TradeStatus
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import Submission
-from node.core.store import decrypted_table, delivery_table
+from node.core.store import decrypted_table, delivery_table, outcome_table
 from node.core.store.set_aside import WorkItem, savepoint, set_aside
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import get_access_rights
@@ -314,13 +314,29 @@ class DeliveryRouter:
                 earlier = find_replaced_message(connection, message, sender)
                 queue(connection, client, name, about, partial(client.copy, message, echo, earlier))
 
-    def queue_copies_of_staff(self, connection: sqlite3.Connection, submission: Submission) -> None:
-        """Queue copies of a staff submission for the institution's clients that want them."""
+    def queue_copies_of_staff(
+        self, connection: sqlite3.Connection, submission: Submission, position: int
+    ) -> None:
+        """Queue copies of a staff submission for the institution's clients that want them.
+
+        A cancellation is copied only if it took effect, not if it asks to change an agreed trade.
+        """
         lei, source = submission.sender, submission.source
         wanting = [(one, one.for_staff) for one in self._by_institution.get(lei, ()) if one.for_staff]
         if not wanting or staff_name(lei) not in find_senders(connection, source):
             return
+        results = (one for one in outcome_table.results_at(connection, position) if isinstance(one, Result))
+        is_request = any(
+            one.status in (TradeStatus.CHANGE_REQUESTED, TradeStatus.MATCH_AGREED) for one in results
+        )
+        cancellations = [
+            one for one in submission.messages if isinstance(one, Cancellation) and not is_request
+        ]
         for client, writing in wanting:
+            for message in cancellations:
+                about = (COPY, "", message.kind.value, source)
+                for told in build_cancellation_copies(connection, writing, message, lei):
+                    self._queue(connection, client, f"{told.name}-staff", about, told.write)
             for message in writing.select_for_copy(submission.messages):
                 about = (COPY, "", message.kind.value, source)
                 earlier = find_replaced_message(connection, message, lei)

@@ -118,7 +118,9 @@ def queue_staff_copies(
             detail=canonical_bytes(submission).decode(),
         )
 
-    deliveries.attempt(connection, item, partial(deliveries.queue_copies_of_staff, connection, submission))
+    deliveries.attempt(
+        connection, item, partial(deliveries.queue_copies_of_staff, connection, submission, position)
+    )
 
 
 def retry_copies(connection: sqlite3.Connection, deliveries: DeliveryRouter, item: WorkItem) -> None:

@@ -51,7 +51,7 @@ class PreparedAction(NamedTuple):
 async def submit(tools: HandlerContext, person: User, dispatches: Sequence[PreparedAction]) -> ActionResponse:
     """Send each prepared action, or propose it if the firm's rules require a second person's approval.
 
-    The caller holds the firm's trade lock. The response's `more` has "waiting" (the number proposed), or
+    The caller holds the firm's trade lock. The response's `more` has "proposed" (those trades' ids), or
     "too_large" if an action does not fit into a proposal, in which case nothing was done.
     """
     institution = person.rights.institution
@@ -82,7 +82,8 @@ async def submit(tools: HandlerContext, person: User, dispatches: Sequence[Prepa
     for deed in records:
         log.info("page_acted", person=person.name, act=deed.act, trade=deed.trade, position=deed.position)
     return ActionResponse(
-        ActionStatus.PROPOSED if proposals else ActionStatus.DONE, {"waiting": len(proposals)}
+        ActionStatus.PROPOSED if proposals else ActionStatus.DONE,
+        {"proposed": [one.trade for one in proposals]},
     )
 
 

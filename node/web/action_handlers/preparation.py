@@ -12,6 +12,9 @@ from node.web.trade_actions.approval import serialize_correction
 from node.web.trade_actions.offers import TradeAction
 from node.web.users.user import User
 
+BULK = "bulk"
+"""The `about` of the audit records of a bulk action."""
+
 
 class ChosenAction(NamedTuple):
     """An action that a user has chosen and may take. position: the ledger position that they saw.
@@ -26,10 +29,11 @@ class ChosenAction(NamedTuple):
     time: int = 0
 
 
-def build_dispatch(person: User, one: ChosenAction) -> PreparedAction:
+def build_dispatch(person: User, one: ChosenAction, *, is_bulk: bool = False) -> PreparedAction:
     """Build a chosen action's messages, audit record and proposal for the approval gate."""
     arrivals = build_arrivals(person.rights.institution, person.name, one)
-    about = {"trade": one.trade, "position": one.position, "offer": one.offer.name}
+    about = {"trade": one.trade, "position": one.position, "offer": one.offer.name, "words": one.offer.reason}
+    about["about"] = BULK if is_bulk else ""
     record = build_user_action(
         person, UserActionKind.ACTED, id=arrivals[0].origin, act=one.offer.act.value, **about
     )

@@ -46,6 +46,7 @@ class ActionStatus(StrEnum):
     FORBIDDEN = "forbidden"
     PROPOSED = "proposed"  # it waits for a colleague's approval
     LATER = "later"  # the node is unavailable; retry
+    BAD_REASON = "bad_reason"  # the reason is missing, too long, or not taken by this action
 
 
 class ActionResponse(NamedTuple):

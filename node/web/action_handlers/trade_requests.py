@@ -1,14 +1,14 @@
 """Handlers for actions on trades. Each is idempotent and passes the approval gate.
 
-"act": {"trade": its id, "offer": the action's name}
-"act on many": {"acts": {a trade's id: the action's name}}
+"act": {"trade": its id, "offer": the action's name, "reason": for the counterparty}
+"act on many": {"acts": {a trade's id: the action's name}, "reason": for all of them}
 "correct": {"trade": its id, "seen": the ledger position seen, "figures": the edits, by field}
 """
 
 import asyncio
 import hashlib
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.inspection.store_reader import StoreReader
@@ -21,18 +21,27 @@ from node.web.trade_actions.available_actions import (
     list_taken_actions,
     may_act,
 )
+from node.web.trade_actions.cancellations import clean_reason, is_valid_reason, with_reason
 from node.web.trade_actions.corrections import build_correction
-from node.web.trade_actions.offers import TradeAction
+from node.web.trade_actions.offers import TradeAction, list_touched
 from node.web.users.user import User
 
-ActionSelector = Callable[[AvailableActions], TradeAction | ActionStatus]
-"""Selects the requested action among those available now."""
+
+class _Request(NamedTuple):
+    """A request for one action. key: identifies its repetitions. name: of the action; empty for a correction.
+
+    choose: selects the action among those available now.
+    """
+
+    trade: str
+    key: str
+    name: str
+    choose: Callable[[AvailableActions], TradeAction | ActionStatus]
 
 
 async def handle_action(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
     """Take the chosen action if the trade is still as the user saw it. DONE means it is on disk."""
-    trade, name = str(what["trade"]), str(what["offer"])
-    return await _do(tools, person, trade, _named(name), name)
+    return await _do(tools, person, _named(str(what["trade"]), str(what["offer"]), what))
 
 
 async def handle_correction(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
@@ -44,64 +53,97 @@ async def handle_correction(tools: HandlerContext, person: User, what: Mapping[s
             return ActionStatus.CHANGED
         return build_correction(now.standing, typed).offer or ActionStatus.CHANGED
 
-    form = "\n".join((str(seen), *(f"{name} {typed[name]}" for name in sorted(typed))))
-    asked = hashlib.sha256(form.encode()).hexdigest()[:16]
-    return await _do(tools, person, str(what["trade"]), choose, asked)
+    key = _digest(str(seen), *(f"{name} {typed[name]}" for name in sorted(typed)))
+    return await _do(tools, person, _Request(str(what["trade"]), key, "", choose))
 
 
 async def handle_bulk_action(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
     """Take actions on many trades at once, skipping those that changed since the user saw them.
 
-    The response counts those done and those awaiting approval, and lists the ids of the changed trades.
+    The response lists the ids of the trades that are "sent", "proposed" and "changed".
     """
-    acts = {str(trade): str(name) for trade, name in what["acts"].items()}
+    requests = [_named(str(trade), str(name), what) for trade, name in what["acts"].items()]
 
-    def choose() -> list[ChosenAction | ActionStatus]:
+    def choose() -> dict[str, ChosenAction | ActionStatus]:
         with tools.view() as view:
-            return [_chosen(view, person.rights, trade, _named(name), name) for trade, name in acts.items()]
+            return {one.trade: _chosen(view, person.rights, one) for one in requests}
 
     if not may_act(person.rights):
         return ActionResponse(ActionStatus.FORBIDDEN)
     found = await asyncio.to_thread(choose)
-    _, more = await _submit(tools, person, *(one for one in found if isinstance(one, ChosenAction)))
-    waiting = int(more["waiting"])
-    changed = [trade for trade, one in zip(acts, found, strict=True) if one is ActionStatus.CHANGED]
+    if ActionStatus.BAD_REASON in found.values():
+        return ActionResponse(ActionStatus.BAD_REASON)
+    chosen = _without_overlap([one for one in found.values() if isinstance(one, ChosenAction)])
+    response = await _submit(tools, person, *chosen, is_bulk=True)
+    if (more := response.more).get("too_large"):
+        return response
+    taken = {one.trade for one in chosen} | {
+        trade for trade, one in found.items() if one is ActionStatus.DONE
+    }
     return ActionResponse(
         ActionStatus.DONE,
-        {"done": len(found) - len(changed) - waiting, "changed": changed, "waiting": waiting},
+        {
+            "sent": [trade for trade in found if trade in taken and trade not in more["proposed"]],
+            "proposed": more["proposed"],
+            "changed": [trade for trade in found if trade not in taken],
+        },
     )
 
 
-def _named(name: str) -> ActionSelector:
-    """Return a selector for the action of this name, if it is still available."""
-    return lambda now: next((one for one in now.offers if one.name == name), ActionStatus.CHANGED)
+def _without_overlap(every: list[ChosenAction]) -> list[ChosenAction]:
+    """Keep the first of several actions on the same messages: both trades of a near match offer them."""
+    found, touched = list[ChosenAction](), set[tuple[str | None, ...]]()
+    for one in every:
+        keys = list_touched(one.offer)
+        if touched.isdisjoint(keys):
+            found.append(one)
+            touched |= keys
+    return found
 
 
-async def _do(
-    tools: HandlerContext, person: User, trade: str, choose: ActionSelector, asked: str
-) -> ActionResponse:
+def _named(trade: str, name: str, what: Mapping[str, Any]) -> _Request:
+    """Build the request for the action of this name, with the reason in `what`."""
+    reason = clean_reason(str(what.get("reason", "")))
+
+    def choose(now: AvailableActions) -> TradeAction | ActionStatus:
+        if now.standing is None or not now.offers:
+            return ActionStatus.CHANGED
+        offer = now.offers[0]
+        is_valid = is_valid_reason(offer.act, reason)
+        return with_reason(now.standing, offer, reason) if is_valid else ActionStatus.BAD_REASON
+
+    return _Request(trade, _digest(name, reason) if reason else name, name, choose)
+
+
+def _digest(*lines: str) -> str:
+    return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:16]
+
+
+async def _do(tools: HandlerContext, person: User, request: _Request) -> ActionResponse:
     def chosen() -> ChosenAction | ActionStatus:
         with tools.view() as view:
-            return _chosen(view, person.rights, trade, choose, asked)
+            return _chosen(view, person.rights, request)
 
     found = await asyncio.to_thread(chosen) if may_act(person.rights) else ActionStatus.FORBIDDEN
     return ActionResponse(found) if isinstance(found, ActionStatus) else await _submit(tools, person, found)
 
 
-async def _submit(tools: HandlerContext, person: User, *every: ChosenAction) -> ActionResponse:
-    dispatches = await asyncio.to_thread(lambda: [build_dispatch(person, one) for one in every])
+async def _submit(
+    tools: HandlerContext, person: User, *every: ChosenAction, is_bulk: bool = False
+) -> ActionResponse:
+    dispatches = await asyncio.to_thread(
+        lambda: [build_dispatch(person, one, is_bulk=is_bulk) for one in every]
+    )
     return await submit(tools, person, dispatches)
 
 
-def _chosen(
-    view: StoreReader, rights: AccessRights, trade: str, choose: ActionSelector, asked: str
-) -> ChosenAction | ActionStatus:
+def _chosen(view: StoreReader, rights: AccessRights, request: _Request) -> ChosenAction | ActionStatus:
     """Return the action to send, or a status if there is nothing to send."""
-    done = list_taken_actions(view, rights.institution, trade)
-    if any(one.asked == asked and not one.is_refused for one in done):
+    done = list_taken_actions(view, rights.institution, request.trade)
+    if any(one.asked == request.key and not one.is_refused for one in done):
         return ActionStatus.DONE
-    now = find_available_actions(view, rights, trade)
-    offer = choose(now)
+    now = find_available_actions(view, rights, request.trade, lambda one: one.name == request.name)
+    offer = request.choose(now)
     if isinstance(offer, ActionStatus):
         return offer
     before = [one for one in done if one.offer == offer.name]
@@ -109,4 +151,4 @@ def _chosen(
         return ActionStatus.DONE
     if now.standing is None or now.is_under_way:
         return ActionStatus.CHANGED
-    return ChosenAction(trade, offer, now.standing.position, asked, len(before))
+    return ChosenAction(request.trade, offer, now.standing.position, request.key, len(before))

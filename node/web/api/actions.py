@@ -22,21 +22,26 @@ from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionStatus
+from node.web.action_handlers.protocol import ActionResponse, ActionStatus
 from node.web.api.endpoints import Endpoint
 from node.web.api.parameters import NoParameters
 from node.web.api.query_runner import QueryRunner
 from node.web.api.trades import load_trade_details
 from node.web.trade_actions.available_actions import find_available_actions
+from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
 from node.web.trade_actions.corrections import FigureFault, build_correction
-from node.web.trade_actions.offers import PartyTradeState
+from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.party_state import load_party_state
+from node.web.trade_actions.preview import list_changes
 from node.web.users.user import User
 
 PATH: Final = "/v1/trades/{name:.+}/acts"
 BYTES_MAX: Final = 256 * 1024
 FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds
 Text = Annotated[str, Field(max_length=128)]
+Reason = Annotated[str, Field(max_length=REASON_CHARACTERS_MAX)]
+FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR)
+"""These are listed apart, so that a program that takes whatever is in `acts` never cancels a trade."""
 Found = TypeVar("Found")
 
 
@@ -47,6 +52,30 @@ class OfferedAct(OutputModel):
     act: Act
     block: BlockFigures | None = None
     funds: tuple[FundFigures, ...] = ()
+
+
+class ChangedFigure(OutputModel):
+    """A figure that an action changes. account: the fund; none for the block. Empty means not stated."""
+
+    account: str | None
+    field: str
+    before: str
+    after: str
+
+
+class FurtherAct(OutputModel):
+    """An action that cancels, rejects or pairs a trade. name: send it to take the action.
+
+    needs_reason: send `reason` with it. needs_consent: the trade is agreed, so this asks the counterparty.
+    partner: the id of the trade that it pairs with. changes: to your messages.
+    """
+
+    name: str
+    act: Act
+    needs_reason: bool
+    needs_consent: bool
+    partner: str | None = None
+    changes: tuple[ChangedFigure, ...] = ()
 
 
 class OwnFigure(OutputModel):
@@ -61,7 +90,8 @@ class TradeActs(OutputModel):
     """The actions that you can take on a trade now.
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
-    and the next one has to wait for it.
+    and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
+    request. further_acts: withdraw, dispute, retract and pair.
     """
 
     trade: str
@@ -69,12 +99,17 @@ class TradeActs(OutputModel):
     under_way: bool
     acts: tuple[OfferedAct, ...]
     figures: tuple[OwnFigure, ...]
+    further_acts: tuple[FurtherAct, ...] = ()
 
 
 class ActWanted(OutputModel):
-    """An action to take: its name in `act`, or corrected `figures` together with `seen`."""
+    """An action to take: its name in `act`, or corrected `figures` together with `seen`.
+
+    reason: for the counterparty. A dispute needs one, and a withdrawal may have one.
+    """
 
     act: Text = ""
+    reason: Reason = ""
     seen: Annotated[int, Field(ge=0, strict=True)] | None = None
     figures: Annotated[dict[str, Text], Field(default_factory=dict, max_length=FIGURES_MAX)]
 
@@ -105,35 +140,24 @@ class ActionEndpoints:
 
     async def _offered(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         parse_query(call, NoParameters)
-        name, own = call.names["name"], _speaking(rights)
+        name, own = call.names["name"], with_right_to_act(rights)
         found = await self._questions.ask(lambda view: _acts_of(view, own, name))
         return json_response(_there(found))
 
     async def _act(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
-        name, own = call.names["name"], _speaking(rights)
+        name, own = call.names["name"], with_right_to_act(rights)
         wanted = parse_body(call, ActWanted)
         if bool(wanted.act) is (wanted.seen is not None):
             raise http_error(400, "send an act's name, or `seen` and `figures`, and not both")
+        if wanted.reason and not wanted.act:
+            raise http_error(400, "a correction takes no `reason`: leave it out")
         trade, problems = await self._questions.ask(lambda view: _looked_at(view, own, name, wanted))
         if problems:
             raise http_error(400, "nothing was sent, as some figures are wrong: correct them", problems)
-        what: Mapping[str, object] = {"trade": trade, "offer": wanted.act}
+        what: Mapping[str, object] = {"trade": trade, "offer": wanted.act, "reason": wanted.reason}
         if not wanted.act:
             what = {"trade": trade, "seen": wanted.seen, "figures": wanted.figures}
-        person = User(
-            name=f"client {rights.client}",
-            full_name=rights.client,
-            rights=own,
-            roles=frozenset({PageRole.ACT}),
-        )
-        answer = await self._desk.handle_as(person, "act" if wanted.act else "correct", what)
-        if answer.told is ActionStatus.LATER:
-            raise http_error(
-                503, "the node takes nothing now: send it again soon", headers={"Retry-After": "5"}
-            )
-        if answer.more.get("too_large"):
-            text = "nothing was sent: a colleague has to approve this, and it is too large for a proposal"
-            raise http_error(409, f"{text}: send the correction as a message")
+        answer = await dispatch(self._desk, rights, "act" if wanted.act else "correct", what)
         if answer.told not in (ActionStatus.DONE, ActionStatus.PROPOSED):
             raise http_error(409, "nothing was sent, as the trade has changed: ask again what can be done")
         return json_response(
@@ -141,7 +165,30 @@ class ActionEndpoints:
         )
 
 
-def _speaking(rights: AccessRights) -> AccessRights:
+async def dispatch(
+    desk: ActionDispatcher, rights: AccessRights, handler: str, what: Mapping[str, object]
+) -> ActionResponse:
+    """Run an action handler for a client. Raises HttpError for a request that sends nothing at all."""
+    person = User(
+        name=f"client {rights.client}",
+        full_name=rights.client,
+        rights=with_right_to_act(rights),
+        roles=frozenset({PageRole.ACT}),
+    )
+    answer = await desk.handle_as(person, handler, what)
+    if answer.told is ActionStatus.LATER:
+        raise http_error(503, "the node takes nothing now: send it again soon", headers={"Retry-After": "5"})
+    if answer.told is ActionStatus.BAD_REASON:
+        raise http_error(
+            400, "nothing was sent: a dispute needs a `reason`, and only a withdrawal may have one too"
+        )
+    if answer.more.get("too_large"):
+        text = "nothing was sent: a colleague has to approve this, and it is too large for a proposal"
+        raise http_error(409, f"{text}: send the correction as a message")
+    return answer
+
+
+def with_right_to_act(rights: AccessRights) -> AccessRights:
     """Add the right to act, which every client that sends an institution's messages has."""
     return replace(rights, allowed=frozenset({*rights.allowed, Permission.ACT}))
 
@@ -152,7 +199,7 @@ def _there(found: Found | None) -> Found:
     return found
 
 
-def _trade_of(view: StoreReader, rights: AccessRights, name: str) -> str | None:
+def find_trade(view: StoreReader, rights: AccessRights, name: str) -> str | None:
     """Return the id of the latest trade with this reference or id."""
     shown = load_trade_details(view, rights, name)
     return shown.trade.trade if shown is not None else None
@@ -162,7 +209,7 @@ def _looked_at(
     view: StoreReader, rights: AccessRights, name: str, wanted: ActWanted
 ) -> tuple[str, list[Problem]]:
     """Return the trade's id, and the problems with the figures if the client saw its current state."""
-    trade = _there(_trade_of(view, rights, name))
+    trade = _there(find_trade(view, rights, name))
     standing = load_party_state(view, rights.institution, trade) if wanted.seen is not None else None
     is_as_seen = standing is not None and standing.position == wanted.seen
     return trade, list(_wrong(standing, wanted.figures)) if standing is not None and is_as_seen else []
@@ -194,7 +241,7 @@ def _problem(name: str, value: str, rule: Rule, text: str) -> Problem:
 
 
 def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | None:
-    trade = _trade_of(view, rights, name)
+    trade = find_trade(view, rights, name)
     if trade is None:
         return None
     found = find_available_actions(view, rights, trade)
@@ -205,7 +252,12 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | 
         seen=found.standing.position if found.standing is not None else 0,
         under_way=found.is_under_way,
         acts=tuple(
-            OfferedAct(name=one.name, act=one.act, block=one.block, funds=one.funds) for one in found.offers
+            OfferedAct(name=one.name, act=one.act, block=one.block, funds=one.funds)
+            for one in found.offers
+            if one.act not in FURTHER
+        ),
+        further_acts=tuple(
+            _further(standing, one) for one in found.offers if standing and one.act in FURTHER
         ),
         figures=tuple(
             OwnFigure(field=f"{fund.place}/{one.name}", yours=one.own, theirs=one.theirs)
@@ -213,4 +265,15 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | 
             for one in fund.figures
             if not one.follows
         ),
+    )
+
+
+def _further(standing: PartyTradeState, offer: TradeAction) -> FurtherAct:
+    return FurtherAct(
+        name=offer.name,
+        act=offer.act,
+        needs_reason=offer.act is Act.DISPUTE,
+        needs_consent=offer.act is Act.WITHDRAW and standing.is_agreed,
+        partner=offer.partner.trade if offer.partner is not None else None,
+        changes=tuple(ChangedFigure(**one._asdict()) for one in list_changes(standing, offer)),
     )

@@ -24,6 +24,7 @@ from node.reporting.inspection.securities import ListedSecurities
 from node.reporting.stats.report import FiguresReport
 from node.web.api.actions import ActTaken, ActWanted, TradeActs
 from node.web.api.audit import AuditQuery
+from node.web.api.bulk_actions import BulkActsTaken, BulkActsWanted, BulkReview, BulkReviewWanted
 from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
 from node.web.api.notes import TradeNotes, WrittenNote
 from node.web.api.rules import RelationshipRules, RulesQuery
@@ -165,7 +166,7 @@ OPERATIONS = (
         "get_acts",
         "get",
         "/v1/trades/{name}/acts",
-        "What you can do about a trade now: accept, affirm, consent, refuse, or correct your figures.",
+        "What you can do about a trade now: accept, consent, refuse, correct, cancel, reject or pair.",
         {200: TradeActs},
         named="A reference of the trade, or its id.",
         refuses=(404,),
@@ -179,6 +180,24 @@ OPERATIONS = (
         named="A reference of the trade, or its id.",
         takes=ActWanted,
         refuses=(404, 408, 409, 413, 415),
+    ),
+    ApiOperation(
+        "review_acts",
+        "post",
+        "/v1/acts/review",
+        "What one action would do to many trades, and why it leaves some out. Nothing is sent.",
+        {200: BulkReview},
+        takes=BulkReviewWanted,
+        refuses=(408, 413, 415),
+    ),
+    ApiOperation(
+        "act_on_many",
+        "post",
+        "/v1/acts",
+        "Take actions on many trades. Each counts only if its trade is still as you have seen it.",
+        {202: BulkActsTaken},
+        takes=BulkActsWanted,
+        refuses=(408, 409, 413, 415),
     ),
     ApiOperation(
         "get_trade",
@@ -395,7 +414,12 @@ def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
             "description": operation.named,
             "schema": text,
         }
-    if operation.takes not in (None, ActWanted):  # actions are already idempotent
+    if operation.takes not in (
+        None,
+        ActWanted,
+        BulkActsWanted,
+        BulkReviewWanted,
+    ):  # actions are already idempotent
         told = "A submission that is sent again with the same key is processed only once."
         yield {"name": "Idempotency-Key", "in": "header", "description": told, "schema": text}
     if operation.events:

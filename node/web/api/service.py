@@ -29,6 +29,7 @@ from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.notes import NoteRequest
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import ActionEndpoints
+from node.web.api.bulk_actions import BulkEndpoints
 from node.web.api.document import Health
 from node.web.api.endpoints import Endpoint, PublicEndpoint, RightsLookup, build_routes
 from node.web.api.events import EventEndpoint
@@ -82,7 +83,10 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
     ) -> tuple[Endpoint | PublicEndpoint, ...]:
         write = partial(_write_note, speak, mailbox)
         read = QueryEndpoints(questions, register.agreed.document, api.answer_seconds, health, write)
-        acting = ActionEndpoints(questions, desk, api.answer_seconds).endpoints() if desk is not None else ()
+        kinds = (ActionEndpoints, BulkEndpoints)
+        acting = [
+            one for kind in kinds if desk for one in kind(questions, desk, api.answer_seconds).endpoints()
+        ]
         return (EventEndpoint(of_mailbox, mailbox, readers).endpoint(), *acting, *read.endpoints())
 
     rules = partial(register.agreed.known, but=frozenset())

@@ -142,8 +142,8 @@ async def _act(asking: ActionClient | None, call: HttpRequest, reader: Viewer, f
         "cause": form.get("cause", ""),
         "day": form.get("day", ""),
         "told": told,
-        "done": more.get("done", 0),
-        "waiting": more.get("waiting", 0),
+        "done": len(more.get("sent", ())),
+        "waiting": len(more.get("proposed", ())),
         "changed": ",".join(more.get("changed", ())[:CHANGED_MAX]),
     }
     place = f"{PATH}?{urlencode({name: value for name, value in values.items() if value})}"

@@ -5,25 +5,30 @@ from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
 from types import MappingProxyType
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from canonical.contracts.facade import block_values, figures_of, terms_values
+from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.page.access import Form, PageAccess
+from node.web.page.access import Form, PageAccess, safe_local_path
+from node.web.page.change_tables import ChangeTable, tabulate_changes
 from node.web.page.fund_figures import field_label, field_order
 from node.web.page.node_client import ActionClient
 from node.web.page.views import Viewer
 from node.web.trade_actions.available_actions import find_available_actions
+from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
 from node.web.trade_actions.corrections import CorrectionForm, build_correction
-from node.web.trade_actions.offers import TradeAction
+from node.web.trade_actions.offers import PartyTradeState, TradeAction
+from node.web.trade_actions.preview import TradeAmount, list_amounts, list_changes
 from node.web.trade_actions.simulation import PredictedResult, predict_result
 
 NAME_CHARACTERS_MAX = 64
+BACK = "back"  # the parameter that holds the address of the queue that the user came from
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 _AS_STATED = CorrectionForm()
 Line = tuple[str, ...]
@@ -35,13 +40,16 @@ _NO_FIGURES = ("currency", "gross", "settlement_currency")
 class ActionButton:
     """An action's button and its resulting figures: one line per fund, starting with the account.
 
-    whole: the block's resulting values, if they change.
+    whole: the block's resulting values, if they change. changes: the figures that it changes, before and
+    after. amounts: of the whole trade.
     """
 
     offer: TradeAction
     whole: tuple[tuple[Words, str], ...]
     columns: tuple[Words, ...]
     lines: tuple[tuple[str, ...], ...]
+    changes: tuple[ChangeTable, ...]
+    amounts: tuple[TradeAmount, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +57,8 @@ class ActionPanel:
     """A trade's action buttons and correction form. is_under_way: an action is pending.
 
     own: the correction form. seen: the ledger position shown. foreseen: the predicted result of the edits.
-    falls_short: accepting the counterparty's figures would not resolve the break.
+    falls_short: accepting the counterparty's figures would not resolve the break. is_agreed: cancelling
+    needs the counterparty's consent.
     """
 
     acts: tuple[ActionButton, ...] = ()
@@ -58,6 +67,8 @@ class ActionPanel:
     falls_short: bool = False
     seen: int = 0
     foreseen: PredictedResult | None = None
+    is_agreed: bool = False
+    reason_max: int = REASON_CHARACTERS_MAX
 
     @property
     def names(self) -> Mapping[str, Words]:
@@ -78,18 +89,31 @@ def build_action_panel(
         return ActionPanel(is_under_way=found.is_under_way)
     own = build_correction(found.standing, typed)
     follows = predict_result(view, rights.institution, trade, own.offer.said) if own.offer else None
+    pairings = [_content(one) for one in found.offers if one.act is Act.PAIR]
+    offers = (
+        one for one in found.offers if one.act is Act.PAIR or not pairings or _content(one) not in pairings
+    )
     return ActionPanel(
-        tuple(map(_shown, found.offers)),
+        tuple(describe_action(found.standing, one) for one in offers),
         own=own,
-        falls_short=found.falls_short,
+        falls_short=found.falls_short and not pairings,
         seen=found.standing.position,
         foreseen=follows,
+        is_agreed=found.standing.is_agreed,
     )
 
 
-def _shown(offer: TradeAction) -> ActionButton:
+def _content(offer: TradeAction) -> list[object]:
+    """Return an action's messages without their references, to find two actions that send the same."""
+    return [one.model_copy(update={"reference": ""}) for together in offer.said for one in together]
+
+
+def describe_action(standing: PartyTradeState, offer: TradeAction) -> ActionButton:
+    """Describe an action's effect, as it is shown before its button."""
     columns, (lines,) = tabulate_actions([offer])
-    return ActionButton(offer, tuple(list_block_values(offer)), columns, lines)
+    changes = tabulate_changes(list_changes(standing, offer), is_bond=standing.is_bond)
+    whole = tuple(list_block_values(offer))
+    return ActionButton(offer, whole, columns, lines, changes, list_amounts(standing, offer))
 
 
 def tabulate_actions(offers: Sequence[TradeAction]) -> tuple[tuple[Words, ...], list[tuple[Line, ...]]]:
@@ -133,6 +157,18 @@ async def _act(asking: ActionClient | None, call: HttpRequest, reader: Viewer, f
     elif max(len(trade), len(offer)) > NAME_CHARACTERS_MAX:
         told = ActionStatus.CHANGED  # no such action
     else:
-        told, _ = await asking.ask(reader.person.name, "act", {"trade": trade, "offer": offer})
-    place = f"/trades/{quote(trade, safe='')}?told={told}"
+        what = {"trade": trade, "offer": offer, "reason": form.get("reason", "")}
+        told, _ = await asking.ask(reader.person.name, "act", what)
+    return redirect_to_trade(trade, form, told=told)
+
+
+def redirect_to_trade(trade: str, form: Form, **status: str) -> HttpResponse:
+    """Redirect to a trade's screen with an action's status, and keep the way back to the queue."""
+    back = read_back(form)
+    place = f"/trades/{quote(trade, safe='')}?{urlencode({BACK: back, **status} if back else status)}"
     return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+
+
+def read_back(values: Mapping[str, str]) -> str:
+    """Return the queue's address from a form or a query; empty if it has none."""
+    return safe_local_path(values[BACK]) if values.get(BACK) else ""

@@ -2,9 +2,8 @@
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
+from decimal import Decimal
 from functools import partial
-from http import HTTPStatus
-from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
@@ -14,11 +13,12 @@ from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.reporting.breaks.models import Words
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import TradeSummary, read_trade
 from node.reporting.trade_index.row_conversion import read_indexed_trade
 from node.web.action_handlers.lapses import list_lapses
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
-from node.web.page.actions_view import Line, list_block_values, tabulate_actions
+from node.web.page.actions_view import ActionButton, describe_action, redirect_to_trade
 from node.web.page.assignments import security_label
 from node.web.page.node_client import ActionClient
 from node.web.page.views import Viewer
@@ -30,9 +30,9 @@ ID_CHARACTERS_MAX = 300
 
 @dataclass(frozen=True, slots=True)
 class ProposalCard:
-    """A proposed action as displayed. at: in market time. columns, lines, whole: resulting figures.
+    """A proposed action as displayed. at: in market time. effect: what it would do.
 
-    can_answer: the user may approve or reject it, which the proposer never may.
+    can_answer: the user may approve or reject it, which the proposer never may. reference: the firm's own.
     """
 
     id: str
@@ -41,10 +41,19 @@ class ProposalCard:
     act: Act
     person: str
     at: datetime
-    whole: tuple[tuple[Words, str], ...]
-    columns: tuple[Words, ...]
-    lines: tuple[Line, ...]
+    effect: ActionButton
     can_answer: bool
+    reference: str
+
+    @property
+    def amount(self) -> Decimal | None:
+        """The trade's amount, if it is known."""
+        return next((one.amount for one in self.effect.amounts), None)
+
+    @property
+    def currency(self) -> str | None:
+        """The currency of `amount`."""
+        return next((one.currency for one in self.effect.amounts), None)
 
 
 def list_proposal_cards(
@@ -126,8 +135,8 @@ def _security_in(view: StoreReader, deed: UserAction) -> Words:
 
 
 def _shown(view: StoreReader, reader: Viewer, one: ActionProposal) -> ProposalCard:
-    columns, (lines,) = tabulate_actions([one.offer])
     person, deed = reader.person, one.deed
+    stored = read_trade(view.connection, deed.trade)
     return ProposalCard(
         id=deed.id,
         trade=deed.trade,
@@ -135,11 +144,17 @@ def _shown(view: StoreReader, reader: Viewer, one: ActionProposal) -> ProposalCa
         act=one.offer.act,
         person=deed.full_name or deed.person,
         at=_time_of(view, deed),
-        whole=tuple(list_block_values(one.offer)),
-        columns=columns,
-        lines=lines,
+        effect=describe_action(one.standing, one.offer),
+        reference=own_reference(stored.summary, deed.institution) if stored is not None else "",
         can_answer=_may_approve(reader.rights) and not deed.is_by(person.name, person.full_name),
     )
+
+
+def own_reference(trade: TradeSummary, institution: str) -> str:
+    """Return an institution's first reference for a trade, or the counterparty's if it has sent nothing."""
+    both = trade.broker_references, trade.investor_references
+    ours, theirs = both if institution == trade.broker else reversed(both)
+    return next(iter((*ours, *theirs)), "")
 
 
 def _may_approve(rights: AccessRights) -> bool:
@@ -154,8 +169,7 @@ def routes(guard: PageAccess, asking: ActionClient | None) -> tuple[Route, ...]:
 async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
     """Approve or reject a proposal, and redirect to the trade."""
     told = await submit_approval(asking, reader, form.get("proposal", ""), form)
-    place = f"/trades/{quote(call.names['name'], safe='')}?answered={told}"
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+    return redirect_to_trade(call.names["name"], form, answered=told)
 
 
 async def submit_approval(

@@ -6,8 +6,6 @@ The input is shown again after any failure, so that nothing has to be typed twic
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
-from http import HTTPStatus
-from urllib.parse import quote
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error
 from node.pipeline.clients.permissions import Permission
@@ -15,7 +13,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import TOKEN, Form, PageAccess
-from node.web.page.actions_view import build_action_panel
+from node.web.page.actions_view import BACK, build_action_panel, read_back, redirect_to_trade
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.trade_view import TradeScreen, build_trade_page, show_trade_page
@@ -58,14 +56,19 @@ class _Correcting:
             answer = await self.asking.ask(reader.person.name, "correct", what)
             told = "too_large" if answer.more.get("too_large") else answer.told
         if told == ActionStatus.DONE:
-            place = f"/trades/{quote(found.trade.trade, safe='')}?told={told}"
-            return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
-        return self.framed(show_trade_page(found, acted=told, is_typed=True), call, reader)
+            return redirect_to_trade(found.trade.trade, form, told=told)
+        return self.framed(
+            show_trade_page(found, acted=told, is_typed=True, back=read_back(form)), call, reader
+        )
 
     async def check(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
         """Render the form with its errors and the predicted result."""
         found = await self._typed(call, reader, form)
-        return self.framed(ViewResult("correct.html", {"page": found, "is_typed": True}), call, reader)
+        return self.framed(
+            ViewResult("correct.html", {"page": found, "is_typed": True, "back": read_back(form)}),
+            call,
+            reader,
+        )
 
     async def _typed(self, call: HttpRequest, reader: Viewer, form: Form) -> TradeScreen:
         """Build the trade's screen with the figures that the user typed."""
@@ -85,7 +88,7 @@ class _Correcting:
 
 
 def _figures(form: Form) -> dict[str, str]:
-    return {name: text for name, text in form.items() if name not in (TOKEN, SEEN)}
+    return {name: text for name, text in form.items() if name not in (TOKEN, SEEN, BACK)}
 
 
 def _seen(form: Form) -> int:

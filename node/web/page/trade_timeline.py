@@ -12,6 +12,7 @@ from zoneinfo import ZoneInfo
 from canonical.message import Kind
 from canonical.result import Rejection, TradeStatus
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.consortium.setup.page_settings import Act
 from node.core.store import outcome_table
 from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.clients.rejection_log import find_rejections
@@ -24,6 +25,7 @@ from node.reporting.inspection.trade_trace import list_trade_messages
 from node.web.audit_trail.sent import Authors, find_authors
 
 RAW_MAX = 20  # messages shown with their raw bytes
+_NAMED_ACTS = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +43,8 @@ class TimelineEvent:
     """One event in a trade's timeline. at: in market time. position: on the ledger, if it is there.
 
     kinds, who: the messages' kinds and sender; `who` names a colleague, or is empty for the firm's own
-    systems. approver: of a colleague's action. count: of merged messages.
+    systems. approver: of a colleague's action. act, reason: of one that its messages' kinds do not explain.
+    count: of merged messages.
     status, matched, funds: of a result. refused: why an own message was rejected.
     """
 
@@ -58,6 +61,8 @@ class TimelineEvent:
     refused: str = ""
     approver: str = ""
     is_colleague: bool = False
+    act: str = ""
+    reason: str = ""
 
 
 def build_timeline(
@@ -102,7 +107,9 @@ def _with_authors(event: TimelineEvent, authors: Authors | None) -> TimelineEven
     if authors is None:
         return event
     approver = authors.approval.full_name if authors.approval is not None else ""
-    return replace(event, who=authors.action.full_name, approver=approver, is_colleague=True)
+    action = authors.action
+    event = replace(event, who=action.full_name, approver=approver, is_colleague=True)
+    return replace(event, act=action.act, reason=action.words) if action.act in _NAMED_ACTS else event
 
 
 def _one_after_the_other(events: Iterable[TimelineEvent]) -> Iterator[TimelineEvent]:
@@ -123,7 +130,7 @@ def _when(event: TimelineEvent) -> tuple[datetime, int, bool]:
 
 
 def _likeness(event: TimelineEvent) -> tuple[object, ...]:
-    return event.kinds, event.who, event.approver, event.status, event.refused
+    return event.act or event.kinds, event.reason, event.who, event.approver, event.status, event.refused
 
 
 def _joined(alike: list[TimelineEvent]) -> TimelineEvent:

@@ -10,6 +10,7 @@ from adapters.links.http.call import HttpRequest
 from canonical.message import Role
 from canonical.result import Difference
 from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.history.own_references import is_generated
 from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
 from node.reporting.breaks.break_texts import describe_deal
 from node.reporting.breaks.day_summary import explain_trade
@@ -24,7 +25,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.trade_models import ListedTrade, TradeShown
 from node.web.api.trades import load_trade_details
-from node.web.page.actions_view import ActionPanel, build_action_panel
+from node.web.page.actions_view import ActionPanel, build_action_panel, read_back
 from node.web.page.approvals_view import (
     ProposalCard,
     UnsentProposal,
@@ -36,6 +37,7 @@ from node.web.page.notes_view import NotesPanel, build_notes_panel
 from node.web.page.sources import PageData
 from node.web.page.trade_timeline import TimelineEvent, build_timeline
 from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.trade_actions.offers import ACCEPTING
 
 CANDIDATES_MAX = 5
 
@@ -56,11 +58,12 @@ class TradeScreen:
     why: None for a third party. sides: the two column headings; the first is empty for the user's own side.
     said: which sides have submitted. withheld: the counterparty's figures wait for the user's own. beside:
     the near match if is_meant, else the equally good candidates. corrects: own earlier messages that this one
-    was probably meant to replace.
+    was probably meant to replace. references: the firm's own.
     """
 
     trade: ListedTrade
     title: Words
+    references: tuple[str, ...]
     why: TradeExplanation | None
     sides: tuple[str, str]
     said: tuple[bool, bool]
@@ -99,7 +102,8 @@ class TradeScreen:
         why, acts = self.why, self.acts
         if why is None or why.acts is Acts.THEY or not (why.cause or "").startswith(f"{Kind.DIFFERS}-"):
             return ""
-        return next((one.offer.act for one in acts.acts), "correct" if acts.own.funds else "")
+        accepting = (one.offer.act for one in acts.acts if one.offer.act in ACCEPTING)
+        return next(accepting, "correct" if acts.own.funds else "")
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -129,14 +133,31 @@ async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         one if (one := call.query.get(name, "")) in set(ActionStatus) else ""
         for name in ("told", "noted", "answered")
     )
-    return show_trade_page(found, acted=acted, noted=noted, answered=answered, waiting=waiting, down=down)
+    return show_trade_page(
+        found,
+        acted=acted,
+        noted=noted,
+        answered=answered,
+        waiting=waiting,
+        down=down,
+        back=read_back(call.query),
+    )
 
 
 def show_trade_page(page: TradeScreen, **told: object) -> ViewResult:
     """Pair a trade's screen with its template. told: further values, such as an action's status."""
     return ViewResult(
         "trade.html",
-        {"page": page, "acted": "", "noted": "", "answered": "", "waiting": (), "down": None, **told},
+        {
+            "page": page,
+            "acted": "",
+            "noted": "",
+            "answered": "",
+            "waiting": (),
+            "down": None,
+            "back": "",
+            **told,
+        },
     )
 
 
@@ -154,6 +175,7 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
     return TradeScreen(
         trade=trade,
         title=_title(store, trade, at),
+        references=_heading_references(own) if is_whole else (),
         why=explain_trade(store, rights.institution, trade.trade, at) if is_whole else None,
         sides=("" if is_whole else names[reader], names[OTHER[reader]]),
         said=(bool(said[reader]), bool(said[OTHER[reader]])),
@@ -170,6 +192,11 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         if is_whole
         else (),
     )
+
+
+def _heading_references(own: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the references that the firm itself has given a trade."""
+    return tuple(one for one in own if not is_generated(one))
 
 
 def _earlier(store: StoreReader, trade: str) -> tuple[str, ...]:

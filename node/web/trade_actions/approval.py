@@ -11,8 +11,10 @@ from canonical.message import Message
 from node.consortium.setup.page_settings import Act, ApprovalSettings
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.available_actions import build_all_actions
+from node.web.trade_actions.cancellations import with_reason
 from node.web.trade_actions.effect import ActionEffect
-from node.web.trade_actions.offers import TradeAction, build_actions
+from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.party_state import load_party_state
 from node.web.trade_actions.restatement import Group, figures_by_account
 
@@ -25,6 +27,7 @@ class ActionProposal(NamedTuple):
 
     deed: UserAction
     offer: TradeAction
+    standing: PartyTradeState
 
 
 def needs_approval(rules: Iterable[ApprovalSettings], effect: ActionEffect) -> bool:
@@ -42,8 +45,12 @@ def proposal_mark(proposal: str) -> str:
 
 
 def serialize_correction(offer: TradeAction) -> str:
-    """Return a correction's messages as JSON; empty for other actions, which follow from the trade."""
-    return _SAID.dump_json(offer.said, exclude_none=True).decode() if offer.act is Act.CORRECT else ""
+    """Return the messages of a correction or a pairing as JSON; empty for other actions.
+
+    Earlier releases at the firm's other SPs show any stored messages as a correction.
+    """
+    is_correction = offer.act in (Act.CORRECT, Act.PAIR)
+    return _SAID.dump_json(offer.said, exclude_none=True).decode() if is_correction else ""
 
 
 def list_proposals(
@@ -57,9 +64,9 @@ def list_proposals(
     }
     for deed in known:
         if deed.did is UserActionKind.PROPOSED and deed.id not in answered:
-            offer = _offer(view, deed)
-            if offer is not None:
-                yield ActionProposal(deed, offer)
+            proposal = _rebuild(view, deed)
+            if proposal is not None:
+                yield proposal
 
 
 def proposal_trade(proposal: str) -> str:
@@ -71,18 +78,19 @@ def find_proposal(view: StoreReader, institution: str, name: str) -> ActionPropo
     """Find a proposal by id, answered or not; None if the trade has changed since."""
     for one in iter_user_actions(view.connection, institution, trade=proposal_trade(name)):
         if one.deed.id == name and one.deed.did is UserActionKind.PROPOSED:
-            offer = _offer(view, one.deed)
-            return ActionProposal(one.deed, offer) if offer is not None else None
+            return _rebuild(view, one.deed)
     return None
 
 
-def _offer(view: StoreReader, deed: UserAction) -> TradeAction | None:
+def _rebuild(view: StoreReader, deed: UserAction) -> ActionProposal | None:
     """Rebuild the proposed action, if the trade is still as the proposer saw it."""
     standing = load_party_state(view, deed.institution, deed.trade)
     if standing is None or standing.position != deed.position:
         return None
-    if not deed.messages:
-        return next((one for one in build_actions(standing) if one.name == deed.offer), None)
+    if not deed.messages or deed.act == Act.PAIR:
+        offers = (with_reason(standing, one, deed.words) for one in build_all_actions(standing))
+        return next((ActionProposal(deed, one, standing) for one in offers if one.name == deed.offer), None)
     said: tuple[Group, ...] = _SAID.validate_json(deed.messages)
     funds = figures_by_account(message for together in said for message in together)
-    return TradeAction(Act.CORRECT, said, tuple(part for of in funds.values() for part in of))
+    offer = TradeAction(Act.CORRECT, said, tuple(part for of in funds.values() for part in of))
+    return ActionProposal(deed, offer, standing)

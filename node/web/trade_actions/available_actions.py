@@ -1,5 +1,6 @@
 """The actions that a user may take on a trade now, and those already taken."""
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 from node.consortium.setup.page_settings import Act
@@ -7,9 +8,11 @@ from node.core.store import raw_table
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import staff_name
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.trade_actions.offers import PartyTradeState, TradeAction, build_actions
+from node.web.trade_actions.cancellations import build_cancellations
+from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, build_actions
+from node.web.trade_actions.pairing import build_pairings
 from node.web.trade_actions.party_state import load_party_state
-from node.web.trade_actions.simulation import PredictedResult, predict_result
+from node.web.trade_actions.simulation import MatchSimulation, PredictedResult, simulate
 
 _ANSWERING = (Act.CONSENT, Act.CANCEL, Act.REFUSE)
 
@@ -52,8 +55,16 @@ def list_taken_actions(view: StoreReader, institution: str, trade: str) -> list[
     return [TakenAction(int(words[0]), words[1], words[3], bool(is_refused)) for words, is_refused in told]
 
 
-def find_available_actions(view: StoreReader, rights: AccessRights, trade: str) -> AvailableActions:
-    """Return the actions that a user may take on a trade; none while an earlier one is pending."""
+def find_available_actions(
+    view: StoreReader,
+    rights: AccessRights,
+    trade: str,
+    is_wanted: Callable[[TradeAction], bool] = lambda _: True,
+) -> AvailableActions:
+    """Return the actions that a user may take on a trade; none while an earlier one is pending.
+
+    is_wanted: limits the actions that are tried, as each costs a dry run of the matching.
+    """
     if not may_act(rights) or not is_served_here(view, rights.institution):
         return AvailableActions()
     standing = load_party_state(view, rights.institution, trade)
@@ -62,20 +73,35 @@ def find_available_actions(view: StoreReader, rights: AccessRights, trade: str) 
     done = list_taken_actions(view, rights.institution, trade)
     if any(one.position == standing.position and not one.is_refused for one in done):
         return AvailableActions(standing=standing, is_under_way=True)
-    every = build_actions(standing)
-    found = tuple(
-        one for one in every if one.act in _ANSWERING or _resolves_break(view, standing, one, rights)
-    )
-    return AvailableActions(found, standing, falls_short=every != found)
+    found, failing = list[TradeAction](), set[Act]()
+    for one in filter(is_wanted, build_all_actions(standing)):
+        if one.act in _ANSWERING or _does_its_job(
+            standing, one, simulate(view, rights.institution, one.said)
+        ):
+            found.append(one)
+        else:
+            failing.add(one.act)
+    return AvailableActions(tuple(found), standing, falls_short=not failing.isdisjoint(ACCEPTING))
 
 
-def _resolves_break(
-    view: StoreReader, standing: PartyTradeState, offer: TradeAction, rights: AccessRights
-) -> bool:
-    return predict_result(view, rights.institution, standing.trade, offer.said) in (
-        PredictedResult.AGREES,
-        PredictedResult.FITS,
-    )
+def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
+    """Build every action that a trade's state allows, except corrections, which need typed figures."""
+    return (*build_pairings(standing), *build_actions(standing), *build_cancellations(standing))
+
+
+def _does_its_job(standing: PartyTradeState, offer: TradeAction, result: MatchSimulation) -> bool:
+    """Return whether a dry run of an action has the effect that the action's name promises."""
+    if offer.act in ACCEPTING:
+        return result.foreseen in (PredictedResult.AGREES, PredictedResult.FITS)
+    if result.foreseen in (None, PredictedResult.REFUSED):
+        return False
+    if offer.partner is not None:
+        return any(half.other == offer.partner.trade for half in result.halves)
+    if offer.act is Act.WITHDRAW and standing.is_agreed:
+        return result.change is not None and result.change.cancels
+    if offer.act is Act.RETRACT and standing.is_agreed:
+        return True
+    return not result.agrees  # a trade must not become agreed by a cancellation
 
 
 def is_served_here(view: StoreReader, institution: str) -> bool:

@@ -40,9 +40,10 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.party_state import list_messages_in_force
 from node.web.trade_actions.restatement import Group, Parts, figures_by_account, last_block
 from node.web.trade_actions.simulation import MatchSimulation, PredictedResult, simulate
-from node.web.trade_actions.withdrawals import withdrawn_from, withdrawn_references
+from node.web.trade_actions.withdrawals import list_replaced, withdrawn_from, withdrawn_references
 
-_Response = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
+_Answer = Affirmation | AllocationResponse | BlockResponse
+_Response = _Answer | ChangeResponse
 
 
 class ActionEffect(NamedTuple):
@@ -62,7 +63,10 @@ class _Trade(NamedTuple):
     """A trade before the messages. own: the sender's statements in force. theirs: the other side's.
 
     is_bound: the sender has agreed to some of theirs. change: a request that waits for the sender's consent.
-    given_up: the sender's withdrawn statements about accounts for which it has no figures now.
+    earlier: the sender's replaced and cancelled statements. given_up: those of them that the sender had
+    against the other side's, about accounts for which it has no figures now.
+    gets_paired: the messages pair a trade of the sender that stood alone. has_asked: a request of the
+    sender waits for consent.
     """
 
     role: Role
@@ -71,7 +75,10 @@ class _Trade(NamedTuple):
     is_agreed: bool
     is_bound: bool
     change: Change | None
+    earlier: tuple[Group, ...]
     given_up: tuple[Group, ...]
+    gets_paired: bool
+    has_asked: bool
 
 
 _Share = tuple[str | None, str | None, str, Decimal]
@@ -138,9 +145,11 @@ def _effect(view: StoreReader, institution: str, said: Sequence[Group]) -> Actio
     trade = _trade_before(view, institution, messages, simulation)
     foreseen = PredictedResult.AGREES if simulation.agrees else simulation.foreseen
     acts, amount = frozenset(_classify(trade, messages, foreseen)), _amount(trade, messages)
+    if not acts.isdisjoint((Act.WITHDRAW, Act.DISPUTE)) and amount is not None:
+        amount = max(amount, _unconfirmed_value(trade.theirs if Act.DISPUTE in acts else sum(trade.own, ())))
     if Act.ACCEPT in acts and amount is not None:
         taken = (trade.theirs,) if simulation.agrees else ()
-        amount = max((amount, *map(_value, (*trade.given_up, *taken))))
+        amount = max((amount, _peak_value(trade), *map(_value, (*trade.earlier, *taken))))
     return ActionEffect(acts, amount)
 
 
@@ -172,7 +181,9 @@ def _trade_before(
         find_pending_change(connection, *halves),
         figures_by_account(chain.from_iterable(own)).keys(),
     )
-    earlier = (withdrawn_from(connection, institution, half) for half in halves if half.role is other)
+    earlier = [
+        one for half in halves if half.role is other for one in withdrawn_from(connection, institution, half)
+    ]
     return _Trade(
         role=role,
         own=tuple(own),
@@ -180,7 +191,11 @@ def _trade_before(
         is_agreed=any(half.agreed for half in halves),
         is_bound=any(word.agreed for half in halves if half.role is other for word in half.words),
         change=change if change is not None and change.by is other else None,
-        given_up=tuple(group for group in chain.from_iterable(earlier) if figures_by_account(group, stated)),
+        earlier=(*earlier, *list_replaced(connection, institution, own)),
+        given_up=tuple(group for group in earlier if figures_by_account(group, stated)),
+        has_asked=change is not None and change.by is role,
+        gets_paired=any(half.other for half in simulation.halves)
+        and any(half.role is role and half.other is None for half in named),
     )
 
 
@@ -191,8 +206,7 @@ def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) 
     is_refusal = not all(map(is_consent, responses))
     if is_refusal:
         yield Act.REFUSE
-    if any(isinstance(one, Cancellation) for one in messages):
-        yield Act.CANCEL
+    yield from _classify_endings(trade, messages, is_refusal=is_refusal)
     if withdrawn_references(messages) or own.keys() & new.keys():
         yield Act.CORRECT
     if is_refusal:
@@ -204,6 +218,18 @@ def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) 
             yield Act.ACCEPT
         if not own or own.keys() < figures_by_account(trade.theirs).keys():
             yield Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
+
+
+def _classify_endings(trade: _Trade, messages: Group, *, is_refusal: bool) -> Iterator[Act]:
+    """Yield the kinds that reject, cancel or pair a trade. Rules for `cancel` or `correct` hold a dispute."""
+    if is_refusal and trade.change is None:
+        yield from (Act.DISPUTE, Act.CANCEL, Act.CORRECT)
+    if cancelled := {one.cancels for one in messages if isinstance(one, Cancellation)}:
+        yield Act.CANCEL
+        stated = {one.reference for one in chain.from_iterable(trade.own) if not isinstance(one, _Answer)}
+        yield Act.RETRACT if stated.isdisjoint(cancelled) or trade.has_asked else Act.WITHDRAW
+    if trade.gets_paired:
+        yield Act.PAIR
 
 
 def _takes_their_figures(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> bool:
@@ -250,12 +276,39 @@ def _amount(trade: _Trade, messages: Group) -> Decimal | None:
     return max(map(_value, versions)) if any(map(figures_by_account, versions)) else None
 
 
+def _peak_value(trade: _Trade) -> Decimal:
+    """Return the trade's value with the largest amount that the sender has ever stated for each fund.
+
+    So correcting one fund after another to below a threshold does not free the acceptance that follows.
+    """
+    accounts = figures_by_account(chain(*trade.own, trade.theirs)).keys()
+    peaks = defaultdict[str, dict[str, Decimal]](dict)
+    for group in (tuple(chain(*trade.own)), *trade.earlier):
+        for key, funds in figures_by_account(group).items():
+            for currency, value in _totals(funds).items() if key in accounts else ():
+                peaks[currency][key] = max(value, peaks[currency].get(key, value))
+    return max((total(one.values()) for one in peaks.values()), default=Decimal(0))
+
+
+def _unconfirmed_value(messages: Group) -> Decimal:
+    """Return quantity times price of a block of which only some funds have amounts; else zero."""
+    block, funds = last_block(messages), chain.from_iterable(figures_by_account(messages).values())
+    is_partial = block is not None and total(fund.quantity for fund in funds) < block.quantity
+    return abs(block.quantity * block.price.value) if block is not None and is_partial else Decimal(0)
+
+
 def _value(messages: Iterable[Message]) -> Decimal:
     """Return the largest per-currency total of net amounts; without any, quantity times price."""
-    every, nets = tuple(messages), defaultdict[str, list[Decimal]](list)
-    for net in _net_amounts(chain.from_iterable(figures_by_account(every).values())):
-        nets[net.currency].append(abs(net.amount))
-    if nets:
-        return max(map(total, nets.values()))
+    every = tuple(messages)
+    if totals := _totals(chain.from_iterable(figures_by_account(every).values())):
+        return max(totals.values())
     block = last_block(every)
     return abs(block.quantity * block.price.value) if block is not None else Decimal(0)
+
+
+def _totals(funds: Iterable[FundFigures]) -> dict[str, Decimal]:
+    """Add up funds' net amounts by currency."""
+    nets = defaultdict[str, list[Decimal]](list)
+    for net in _net_amounts(funds):
+        nets[net.currency].append(abs(net.amount))
+    return {currency: total(amounts) for currency, amounts in nets.items()}

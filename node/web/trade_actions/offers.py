@@ -10,12 +10,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from decimal import Decimal
+from typing import NamedTuple
 
 from pydantic import ValidationError
 
 from canonical.amounts import total
 from canonical.contracts.facade import account_key
 from canonical.encoding import canonical_bytes, digest
+from canonical.identifiers import Link, Party
 from canonical.message import (
     MESSAGE,
     Affirmation,
@@ -25,6 +27,7 @@ from canonical.message import (
     Message,
     Role,
 )
+from canonical.result import Source
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
@@ -41,7 +44,29 @@ from node.web.trade_actions.restatement import (
 
 REFERENCE_CHARACTERS = 16  # the limit in SWIFT MT
 ACT_MESSAGES_MAX = 1_000
+ACCEPTING = (Act.ACCEPT, Act.AFFIRM, Act.CONFIRM)
 _NUMBERS = string.digits + string.ascii_uppercase
+
+
+class OwnResponse(NamedTuple):
+    """A party's response in force to a counterparty's message. is_dispute: it rejects a whole message."""
+
+    reference: str
+    agreed: bool
+    is_dispute: bool
+
+
+class LikelyPartner(NamedTuple):
+    """A counterparty's unpaired trade that may be the other side of a party's own.
+
+    apart: the fields that keep the two apart; none if several trades fit equally well.
+    """
+
+    trade: str
+    references: tuple[str, ...]
+    terms: Terms
+    links: tuple[Link, ...]
+    apart: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +78,10 @@ class PartyTradeState:
     accounts, by account_key. is_open: something is left to agree. block_differs: the block differs, not only
     its funds. asked: the counterparty's change request after match agreed; cancels: it cancels the trade.
     gives_way: an affirmation overrides the investor's own figures, as from matching/3 on.
+
+    parties: broker and investor. is_near_match: `said` belongs to a separate trade, the likely partner of
+    this one. alleged: the counterparty's statements in this trade, those with a block first. requested: the
+    party's own change request.
     """
 
     trade: str
@@ -67,6 +96,23 @@ class PartyTradeState:
     asked: tuple[Message, ...] = ()
     cancels: bool = False
     gives_way: bool = True
+    parties: tuple[Party, ...] = ()
+    is_agreed: bool = False
+    is_near_match: bool = False
+    alleged: tuple[Source, ...] = ()
+    responses: tuple[OwnResponse, ...] = ()
+    requested: tuple[Message, ...] = ()
+    partners: tuple[LikelyPartner, ...] = ()
+
+    @property
+    def has_sent(self) -> bool:
+        """Whether the party has stated its own side of this very trade."""
+        return bool(self.said) and not self.is_near_match
+
+    @property
+    def is_disputed(self) -> bool:
+        """Whether the party has rejected the counterparty's block or allocation."""
+        return any(one.is_dispute for one in self.responses)
 
     @property
     def is_bond(self) -> bool:
@@ -80,7 +126,8 @@ class TradeAction:
     """An action that a user can take on a trade. said: its messages, grouped by submission.
 
     funds: the figures that will apply, if any. block, terms: the counterparty's, if they will apply.
-    is_bond: a side states that the quantity is a face amount.
+    is_bond: a side states that the quantity is a face amount. reason: for the counterparty. partner: the
+    trade that it pairs with.
     """
 
     act: Act
@@ -89,6 +136,8 @@ class TradeAction:
     block: BlockFigures | None = None
     terms: Terms | None = None
     is_bond: bool = False
+    reason: str = ""
+    partner: LikelyPartner | None = None
 
     @property
     def name(self) -> str:
@@ -210,3 +259,10 @@ def assign_references(standing: PartyTradeState, act: Act, groups: Iterable[Grou
             found[-1].append(message.model_copy(update={"reference": reference}))
             kinds[message.kind] += 1
     return tuple(map(tuple, found))
+
+
+def list_touched(offer: TradeAction) -> set[tuple[str | None, ...]]:
+    """Return keys for the own messages that an action replaces, and for the trade that it pairs with."""
+    keys: set[tuple[str | None, ...]] = {(offer.partner.trade,)} if offer.partner is not None else set()
+    messages = (one for together in offer.said for one in together)
+    return keys | {(one.broker.lei, one.investor.lei, one.replaces) for one in messages if one.replaces}

@@ -1,11 +1,13 @@
 """Load a trade's state, as one party sees it, from the store."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
-from canonical.contracts.facade import Change, Half, change_key, half_key
+from canonical.contracts.facade import Change, Half, change_key, half_key, link_in, links_of
 from canonical.hearing import waits
-from canonical.message import Message, Role
-from canonical.result import TradeStatus, parting
+from canonical.identifiers import Party
+from canonical.message import Kind, Message, Role
+from canonical.result import Partner, Source, TradeStatus, parting
 from node.core.store import decrypted_table
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
@@ -13,8 +15,9 @@ from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import find_near_match
-from node.web.trade_actions.offers import PartyTradeState
+from node.web.trade_actions.offers import LikelyPartner, OwnResponse, PartyTradeState
 
+_DISPUTING = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
 _OPEN = (
     TradeStatus.UNMATCHED,
     TradeStatus.PENDING,
@@ -25,27 +28,56 @@ _OPEN = (
 
 
 def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTradeState | None:
-    """Load a trade's state as one party sees it.
-
-    Return None if the institution is no party, the result is not yet final, or only it has submitted.
-    """
+    """Load a trade's state as one party sees it; None if it is no party, or the result is not yet final."""
     half = view.record(half_key(trade), Half)
     stored, told = read_trade(view.connection, trade), read_released_state(view, trade)
     if half is None or stored is None or institution not in (half.broker, half.investor) or told.awaited:
         return None
     role = Role.BROKER if institution == half.broker else Role.INVESTOR
     status = stored.summary.status
-    other = view.record(half_key(half.other), Half) if half.other is not None else None
-    meant = find_near_match(view, half.id) if other is None and status is TradeStatus.UNMATCHED else None
-    if told.last is None and half.role is role and meant is None:
-        return None
-    if meant is not None:  # the counterparty's messages opened a separate trade
-        other = view.record(half_key(meant.trade), Half)
+    paired = view.record(half_key(half.other), Half) if half.other is not None else None
+    meant = find_near_match(view, half.id) if paired is None and status is TradeStatus.UNMATCHED else None
+    other = view.record(half_key(meant.trade), Half) if meant is not None else paired
+    is_only_own = told.last is None and half.role is role and meant is None
     change = view.record(change_key(trade), Change)
-    said, heard = list[tuple[Message, ...]](), list[Message]()
-    last = told.last.position if told.last is not None else 0
-    waiting = list[Message]()
-    for one in filter(None, (half, other)):
+    sides = _read_sides(view, role, filter(None, (half, other)))
+    theirs = next((one for one in (half, paired) if one is not None and one.role is not role), None)
+    contract = view.register.contracts.at(count_entries(view.connection)).contract
+    return PartyTradeState(
+        trade=trade,
+        position=max(sides.position, told.last.position if told.last is not None else 0),
+        role=role,
+        said=sides.said,
+        heard=sides.heard,
+        waits=sides.waits,
+        matched=frozenset(key for key, of in told.funds.items() if all(one.status.is_matched for one in of)),
+        is_open=status in _OPEN and change is None and not half.candidates and not is_only_own,
+        block_differs=meant is not None or bool(parting(told.block_differences)),
+        asked=change.messages if change is not None and change.by is not role else (),
+        cancels=change is not None and change.cancels,
+        gives_way=is_known_to_all(contract),
+        parties=(Party(lei=half.broker), Party(lei=half.investor)),
+        is_agreed=half.agreed,
+        is_near_match=meant is not None and half.role is not role,
+        alleged=_list_statements(theirs) if theirs is not None else (),
+        responses=_list_responses(theirs) if theirs is not None else (),
+        requested=change.messages if change is not None and change.by is role else (),
+        partners=_list_partners(view, role, half, meant),
+    )
+
+
+class _Sides(NamedTuple):
+    """Both sides' messages in force, as in PartyTradeState. position: of the last."""
+
+    position: int
+    said: tuple[tuple[Message, ...], ...]
+    heard: tuple[Message, ...]
+    waits: bool
+
+
+def _read_sides(view: StoreReader, role: Role, halves: Iterable[Half]) -> _Sides:
+    said, heard, waiting, last = list[tuple[Message, ...]](), list[Message](), list[Message](), 0
+    for one in halves:
         for position, messages in list_messages_in_force(view, one):
             last = max(last, position)
             if one.role is role:
@@ -53,21 +85,41 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
             else:
                 for message in messages:
                     (waiting if waits(view.state, message) else heard).append(message)
-    is_asked = change is not None and change.by is not role
-    contract = view.register.contracts.at(count_entries(view.connection)).contract
-    return PartyTradeState(
-        trade=trade,
-        position=last,
-        role=role,
-        said=tuple(said),
-        heard=tuple(heard),
-        waits=bool(waiting),
-        matched=frozenset(key for key, of in told.funds.items() if all(one.status.is_matched for one in of)),
-        is_open=status in _OPEN and change is None and not half.candidates,
-        block_differs=meant is not None or bool(parting(told.block_differences)),
-        asked=change.messages if change is not None and is_asked else (),
-        cancels=change is not None and change.cancels,
-        gives_way=is_known_to_all(contract),
+    return _Sides(last, tuple(said), tuple(heard), bool(waiting))
+
+
+def _list_statements(half: Half) -> tuple[Source, ...]:
+    return tuple(one.source for one in sorted(half.statements, key=lambda one: one.block is None))
+
+
+def _list_responses(theirs: Half) -> tuple[OwnResponse, ...]:
+    """List the party's responses to the counterparty's statements. Its trust bank's are not its own."""
+    return tuple(
+        OwnResponse(one.source.reference, one.agreed, not one.agreed and one.source.kind in _DISPUTING)
+        for one in theirs.words
+        if one.source.kind is not Kind.TRUST_BANK_AFFIRMATION
+    )
+
+
+def _list_partners(
+    view: StoreReader, role: Role, half: Half, meant: Partner | None
+) -> tuple[LikelyPartner, ...]:
+    """List the counterparty's near match, or the trades that fit the party's own equally well."""
+    if meant is not None:
+        names: tuple[str, ...] = (meant.trade if half.role is role else half.id,)
+    else:
+        names = half.candidates if half.role is role and half.other is None else ()
+    apart = frozenset(one.field for one in meant.apart) if meant is not None else frozenset[str]()
+    return tuple(
+        LikelyPartner(
+            trade=one.id,
+            references=tuple(dict.fromkeys(each.reference for each in _list_statements(one))),
+            terms=one.terms,
+            links=tuple(map(link_in, links_of(one))),
+            apart=apart,
+        )
+        for name in names
+        if (one := view.record(half_key(name), Half)) is not None and one.other is None
     )
 
 

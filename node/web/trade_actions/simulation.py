@@ -5,7 +5,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from canonical.base import Canonical
-from canonical.contracts.facade import Half, half_key
+from canonical.contracts.facade import Change, Half, half_key
 from canonical.contracts.state import Entry
 from canonical.message import Message
 from canonical.result import Rejection, Result, TradeStatus, parting
@@ -31,11 +31,13 @@ class MatchSimulation(NamedTuple):
     """The result of a matching dry run. foreseen: None if it cannot be predicted.
 
     halves: the trade sides that would hold the messages. agrees: at least one trade becomes agreed.
+    change: the request that would wait for the counterparty's consent.
     """
 
     foreseen: PredictedResult | None
     halves: tuple[Half, ...] = ()
     agrees: bool = False
+    change: Change | None = None
 
 
 def predict_result(
@@ -74,7 +76,8 @@ def simulate(view: StoreReader, institution: str, said: Sequence[tuple[Message, 
                 agrees |= last is PredictedResult.AGREES
         changed |= decision.changes
     halves = (one for one in changed.values() if isinstance(one, Half))
-    return MatchSimulation(last, tuple(half for half in halves if _holds_simulated(half)), agrees)
+    change = next((one for one in changed.values() if isinstance(one, Change)), None)
+    return MatchSimulation(last, tuple(half for half in halves if _holds_simulated(half)), agrees, change)
 
 
 def _holds_simulated(half: Half) -> bool:

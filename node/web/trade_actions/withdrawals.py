@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from canonical.contracts.facade import Half
 from canonical.message import Cancellation, Message
 from node.core.store import decrypted_table
-from node.pipeline.history.by_reference import find_ledger_submissions
+from node.pipeline.history.by_reference import find_ledger_submissions, find_submissions
 from node.web.trade_actions.restatement import Group
 
 
@@ -23,3 +23,17 @@ def withdrawn_from(connection: sqlite3.Connection, institution: str, theirs: Hal
         for name in withdrawn_references(messages):
             for group in find_ledger_submissions(connection, name, institution, messages[0]):
                 yield tuple(one for one in group if one.reference == name)
+
+
+def list_replaced(connection: sqlite3.Connection, institution: str, own: Iterable[Group]) -> list[Group]:
+    """List every earlier version of a firm's statements, through any number of corrections."""
+    found, seen = list[Group](), set[str]()
+    pending = [message for group in own for message in group]
+    while pending:
+        message = pending.pop()
+        for name in withdrawn_references([message]) - seen:
+            seen.add(name)
+            for group in find_submissions(connection, name, institution, message):
+                found.append(tuple(one for one in group if one.reference == name))
+                pending += found[-1]
+    return found

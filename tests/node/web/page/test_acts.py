@@ -152,7 +152,7 @@ async def test_who_accepts_the_brokers_figures_closes_the_trade_for_both(
     assert "Nobody has to act" in (await browser.get("/trades/A1")).text
     _, text, acts = await opened(pages["sp1"], "sato", "B1")
     assert "Nobody has to act" in text
-    assert not acts
+    assert list(acts) == ["Ask to cancel this trade"]
     assert heard(scene, "sp2", "investor")[-1] == "matched"
     assert sent(scene, path) == ["tanaka"]
     (deed,) = known(scene.sp2, trade=path.split("/")[2])
@@ -215,7 +215,7 @@ async def test_a_quantity_that_keeps_two_trades_apart_is_accepted_where_today_le
     shown = (await browser.get(link)).text
     assert "30,000" in shown
     assert "1 trades" not in shown
-    path, offer = acts["Accept these figures"]
+    path, offer = acts["Pair with B17"]
     assert (await browser.post(path, offer=offer)).to.endswith("?told=done")
     await scene.settled()
     for name in ("A17", "B17"):

@@ -77,6 +77,27 @@ async def test_affirming_after_cancelling_is_accepting(
     assert "Nobody has to act" in text
 
 
+@pytest.mark.parametrize("first", [BROKER, INVESTOR])
+@pytest.mark.parametrize(("own", "waits"), [(LARGE, True), ("80000", False)])
+async def test_correcting_to_below_the_threshold_does_not_free_the_acceptance(
+    scene: Scene, firms: dict[str, Firm], first: str, own: str, *, waits: bool
+):
+    firm, number = firms[INVESTOR], next(NUMBERS)
+    said = [
+        (scene.sp1, "broker", report(f"B{number}", order=f"T{number}", commission=SMALL)),
+        (scene.sp2, "investor", file(block(f"A{number}", order=f"T{number}", commission=own))),
+    ]
+    for node, client, raw in said if first == BROKER else reversed(said):
+        await node.arrives(client, raw)
+        await scene.settled()
+    firm.require("accept")
+    for commission in ("70000", "60000"):
+        assert not await send(firm, "correct", "api figures", number, commission)
+        await scene.settled()
+    assert await send(firm, "accept", "button", number, SMALL) is waits
+    await (approve(scene, firm) if waits else scene.settled())
+
+
 async def test_affirming_after_cancelling_an_unpaired_trade_is_accepting(
     scene: Scene, firms: dict[str, Firm]
 ):

@@ -71,7 +71,7 @@ async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path):
             await tab.wait_for_url("/")
             await press(tab, *"jx" * 4, "a", "Enter")  # the rest of the trades at once
             await tab.wait_for_url("/bulk")
-            await tab_to(tab, "Accept.* 4")
+            await tab_to(tab, r"Accept their figures \(4\)")
             await press(tab, "Enter")
             await return_to_queue(tab)
             await expect(tab.locator(f"{ROWS} .go:focus")).to_have_text("A107")

@@ -1,0 +1,256 @@
+"""The bulk screens: review one action for the trades ticked in the queue, send it, and see the result.
+
+Each trade is sent only as the review showed it, so that screen does not refresh itself.
+"""
+
+import asyncio
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+from urllib.parse import parse_qsl, urlencode
+
+from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_error, parse_query
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.permissions import Permission
+from node.reporting.breaks.models import Words
+from node.reporting.inspection.security_names import SecurityNames
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import TradeSummary
+from node.web.action_handlers.protocol import ActionResponse, ActionStatus
+from node.web.page.access import Form, PageAccess
+from node.web.page.actions_view import NAME_CHARACTERS_MAX, ActionButton, describe_action, read_back
+from node.web.page.approvals_view import list_proposal_cards, own_reference, submit_approval
+from node.web.page.correct_view import Framed
+from node.web.page.node_client import ActionClient
+from node.web.page.sources import PageData
+from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.trade_actions.bulk import (
+    TRADES_MAX,
+    BulkAction,
+    CurrencyTotal,
+    ExcludedTrade,
+    Exclusion,
+    find_own_trade,
+    review_trades,
+    total_by_currency,
+)
+from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
+
+PATH: Final = "/bulk"
+APPROVE: Final = "approve"  # beside the values of BulkAction: approve colleagues' proposals
+APPROVALS_MAX: Final = 100  # each waits for the ledger
+CHANGED_MAX: Final = 20  # changed trades listed in the result
+FORM_BYTES_MAX: Final = 128 * 1024
+
+
+class BulkResultQuery(OutputModel):
+    """The result screen's URL parameters. skipped: how many had changed. trades: the first ids of these."""
+
+    status: ActionStatus | None = None
+    sent: int = 0
+    proposed: int = 0
+    skipped: int = 0
+    unanswered: int = 0
+    trades: str = ""
+    back: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class TradeLabel:
+    """A trade as the bulk screens name it. reference: the firm's own, if it has one."""
+
+    id: str
+    reference: str
+    security: Words
+    side: str
+    counterparty: str
+
+
+@dataclass(frozen=True, slots=True)
+class BulkRow:
+    """A trade that the action applies to. choice: its checkbox's value. person: who proposed the action."""
+
+    label: TradeLabel
+    choice: str
+    effect: ActionButton
+    needs_consent: bool = False
+    person: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class LeftOutRow:
+    """A trade that the action leaves out. label: None if the user's firm has no trade of that name."""
+
+    name: str
+    label: TradeLabel | None
+    why: Exclusion
+
+
+@dataclass(frozen=True, slots=True)
+class BulkScreen:
+    """The review screen's data. more: the number of ticked trades beyond the limit."""
+
+    action: str
+    rows: tuple[BulkRow, ...]
+    left_out: tuple[LeftOutRow, ...]
+    more: int
+    reason_max: int = REASON_CHARACTERS_MAX
+
+    @property
+    def totals(self) -> tuple[CurrencyTotal, ...]:
+        """The amounts of all included trades."""
+        return total_by_currency(amount for row in self.rows for amount in row.effect.amounts)
+
+
+def views(sources: PageData) -> tuple[PageView, ...]:
+    """Return the view of a bulk action's result."""
+    return (PageView(PATH, Permission.INSTITUTION, partial(_result, sources)),)
+
+
+def routes(
+    guard: PageAccess, asking: ActionClient | None, sources: PageData, framed: Framed
+) -> tuple[Route, ...]:
+    """Return the POST routes that review and send. The right that they need depends on the action."""
+    forms = _BulkForms(guard, asking, sources, framed)
+    return (
+        guard.act(PATH, None, forms.review, FORM_BYTES_MAX),
+        guard.act(f"{PATH}/send", None, forms.send, FORM_BYTES_MAX),
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class _BulkForms:
+    guard: PageAccess
+    asking: ActionClient | None
+    sources: PageData
+    framed: Framed
+
+    async def review(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+        """Show what the action would do to each ticked trade. Nothing is sent."""
+        return await self._show(call, reader, form, _repeated(call, "trade"))
+
+    async def send(self, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+        """Send the action for the trades that are still ticked, and redirect to the result."""
+        action = self._authorize(call, form)
+        choices = _repeated(call, "chosen")[: _limit(action)]
+        chosen = {trade: name for trade, _, name in (one.partition(".") for one in choices)}
+        if self.asking is None:
+            answer = ActionResponse(ActionStatus.LATER)
+        elif action == APPROVE:
+            answer = await _approve(self.asking, reader, chosen)
+        else:
+            what = {"acts": chosen, "reason": form.get("reason", "")}
+            answer = await self.asking.ask(reader.person.name, "act on many", what)
+        if answer.told is ActionStatus.BAD_REASON or answer.more.get("too_large"):
+            fault = "too_large" if answer.more.get("too_large") else answer.told
+            return await self._show(call, reader, form, list(chosen), fault)
+        changed = answer.more.get("changed", ())
+        values = {name: len(answer.more.get(name, ())) for name in ("sent", "proposed", "unanswered")}
+        told = {"status": answer.told, **values, "skipped": len(changed), "back": read_back(form)}
+        told["trades"] = ",".join(one[:NAME_CHARACTERS_MAX] for one in changed[:CHANGED_MAX])
+        place = f"{PATH}?{urlencode({name: value for name, value in told.items() if value})}"
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})
+
+    def _authorize(self, call: HttpRequest, form: Form) -> str:
+        """Check the right that the form's action needs, and return the action."""
+        action = form.get("action", "")
+        self.guard.authorize(call, Permission.APPROVE if action == APPROVE else Permission.ACT)
+        if action != APPROVE and action not in set(BulkAction):
+            raise http_error(400, "the page has no such action: open the queue again, and repeat it")
+        return action
+
+    async def _show(
+        self, call: HttpRequest, reader: Viewer, form: Form, names: Sequence[str], fault: str = ""
+    ) -> HttpResponse:
+        action = self._authorize(call, form)
+        page = await self.sources.ask(lambda store, _: _build_screen(store, reader, action, names))
+        values = {"page": page, "back": read_back(form), "reason": form.get("reason", ""), "fault": fault}
+        return self.framed(ViewResult("bulk.html", values | {"path": PATH}), call, reader)
+
+
+def _repeated(call: HttpRequest, field: str) -> list[str]:
+    """Return the distinct values of a field of a form that the guard has already checked."""
+    pairs = parse_qsl(call.body.decode())
+    return list(dict.fromkeys(value for name, value in pairs if name == field))
+
+
+def _limit(action: str) -> int:
+    return APPROVALS_MAX if action == APPROVE else TRADES_MAX
+
+
+def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequence[str]) -> BulkScreen:
+    label = partial(_label, store, SecurityNames(store.register.now), reader)
+    asked = [name[:NAME_CHARACTERS_MAX] for name in names[: _limit(action)]]
+    rows, left_out = list[BulkRow](), list[LeftOutRow]()
+    if action == APPROVE:
+        for found in _review_proposals(store, reader, asked, label):
+            if isinstance(found, BulkRow):
+                rows.append(found)
+            else:
+                left_out.append(found)
+    for one in review_trades(store, reader.rights, BulkAction(action), asked) if action != APPROVE else ():
+        if isinstance(one, ExcludedTrade):
+            left_out.append(LeftOutRow(one.name, one.trade and label(one.trade), one.why))
+        else:
+            effect, choice = describe_action(one.standing, one.offer), f"{one.trade.id}.{one.offer.name}"
+            needs_consent = action == BulkAction.WITHDRAW and one.standing.is_agreed
+            rows.append(BulkRow(label(one.trade), choice, effect, needs_consent))
+    return BulkScreen(action, tuple(rows), tuple(left_out), len(names) - len(asked))
+
+
+def _review_proposals(
+    store: StoreReader, reader: Viewer, names: Sequence[str], label: "partial[TradeLabel]"
+) -> Iterator[BulkRow | LeftOutRow]:
+    """Yield for each trade the one proposal that the user can approve, or why there is none."""
+    for name in names:
+        trade = find_own_trade(store, reader.rights, name)
+        cards = list_proposal_cards(store, reader, trade=trade.id) if trade is not None else ()
+        if trade is None:
+            yield LeftOutRow(name, None, Exclusion.NOT_FOUND)
+        elif len(cards) != 1:
+            yield LeftOutRow(
+                name, label(trade), Exclusion.SEVERAL_PROPOSALS if cards else Exclusion.NO_PROPOSAL
+            )
+        elif not cards[0].can_answer:
+            yield LeftOutRow(name, label(trade), Exclusion.OWN_PROPOSAL)
+        else:
+            yield BulkRow(label(trade), f"{trade.id}.{cards[0].id}", cards[0].effect, person=cards[0].person)
+
+
+def _label(store: StoreReader, securities: SecurityNames, reader: Viewer, trade: TradeSummary) -> TradeLabel:
+    own = reader.rights.institution
+    security = Words(
+        en=securities.label(trade.isin, trade.japan_code, "en"),
+        ja=securities.label(trade.isin, trade.japan_code),
+    )
+    counterparty = store.name_of(trade.investor if own == trade.broker else trade.broker)
+    return TradeLabel(trade.id, own_reference(trade, own) or trade.id, security, trade.side, counterparty)
+
+
+async def _approve(asking: ActionClient, reader: Viewer, proposals: Mapping[str, str]) -> ActionResponse:
+    """Approve proposals, given by trade, and sort the trades by outcome like the bulk handler does."""
+    answers = await asyncio.gather(
+        *(submit_approval(asking, reader, name, {"approves": "Y"}) for name in proposals.values())
+    )
+    outcomes: dict[str, list[str]] = {}
+    for trade, status in zip(proposals, answers, strict=True):
+        name = {ActionStatus.DONE: "sent", ActionStatus.LATER: "unanswered"}.get(status, "changed")
+        outcomes.setdefault(name, []).append(trade)
+    return ActionResponse(ActionStatus.DONE, outcomes)
+
+
+async def _result(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    asked = parse_query(call, BulkResultQuery)
+
+    def question(store: StoreReader, _: object) -> list[TradeLabel]:
+        names, securities = (
+            filter(None, asked.trades.split(",")[:CHANGED_MAX]),
+            SecurityNames(store.register.now),
+        )
+        trades = (find_own_trade(store, reader.rights, name) for name in names)
+        return [_label(store, securities, reader, one) for one in trades if one is not None]
+
+    values = {"asked": asked, "changed": await sources.ask(question), "back": read_back(call.query)}
+    return ViewResult("bulk_result.html", values)

@@ -1,0 +1,169 @@
+"""Describe an action before it is taken: the figures that it changes, and the trade's amount. Pure."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from decimal import Decimal
+from itertools import chain
+from typing import NamedTuple
+
+from canonical.amounts import plain, total
+from canonical.calculation.arithmetic import gross_of
+from canonical.contracts.facade import account_key, block_values, figures_of, terms_values
+from canonical.currencies import MINOR_UNITS
+from canonical.message import AllocationInstruction, Cancellation, Message
+from canonical.rules.rounding import Mode
+from canonical.trade import Allocation, FundFigures, Side
+from node.consortium.setup.page_settings import Act
+from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction
+from node.web.trade_actions.restatement import Calculated, Stating, figures_by_account, last_block
+
+_Place = tuple[str, int]  # an account key and the number of its part; ("", 0) for the block
+_Snapshot = dict[_Place, dict[str, str]]
+_BLOCK: _Place = ("", 0)
+_DETAIL_NAMES = {"place": "settlement_place", "standing": "standing_instruction"}
+_CORRECTING = (Act.CORRECT, Act.PAIR)
+
+
+class FigureChange(NamedTuple):
+    """A figure that an action changes. account: None for the block. An empty value is not stated."""
+
+    account: str | None
+    field: str
+    before: str
+    after: str
+
+
+class TradeAmount(NamedTuple):
+    """A trade's net amount in one currency, or quantity times price if no fund has an amount."""
+
+    side: Side
+    currency: str
+    amount: Decimal
+
+
+def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureChange, ...]:
+    """List the figures that an action changes for the firm: the block's first, then each fund's."""
+    own = tuple(chain.from_iterable(standing.said))
+    if offer.act is Act.CONSENT:
+        before, ours = _snapshot(standing.heard), _snapshot(own)
+        after = _snapshot(_applied(standing.heard, standing.asked))
+        for place, values in before.items():  # within a tolerance, the firm's figures may be other ones
+            values |= {name: value for name, value in ours.get(place, {}).items() if name in values}
+    elif offer.act in _CORRECTING:
+        before, after = (_snapshot(one, with_links=True) for one in (own, _after(standing, offer)))
+    elif offer.act is Act.ACCEPT:
+        before = _snapshot(own)
+        after = _snapshot(_applied(own, tuple(chain.from_iterable(offer.said))))
+        for place, values in _snapshot_of_funds(offer.funds).items():  # an affirmation restates nothing
+            after[place] = after.get(place, {}) | values
+    else:
+        return ()
+    return tuple(_differences(before, after))
+
+
+def list_amounts(standing: PartyTradeState, offer: TradeAction) -> tuple[TradeAmount, ...]:
+    """Return the amount that an action leaves the trade with, or cancels; none if it is not known."""
+    own = tuple(chain.from_iterable(standing.said))
+    if offer.act is Act.CONSENT:
+        sides = [_applied(standing.heard, standing.asked)]
+    elif offer.act in _CORRECTING:
+        sides = [_after(standing, offer)]
+    elif offer.act is Act.DISPUTE or not standing.has_sent:
+        sides = [standing.heard]
+    else:
+        sides = [standing.heard, own] if offer.act in ACCEPTING else [own, standing.heard]
+    return _amounts(next((side for side in sides if figures_by_account(side)), sides[0]))
+
+
+def _after(standing: PartyTradeState, offer: TradeAction) -> tuple[Message, ...]:
+    return _applied(tuple(chain.from_iterable(standing.said)), tuple(chain.from_iterable(offer.said)))
+
+
+def _applied(before: Sequence[Message], sent: Sequence[Message]) -> tuple[Message, ...]:
+    """Return a side's messages after it has sent replacements and cancellations."""
+    gone = {one.replaces for one in sent}
+    funds = defaultdict[str, set[str]](set)
+    for one in sent:
+        if isinstance(one, Cancellation) and one.account is not None:
+            funds[one.cancels].add(account_key(one.account))
+        elif isinstance(one, Cancellation):
+            gone.add(one.cancels)
+    kept = (_without(one, funds[one.reference]) for one in before if one.reference not in gone)
+    return (*kept, *sent)
+
+
+def _without(message: Message, accounts: set[str]) -> Message:
+    name = "funds" if isinstance(message, Calculated) else "allocations"
+    parts = getattr(message, name, ()) if accounts else ()
+    left = tuple(one for one in parts if account_key(one.account) not in accounts)
+    return message.model_copy(update={name: left}) if parts else message
+
+
+def _snapshot(messages: Sequence[Message], *, with_links: bool = False) -> _Snapshot:
+    """Return the values that a side's messages state, by place."""
+    stating = [one for one in messages if isinstance(one, Stating)]
+    found: _Snapshot = {_BLOCK: {}}
+    for one in sorted(stating, key=lambda one: one.block is not None):
+        found[_BLOCK] |= terms_values(one.terms) | (block_values(one.block) if one.block is not None else {})
+        bond = one.terms.bond.model_dump(exclude_none=True) if one.terms.bond is not None else {}
+        found[_BLOCK] |= {name: str(value) for name, value in bond.items()}
+    links = {link for one in stating for link in one.links} if with_links else set()
+    for kind in sorted({link.kind for link in links}):
+        found[_BLOCK][kind.value] = ", ".join(sorted(link.value for link in links if link.kind is kind))
+    allocated = (
+        part for one in stating if isinstance(one, AllocationInstruction) for part in one.allocations
+    )
+    calculated = chain.from_iterable(figures_by_account(stating).values())
+    for parts in (allocated, calculated):
+        for place, values in _snapshot_of_funds(parts, with_details=True).items():
+            found[place] = found.get(place, {}) | values
+    return found
+
+
+def _snapshot_of_funds(parts: Iterable[Allocation | FundFigures], *, with_details: bool = False) -> _Snapshot:
+    found: _Snapshot = {}
+    counts = Counter[str]()
+    for part in parts:
+        key = account_key(part.account)
+        values = dict(figures_of(part).values) if isinstance(part, FundFigures) else {}
+        values["quantity"] = plain(part.quantity)
+        if part.price is not None:
+            values["price"] = plain(part.price.value)
+        if with_details and part.settlement is not None:
+            values |= _flattened(part.settlement.model_dump(mode="json", exclude_none=True))
+        found[key, counts[key]] = values
+        counts[key] += 1
+    return found
+
+
+def _flattened(tree: dict[str, object], prefix: str = "") -> dict[str, str]:
+    found = dict[str, str]()
+    for name, value in tree.items():
+        if isinstance(value, dict):
+            found |= _flattened(value, f"{prefix}{name}_")
+        else:
+            found[_DETAIL_NAMES.get(prefix + name, prefix + name)] = str(value)
+    return found
+
+
+def _differences(before: _Snapshot, after: _Snapshot) -> Iterator[FigureChange]:
+    for place in {**before, **after}:
+        old, new = before.get(place, {}), after.get(place, {})
+        account = place[0].partition(":")[2] or None
+        for field in {**old, **new}:
+            values = old.get(field, ""), new.get(field, "")
+            if values[0] != values[1] and not set(values) <= {"", "0"}:
+                yield FigureChange(account, field, *values)
+
+
+def _amounts(messages: Sequence[Message]) -> tuple[TradeAmount, ...]:
+    stating = [one for one in messages if isinstance(one, Stating)]
+    nets = defaultdict[str, list[Decimal]](list)
+    for fund in chain.from_iterable(figures_by_account(stating).values()):
+        nets[fund.net.currency].append(fund.net.amount)
+    block = last_block(stating)
+    if not nets and block is not None and (currency := block.price.currency) in MINOR_UNITS:
+        bond = stating[-1].terms.bond
+        quantity = block.quantity * ((bond and bond.factor) or 1)
+        nets[currency].append(gross_of(quantity, block.price.value, MINOR_UNITS[currency], Mode.DOWN))
+    return tuple(TradeAmount(stating[-1].terms.side, name, total(each)) for name, each in nets.items())
