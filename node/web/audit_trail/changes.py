@@ -126,17 +126,21 @@ def _named(view: StoreReader, sender: str, reference: str, like: Message) -> lis
 
 def _withdrawn(view: StoreReader, sender: str, messages: Iterable[Message]) -> Values:
     """Return the values of the earlier messages that these replace or cancel."""
-    found: Values = {}
+    earlier, single_funds = list[Message](), dict[tuple[str, str], str]()
     for message in messages:
         if isinstance(message, Cancellation):
             named = _named(view, sender, message.cancels, message)
-            found |= _values([one for one in named if one.reference == message.cancels], message)
+            named = [one for one in named if one.reference == message.cancels]
+            if message.account is None:
+                earlier += named
+            else:
+                single_funds |= _values(named, message)
         elif message.replaces is not None:
             groups = [one.messages for one in find_accepted(view.connection, sender, message.replaces)]
             groups = [group for group in groups if has_same_parties(message, group[0])]
             alike = [group for group in groups if any(one.kind is message.kind for one in group)]
-            found |= _values([one for group in alike or groups for one in group])
-    return found
+            earlier += [one for group in alike or groups for one in group]
+    return _values({(one.kind, one.reference): one for one in earlier}.values()) | single_funds
 
 
 def _read_seen(view: StoreReader, action: UserAction) -> tuple[list[Message], list[Message]]:
@@ -163,17 +167,17 @@ def _values(messages: Iterable[Message], about: Cancellation | Affirmation | Non
     """Flatten what messages state. about: a message that may concern a single fund."""
     only = account_key(about.account) if about is not None and about.account is not None else None
     found: Values = {}
+    seen = Counter[tuple[str, str]]()  # a fund has one part for each executed price
     for message in messages:
         if not isinstance(message, Stating):
             continue
         if only is None:
             found |= {("", name): text for name, text in _trade_values(message).items()}
         parts: Sequence[Allocation | FundFigures] = message.funds if isinstance(message, Calculated) else ()
-        seen = Counter[str]()
         for part in message.allocations if isinstance(message, AllocationInstruction) else parts:
             code = part.account.code
-            seen[code] += 1  # a fund has one part for each executed price
-            fund = code if seen[code] == 1 else f"{code} ({seen[code]})"
+            number = seen[message.kind, code] = seen[message.kind, code] + 1
+            fund = code if number == 1 else f"{code} ({number})"
             if only in (None, account_key(part.account)):
                 found |= {(fund, name): text for name, text in _fund_values(part).items()}
     return found

@@ -25,8 +25,12 @@ from node.reporting.trade_index.search_query import (
     parse_search_line,
     parse_typed_amount,
 )
-from node.web.page.export import Rows, csv_response, text
+from node.reporting.trade_index.search_totals import TOTALLED_MAX, SearchTotals
+from node.web.page import workbook
+from node.web.page.day_fields import parse_day
+from node.web.page.export import Rows, csv_response, table_response, text
 from node.web.page.facts_cache import FactsCache
+from node.web.page.fund_export import build_fund_rows, list_columns
 from node.web.page.rejected_search import search_rejected
 from node.web.page.renderer import Translator, get_translator
 from node.web.page.sources import PageData
@@ -34,6 +38,8 @@ from node.web.page.trade_lists import TradeLine, TradeLines, search_trade_lines,
 from node.web.page.views import PageView, Viewer, ViewResult
 
 PATH, FILE = "/trades", "/trades.csv"
+FUND_FILES = ("funds.xlsx", "funds.csv")
+EXPORTED_AT_ONCE = 50  # trades, each with up to 1,000 funds
 SECONDS_MAX = 0.3  # for the index to catch up
 INSTITUTIONS_KEPT = 8
 DIGITS_MAX = 18
@@ -61,7 +67,7 @@ class TradeSearchPage:
     """The search screen's data. meant: the parsed search. wrong: the key of an error text.
 
     complete_from: the first day that is fully indexed; None if all are. unknown: if nothing was found, the
-    words that no trade has.
+    words that no trade has. totals: of all pages; None for a third party, or if there are too many trades.
     """
 
     found: TradeLines
@@ -69,10 +75,11 @@ class TradeSearchPage:
     complete_from: date | None = None
     wrong: str = ""
     unknown: tuple[str, ...] = ()
+    totals: SearchTotals | None = None
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
-    """Return the views of the trade search and its CSV export."""
+    """Return the views of the trade search and its exports."""
 
     @lru_cache(INSTITUTIONS_KEPT)
     def kept(institution: str) -> FactsCache:
@@ -82,6 +89,10 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     return (
         PageView(PATH, Permission.TRADES, partial(_trades, sources, kept), tab="trades"),
         PageView(FILE, Permission.TRADES, partial(_file, sources, kept)),
+        *(
+            PageView(f"/{file}", Permission.TRADES, partial(_funds, sources, kept, file))
+            for file in FUND_FILES
+        ),
     )
 
 
@@ -92,6 +103,13 @@ async def _trades(
     if asked != call.query:  # drop empty fields, so that the URL is fit to share
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
     found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
+    return await _show(sources, found, asked, reader)
+
+
+async def _show(
+    sources: PageData, found: TradeSearchPage, asked: Mapping[str, str], reader: Viewer
+) -> ViewResult:
+    search = {name: value for name, value in asked.items() if name != "before"}
     values = {
         "page": found,
         "rejected": await search_rejected(sources, reader, asked),
@@ -99,8 +117,10 @@ async def _trades(
         "states": tuple(STATES),
         "has_conditions": bool(asked.keys() - {"words", "before"}),
         "is_whole": reader.rights.hears is None,
-        "file": _address(FILE, {name: value for name, value in asked.items() if name != "before"}),
-        "newest": _address(PATH, {name: value for name, value in asked.items() if name != "before"}),
+        "file": _address(FILE, search),
+        "fund_files": [_address(f"/{file}", search) for file in FUND_FILES],
+        "limits": {"rows": workbook.ROWS_MAX, "count": TOTALLED_MAX},
+        "newest": _address(PATH, search),
         "older": _address(PATH, {**asked, "before": str(found.found.next)}),
     }
     return ViewResult("trades.html", values)
@@ -138,7 +158,8 @@ def _page(
         if not found.lines and rights.hears is None:
             typed_as = {word.lower(): word for word in _plain(asked.get("words", "")).split()}
             unknown = tuple(typed_as.get(one, one) for one in index.unknown(rights.institution, meant.words))
-        return TradeSearchPage(found, meant, filled.complete_from, unknown=unknown)
+        totals = index.totals(rights.institution, meant) if found.lines and rights.hears is None else None
+        return TradeSearchPage(found, meant, filled.complete_from, unknown=unknown, totals=totals)
     except SearchLimitError as error:
         return TradeSearchPage(TradeLines((), None), meant, wrong=f"refused_{error.reason}")
     except InvalidFilterError as error:
@@ -182,7 +203,7 @@ def _range(first: date | None, last: date | None) -> DateRange | None:
 
 def _day(asked: Mapping[str, str], name: str) -> date | None:
     try:
-        return date.fromisoformat(asked[name]) if name in asked else None
+        return parse_day(asked[name]) if name in asked else None
     except ValueError:
         raise InvalidFilterError("day") from None
 
@@ -214,6 +235,41 @@ async def _file(
     return csv_response(
         "trades", say.texts["trades_columns"].split("|"), _rows(sources, reader.rights, first.meant, say)
     )
+
+
+async def _funds(
+    sources: PageData, kept: FactsCacheLookup, file: str, call: HttpRequest, reader: Viewer
+) -> ViewResult | HttpResponse:
+    """Export a search with a row for each fund. A workbook that would be too large is refused at once."""
+    asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
+    say = get_translator(reader.language)
+    first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
+    if first.wrong:
+        return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
+    if file.endswith(".xlsx") and first.found.lines and reader.rights.hears is None:
+        rows = first.totals.funds if first.totals is not None else TOTALLED_MAX
+        if rows > workbook.ROWS_MAX:
+            return await _show(sources, replace(first, wrong="export_too_many_rows"), asked, reader)
+    batches = _fund_rows(sources, reader.rights, first.meant, say)
+    return table_response(file, say("export_sheet"), list_columns(say), batches)
+
+
+async def _fund_rows(
+    sources: PageData, rights: AccessRights, asked: SearchQuery, say: Translator
+) -> AsyncIterator[list[list[workbook.Cell]]]:
+    def read(
+        some: SearchQuery, store: StoreReader, index: TradeIndex
+    ) -> tuple[list[list[workbook.Cell]], int | None]:
+        found = search_trade_lines(rights, some, store, index)
+        return build_fund_rows(store, rights, found.lines, say), found.next
+
+    before: int | None = asked.before
+    await wait_for_full_index(sources)
+    while True:
+        rows, before = await sources.ask(partial(read, replace(asked, before=before, limit=EXPORTED_AT_ONCE)))
+        yield rows
+        if before is None:
+            return
 
 
 async def _rows(
