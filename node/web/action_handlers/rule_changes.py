@@ -7,6 +7,7 @@ CHANGED comes with "reason", the cause of the rejection.
 """
 
 import asyncio
+import hashlib
 import sqlite3
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -29,7 +30,11 @@ from node.operations.governance.signing_requests import (
 )
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, queue_user_action
+from node.web.action_handlers.audit_records import build_user_action
+from node.web.action_handlers.dismissals import NO_TRADE
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
+from node.web.audit_trail.sent import RULE_CHANGE
 from node.web.users.user import User
 
 ON_LEDGER_SECONDS = 8.0
@@ -74,7 +79,17 @@ async def handle_signed_rules(tools: HandlerContext, person: User, what: Mapping
         entries = await asyncio.to_thread(_build_entries, tools, signed)
     except YakujoError as error:
         return ActionResponse(ActionStatus.CHANGED, {"reason": str(error)})
-    await tools.store.write(partial(_queue_entries, entries=entries))
+    record = build_user_action(
+        person,
+        UserActionKind.ACTED,
+        id=f"{RULE_CHANGE}:{hashlib.sha256(encode_act(signed.statement)).hexdigest()}",
+        trade=NO_TRADE,
+        position=0,
+        offer="",
+        act=RULE_CHANGE,
+        messages=encode_act(signed.statement).decode(),
+    )
+    await tools.store.write(partial(_queue, entries=entries, record=record))
     tools.queued.set()
     log.info("page_signed_rules", person=person.name, document=signed.statement.document)
     loop = asyncio.get_running_loop()
@@ -95,9 +110,10 @@ def _build_entries(tools: HandlerContext, signed: SignedRules) -> list[Entry]:
         return build_act_entries(view, [signed.statement], open_signed_document(signed, view.network.id))
 
 
-def _queue_entries(connection: sqlite3.Connection, entries: Sequence[Entry]) -> None:
+def _queue(connection: sqlite3.Connection, entries: Sequence[Entry], record: UserAction) -> None:
     for entry in entries:
         queue_public(connection, entry)
+    queue_user_action(connection, record)
 
 
 def _find_outcome(tools: HandlerContext, signed: SignedRules) -> ActionResponse | None:

@@ -16,11 +16,14 @@ from node.pipeline.history.trade_results import read_history
 from node.pipeline.settlement.ssi import SsiChange, list_approved_ssis
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.inspection.released_state import ReleasedState
+from node.reporting.inspection.security_names import bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import resolve_trade_id
 from node.web.audit_trail.models import AuditChange
 from node.web.audit_trail.sent import find_accepted
 from node.web.trade_actions.restatement import Calculated, Stating
+from node.web.uploads.approval import WHOLE_UPLOAD
 
 Values = dict[tuple[str, str], str]
 """By fund and field. The fund is empty for the whole trade."""
@@ -52,7 +55,7 @@ def compare_messages(
             asked = _named(view, _other(message, own), message.answers, message)
             before |= _withdrawn(view, _other(message, own), asked)
             after |= _values(asked)
-    return list(_differences(before, after, reference, is_bond=_is_bond(before, after)))
+    return list(_differences(before, after, reference, is_bond=_is_bond(view, action, messages)))
 
 
 def compare_unsent(view: StoreReader, action: UserAction) -> list[AuditChange]:
@@ -71,7 +74,7 @@ def compare_unsent(view: StoreReader, action: UserAction) -> list[AuditChange]:
         after = {key: text for key, text in _figures(after, funds).items() if key in shared}
     else:
         return []
-    return list(_differences(before, after, "", is_bond=_is_bond(before, after)))
+    return list(_differences(before, after, "", is_bond=_is_bond(view, action, ())))
 
 
 def compare_ssis(change: SsiChange, earlier: Iterable[SsiChange]) -> Iterator[AuditChange]:
@@ -97,13 +100,24 @@ def _differences(before: Values, after: Values, reference: str, *, is_bond: bool
     for fund, field in sorted(keys, key=lambda key: order[key[0]]):
         old, new = before.get((fund, field), ""), after.get((fund, field), "")
         is_unstated = field in _OPTIONAL and not (old and new) and fund in in_both
-        if old != new and field != "bond" and {old, new} != {"", "0"} and not is_unstated:
+        if old != new and {old, new} != {"", "0"} and not is_unstated:
             name = "unit_price" if is_bond and field == "price" else field
             yield AuditChange(reference=reference, fund=fund, field=name, before=old, after=new)
 
 
-def _is_bond(before: Values, after: Values) -> bool:
-    return ("", "bond") in before or ("", "bond") in after
+def _is_bond(view: StoreReader, action: UserAction, messages: Sequence[Message]) -> bool:
+    """Check the security's kind as Trades does. An upload names no trade, so its messages tell."""
+    network = view.register.now
+    if action.trade != WHOLE_UPLOAD:
+        stored = read_trade(view.connection, resolve_trade_id(view, action.trade))
+        if stored is not None:
+            return bond_terms_of(network, stored.summary.isin, stored.summary.bond) is not None
+    stated = list(messages)
+    for message in messages:
+        if earlier := message.cancels if isinstance(message, Cancellation) else message.replaces:
+            stated += _named(view, action.institution, earlier, message)
+    terms = (one.terms for one in stated if isinstance(one, Stating))
+    return any(bond_terms_of(network, one.instrument.isin, one.bond) is not None for one in terms)
 
 
 def _figures(values: Values, funds: set[str]) -> Values:
@@ -198,7 +212,7 @@ def _trade_values(message: Stating) -> dict[str, str]:
         values |= {"quantity": plain(block.quantity), "price": plain(block.price.value)}
         values |= {"currency": block.price.currency, "gross": block.gross and plain(block.gross.amount)}
     if terms.bond is not None:
-        values |= {"bond": "Y", **terms.bond.model_dump(mode="json")}
+        values |= terms.bond.model_dump(mode="json")
     for link in message.links:
         name = f"link_{link.kind}"
         values[name] = f"{values[name]} {link.value}" if name in values else link.value

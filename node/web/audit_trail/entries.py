@@ -5,7 +5,9 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from canonical.message import Cancellation
+from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.ledger_time import from_microseconds, machine_clock
+from node.core.store.store import fetch_all
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
@@ -26,7 +28,7 @@ from node.web.audit_trail.models import (
     AuditStep,
 )
 from node.web.audit_trail.records import AuditRecord, SsiRecord, iter_records
-from node.web.audit_trail.sent import DISMISSAL, find_decision, list_proposed, list_sent
+from node.web.audit_trail.sent import DISMISSAL, RULE_CHANGE, find_decision, list_proposed, list_sent
 from node.web.trade_actions.approval import DAYS_BACK, find_proposal
 from node.web.trade_actions.restatement import Group
 from node.web.uploads.approval import WHOLE_UPLOAD
@@ -60,7 +62,8 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
             ),
             **_describe_trade(view, institution, record.trade),
         )
-    return (_dismissal_entry if record.act == DISMISSAL else _action_entry)(view, record, position)
+    build = {DISMISSAL: _dismissal_entry, RULE_CHANGE: _rule_change_entry}.get(record.act, _action_entry)
+    return build(view, record, position)
 
 
 def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> AuditEntry:
@@ -86,6 +89,25 @@ def _dismissal_entry(view: StoreReader, action: UserAction, position: int | None
         by=_step(view, action, position),
         **(
             about if action.trade == WHOLE_UPLOAD else _describe_trade(view, action.institution, action.trade)
+        ),
+    )
+
+
+def _rule_change_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
+    """Describe the upload of a signed rule change. It is done once the ledger has accepted the signature."""
+    signed = AgreeRules.model_validate_json(action.messages)
+    outcome = AuditOutcome.SENDING if position is None else AuditOutcome.NOT_ON_LEDGER
+    if fetch_all(view.connection, "SELECT 1 FROM act WHERE act = ? AND fault IS NULL", action.messages):
+        outcome = AuditOutcome.DONE
+    return AuditEntry(
+        action=action.act,
+        outcome=outcome,
+        channel="page",
+        by=_step(view, action, position),
+        counterparty=view.name_of(signed.investor if signed.broker == action.institution else signed.broker),
+        changes=(
+            AuditChange(field="rules_version", before=str(signed.version - 1), after=str(signed.version)),
+            AuditChange(field="rules_since", before="", after=signed.from_trade_date.isoformat()),
         ),
     )
 

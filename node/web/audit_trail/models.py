@@ -53,7 +53,7 @@ class AuditChange(OutputModel):
 class AuditEntry(OutputModel):
     """One action of a user, with the colleague's decision if it needed approval.
 
-    action: one of the kinds of /acts; or upload, ssi, dismiss, note, taken, handed_back, reminder.
+    action: one of the kinds of /acts; or upload, ssi, rules, dismiss, note, taken, handed_back, reminder.
     trade: its id. references: yours for the trade. file: an upload's name.
     """
 

@@ -30,10 +30,12 @@ _NUMBERS: Final = string.digits + string.ascii_uppercase
 _UPLOADS_NEAR: Final = 20  # an upload's record reaches the ledger just before its messages
 _GROUPS: TypeAdapter[tuple[Group, ...]] = TypeAdapter(tuple[tuple[Message, ...], ...])
 _BY_ID: Final = "SELECT deed FROM deed WHERE institution = ? AND id = ?"
-DISMISSAL: Final = "dismiss"  # of an item in the work queue: the one action that sends no message
-_SENDING: Final = (
-    f"+institution = ? AND deed ->> 'did' IN ('acted', 'approved') AND deed ->> 'act' IS NOT '{DISMISSAL}'"
-)
+DISMISSAL: Final = "dismiss"  # of an item in the work queue
+RULE_CHANGE: Final = "rules"  # the upload of a signed one; like a dismissal, it sends no message
+_SENDING: Final = f"""
+    +institution = ? AND deed ->> 'did' IN ('acted', 'approved')
+    AND ifnull(deed ->> 'act', '') NOT IN ('{DISMISSAL}', '{RULE_CHANGE}')
+"""
 _OF_TRADES: Final = f"""
     SELECT deed FROM deed WHERE trade IN (SELECT value FROM json_each(?)) AND {_SENDING} ORDER BY position
 """  # noqa: S608 - constants
