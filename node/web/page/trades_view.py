@@ -39,6 +39,7 @@ from node.web.page.views import PageView, Viewer, ViewResult
 
 PATH, FILE = "/trades", "/trades.csv"
 FUND_FILES = ("funds.xlsx", "funds.csv")
+COUNT_SECONDS = 600.0  # to count a workbook's rows before its download begins
 EXPORTED_AT_ONCE = 50  # trades, each with up to 1,000 funds
 SECONDS_MAX = 0.3  # for the index to catch up
 INSTITUTIONS_KEPT = 8
@@ -90,7 +91,9 @@ def views(sources: PageData) -> tuple[PageView, ...]:
         PageView(PATH, Permission.TRADES, partial(_trades, sources, kept), tab="trades"),
         PageView(FILE, Permission.TRADES, partial(_file, sources, kept)),
         *(
-            PageView(f"/{file}", Permission.TRADES, partial(_funds, sources, kept, file))
+            PageView(
+                f"/{file}", Permission.TRADES, partial(_funds, sources, kept, file), seconds_max=COUNT_SECONDS
+            )
             for file in FUND_FILES
         ),
     )
@@ -240,7 +243,7 @@ async def _file(
 async def _funds(
     sources: PageData, kept: FactsCacheLookup, file: str, call: HttpRequest, reader: Viewer
 ) -> ViewResult | HttpResponse:
-    """Export a search with a row for each fund. A workbook that would be too large is refused at once."""
+    """Export a search with a row for each fund. A workbook that would be too large is refused first."""
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     say = get_translator(reader.language)
     first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
@@ -248,10 +251,21 @@ async def _funds(
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
     if file.endswith(".xlsx") and first.found.lines and reader.rights.hears is None:
         rows = first.totals.funds if first.totals is not None else TOTALLED_MAX
-        if rows > workbook.ROWS_MAX:
+        # The index undercounts: it knows neither the funds of an unpaired trade nor a fund's parts.
+        if rows > workbook.ROWS_MAX or await _is_too_long(
+            _fund_rows(sources, reader.rights, first.meant, say)
+        ):
             return await _show(sources, replace(first, wrong="export_too_many_rows"), asked, reader)
     batches = _fund_rows(sources, reader.rights, first.meant, say)
     return table_response(file, say("export_sheet"), list_columns(say), batches)
+
+
+async def _is_too_long(batches: AsyncIterator[list[list[workbook.Cell]]]) -> bool:
+    count = 0
+    async for rows in batches:
+        if (count := count + len(rows)) > workbook.ROWS_MAX:
+            return True
+    return False
 
 
 async def _fund_rows(

@@ -44,7 +44,11 @@ from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.audit import AuditQuery, load_audit
 from node.web.page import workbook
 
-pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
+pytestmark = [
+    pytest.mark.asyncio(loop_scope="module"),
+    pytest.mark.timeout(300),
+    pytest.mark.xdist_group("chromium"),
+]
 
 LARGE, OWN, THEIRS = "50000000", "50000", "60000"  # commissions of F1; the first needs approval
 NET = 56_915_691  # of F1, without its commission
