@@ -37,9 +37,10 @@ IN_DOCS = {
 
 
 @contextmanager
-def run_demo_nodes(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
-    """Run the demo and keep its nodes up; yield the sign-in URLs by firm."""
+def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 10) -> Iterator[dict[str, str]]:
+    """Run the demo and keep its nodes up; yield the sign-in URLs by the full name of their user."""
     command = [sys.executable, "-m", "node", "demo", "--stay", "--blocks", str(blocks), "--keep", str(folder)]
+    command += ["--days", str(days)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as demo:
         assert demo.stdout is not None
         try:
@@ -49,7 +50,7 @@ def run_demo_nodes(folder: Path, blocks: int = 200) -> Iterator[dict[str, str]]:
                     addresses[name] = found.group()
                 if line.startswith("Ctrl-C"):
                     break
-                name = line.strip()
+                name = line.strip().partition(",")[0]
             yield addresses
         finally:
             demo.terminate()

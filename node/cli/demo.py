@@ -14,6 +14,10 @@ from node.core.base.exit_codes import FOUND
 def demo(
     *,
     blocks: Annotated[int, typer.Option(min=1, max=100_000, help="The number of block trades.")] = 200,
+    days: Annotated[
+        int,
+        typer.Option(min=0, max=60, help="The number of earlier business days, with a dozen trades each."),
+    ] = 10,
     seed: Annotated[int, typer.Option(help="The random seed for trades and errors.")] = 1,
     keep: Annotated[
         Path | None,
@@ -31,6 +35,8 @@ def demo(
 ) -> None:
     """Confirm a day's trades between a broker and six asset managers through three SPs on this machine.
 
+    The trades are dated on the latest business day in Tokyo.
+
     Exit code 1: a result differs from what the scenario expects.
     """
     from node.trials import demo as stage  # noqa: PLC0415 - what it imports takes a while and serves it alone
@@ -46,7 +52,7 @@ def demo(
         if not as_json:
             stage.print_sign_in_links(providers, make_console(markup=True))
 
-    options = stage.DemoOptions(blocks=blocks, seed=seed, folder=keep, quiet=as_json, pages=stay)
+    options = stage.DemoOptions(blocks=blocks, seed=seed, folder=keep, quiet=as_json, pages=stay, days=days)
     try:
         report = stage.run_demo(options, tell_pages if stay else None)
     except stage.DemoError as error:

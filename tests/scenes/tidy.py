@@ -72,6 +72,7 @@ OWNERS = {
         "adapters/formats/iso20022/*",
         "adapters/formats/xml/*",
         "node/trials/bench/plain_lxml.py",  # for comparison
+        "node/trials/demo/colleagues.py",  # fills in the page's forms
     ),
     "signxml": ("adapters/formats/iso20022/signature.py", "adapters/alliance/xml_signature.py"),
     "openpyxl": ("adapters/formats/delimited/workbook_numbers.py", "node/web/uploads/template.py"),

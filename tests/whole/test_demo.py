@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import time
+from datetime import date, datetime, timedelta
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any
@@ -17,7 +18,10 @@ import pytest
 from aiohttp import ClientSession, DummyCookieJar
 from lxml import etree
 from page_browser import Browser
+from running_node import as_data
 from swift_mt_checker import faults
+
+from node.trials.demo.dates import TOKYO
 
 COMMAND = (sys.executable, "-m", "node", "demo")
 SECONDS_MAX = 240
@@ -31,7 +35,7 @@ def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):
     """Every message of each firm, in its own format, is answered as it must be, and nothing leaks."""
     folder = tmp_path / "kept"
     ended = subprocess.run(
-        [*COMMAND, "--json", "--blocks", "100", "--seed", "7", "--keep", str(folder)],
+        [*COMMAND, "--json", "--blocks", "100", "--seed", "7", "--days", "4", "--keep", str(folder)],
         capture_output=True,
         timeout=SECONDS_MAX,
         check=False,
@@ -49,13 +53,22 @@ def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):
     assert processes_in(folder) == []
     assert report["instructions"] == len([*folder.glob("*/*-custodian/out/*")]) > 0
     assert wrong_instructions(folder) == {}
+    days = as_data("stats", folder / "sp1")["days"]
+    assert len(days) == 5
+    assert days[-1]["trade_date"] == report["trade_date"]
+    assert (
+        timedelta(0) <= datetime.now(TOKYO).date() - date.fromisoformat(report["trade_date"]) < timedelta(7)
+    )
+    assert all(day["figures"]["on_time"] for day in days[:-1]), "they were matched on their own day"
 
 
 def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
     """With pages, too, all is as expected; each address signs one in, until Ctrl-C."""
     said = tmp_path / "said.txt"
     with said.open("wb") as output:
-        demo = started_as_by_hand("--stay", "--blocks", "20", stdout=output, stderr=subprocess.STDOUT)
+        demo = started_as_by_hand(
+            "--stay", "--blocks", "20", "--days", "4", stdout=output, stderr=subprocess.STDOUT
+        )
         try:
             deadline = time.monotonic() + SECONDS_MAX
             while "Ctrl-C ends the demo" not in (told := said.read_text()):
@@ -63,9 +76,11 @@ def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
                 assert time.monotonic() < deadline, told
                 time.sleep(0.2)
             assert "Everything is as the scenario expects." in told
-            [first, second] = re.findall(r"http://\S+/sign-in/\S+", told)
-            for address in (first, second):
+            clerk, lead, compliance, manager = re.findall(r"http://\S+/sign-in/\S+", told)
+            for address in (clerk, manager):
                 assert "Today" in asyncio.run(signed_in(address))
+            assert "Hanako Tanaka" in asyncio.run(signed_in(lead)), "her correction waits for approval"
+            assert "Ken Sato" in asyncio.run(signed_in(compliance, "/audit")), "he has approved another"
             demo.send_signal(signal.SIGINT)
             assert demo.wait(timeout=SECONDS_MAX) == 0
         finally:
@@ -92,14 +107,14 @@ def test_nothing_is_left_behind_when_it_is_ended(number: signal.Signals, tmp_pat
     assert processes_in(folder) == []
 
 
-async def signed_in(address: str) -> str:
+async def signed_in(address: str, path: str = "/") -> str:
     """What somebody sees who opens an address and presses the button."""
     origin, _, secret = address.partition("/sign-in/")
     async with ClientSession(cookie_jar=DummyCookieJar()) as session:
         browser = Browser(session, origin, origin)
         await browser.get(f"/sign-in/{secret}")
         assert (await browser.post(f"/sign-in/{secret}")).status < HTTPStatus.BAD_REQUEST
-        return (await browser.get("/")).text
+        return (await browser.get(path)).text
 
 
 def wrong_instructions(folder: Path) -> dict[str, list[str]]:

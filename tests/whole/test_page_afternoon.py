@@ -17,7 +17,7 @@ pytestmark = [
     pytest.mark.timeout(400),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]
-MANAGER, BROKER = "デモ投信エー", "約定デモ証券"
+MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
 SOON = 15_000  # milliseconds: beside other tests
 
 
@@ -28,7 +28,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def addresses(folder: Path) -> Iterator[dict[str, str]]:
-    with run_demo_nodes(folder, blocks=200) as found:
+    with run_demo_nodes(folder, blocks=200, days=0) as found:
         yield found
 
 
@@ -66,9 +66,9 @@ def test_by_mouse_from_a_cause_to_its_trade_and_to_cash(today: Page):
     today.locator("main a[href^='/trades/']").first.click()
     expect(today.get_by_text("Needs you.")).to_be_visible()
     figures = today.get_by_role("table", name="Figures of ").first
-    expect(figures.get_by_role("columnheader", name=BROKER)).to_be_visible()
+    expect(figures.get_by_role("columnheader", name="Yakujo Demo Securities", exact=True)).to_be_visible()
     today.get_by_role("link", name="Cash").click()
-    expect(today.get_by_role("heading", level=1)).to_contain_text("25 Nov 2026")
+    expect(today.get_by_role("heading", level=1)).to_contain_text(re.compile(r"^On \d+ \w{3} 20\d\d you "))
 
 
 def test_by_keyboard_alone(today: Page):

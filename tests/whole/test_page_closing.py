@@ -18,7 +18,7 @@ pytestmark = [
     pytest.mark.timeout(900),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]
-MANAGER, BROKER = "デモ投信エー", "約定デモ証券"
+MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
 SOON = 30_000  # milliseconds: beside other tests
 QUESTION, ANSWER = "Whose fee is this? 先週の手数料率のままでした", "Ours was right; please take it over"
 DONE = re.compile(r"^All \d+ trades are agreed\.$")
@@ -31,7 +31,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def addresses(folder: Path) -> Iterator[dict[str, str]]:
-    with run_demo_nodes(folder, blocks=200) as found:
+    with run_demo_nodes(folder, blocks=200, days=0) as found:
         yield found
 
 

@@ -4,7 +4,7 @@
 
 Nothing is mocked: three daemons with a nats-server each, quickfix on both ends of each FIX session, files in
 folders, an MQTT broker. The messages and their expected answers are generated in advance from a seed. A trust
-bank receives drop copies.
+bank receives drop copies. Earlier days are played first, with the daemons' clock set back.
 """
 
 import asyncio
@@ -12,7 +12,8 @@ import signal
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from datetime import date, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
@@ -20,16 +21,23 @@ import structlog
 from rich.console import Console
 
 from node.core.base.logs import LogLevel, configure_logging
+from node.trials.demo.colleagues import add_colleagues
 from node.trials.demo.custodians import INSTRUCTING, add_custodians, wait_for_ssis
+from node.trials.demo.dates import TOKYO, in_tokyo, list_trade_dates
+from node.trials.demo.earlier_days import script_earlier_days
+from node.trials.demo.english_names import add_english_names
 from node.trials.demo.errors import DemoError
 from node.trials.demo.instruments import add_to_plan, add_to_scenario
 from node.trials.demo.market import EXTRA_MANAGERS, THIRD_PARTIES, build_network_plan
 from node.trials.demo.provider_setup import prepare_providers
 from node.trials.demo.providers import DemoProvider
+from node.trials.demo.replay import play_earlier_days
 from node.trials.demo.report import DemoDurations, DemoReport, build_report
 from node.trials.demo.runner import Demo
+from node.trials.demo.scenario import Scenario
 from node.trials.demo.scenario_builder import build_scenario
 from node.trials.demo.tables import print_details, print_sign_in_links, print_summary, show_progress
+from node.trials.replay_clock import ReplayClock
 
 __all__ = [
     "Demo",
@@ -49,7 +57,7 @@ class DemoOptions:
     """Options of a demo run.
 
     folder: where to keep the nodes' and clients' files; None for a temporary folder. quiet: show no progress.
-    pages: the providers serve their web pages.
+    pages: the providers serve their web pages. days: the business days to play before the latest one.
     """
 
     blocks: int = 200
@@ -57,6 +65,7 @@ class DemoOptions:
     folder: Path | None = None
     quiet: bool = False
     pages: bool = False
+    days: int = 0
 
 
 ReportCallback = Callable[[DemoReport, Sequence[DemoProvider]], None]
@@ -91,14 +100,14 @@ def _run(options: DemoOptions, folder: Path, stay: ReportCallback | None) -> Dem
 async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None) -> DemoReport:
     cancel_on_signals()
     loop = asyncio.get_running_loop()
-    prepared = partial(_prepared, pages=options.pages)
-    demo = Demo(
-        add_to_scenario(build_scenario(options.blocks, options.seed, EXTRA_MANAGERS)),
-        folder,
-        prepared,
-        THIRD_PARTIES,
-        EXTRA_MANAGERS,
-    )
+    days = list_trade_dates(datetime.now(TOKYO).date(), options.days)
+    earlier = script_earlier_days(days, options.seed, pages=options.pages)
+    latest = build_scenario(options.blocks, options.seed, EXTRA_MANAGERS, days[-1])
+    scenario = Scenario(add_to_scenario(latest, days[-1].traded).blocks, tuple(earlier.blocks))
+    clock = ReplayClock(folder / "clock")
+    clock.advance_to(earlier.steps[0].at - timedelta(minutes=2))
+    prepared = partial(_prepared, traded=days[-1].traded, clock=clock, pages=options.pages)
+    demo = Demo(scenario, folder, prepared, THIRD_PARTIES, EXTRA_MANAGERS)
     began = loop.time()
     async with AsyncExitStack() as stack:
         if not options.quiet:
@@ -106,11 +115,14 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
         await stack.enter_async_context(demo)
         await wait_for_ssis(demo.providers.values(), INSTRUCTING)
         ready = loop.time()
+        await play_earlier_days(demo, earlier, clock)
+        clock.advance_to(in_tokyo(days[-1].traded, 15, 31))
         await demo.play()
         await demo.wait_until_idle()
+        clock.catch_up()
         played = loop.time()
         seconds = DemoDurations(start=ready - began, play=played - ready, check=0)
-        report = await asyncio.to_thread(build_report, demo, options.seed, seconds, options.folder)
+        report = await asyncio.to_thread(build_report, demo, options.seed, days, seconds, options.folder)
         seconds = seconds.model_copy(update={"check": loop.time() - played})
         report = report.model_copy(update={"seconds": seconds})
         if stay is not None:
@@ -119,15 +131,19 @@ async def _play(options: DemoOptions, folder: Path, stay: ReportCallback | None)
     return report
 
 
-def _prepared(folder: Path, *, pages: bool) -> tuple[DemoProvider, ...]:
+def _prepared(folder: Path, *, traded: date, clock: ReplayClock, pages: bool) -> tuple[DemoProvider, ...]:
     providers = prepare_providers(
         folder,
-        planned=add_to_plan(build_network_plan(EXTRA_MANAGERS)),
+        planned=add_to_plan(add_english_names(build_network_plan(EXTRA_MANAGERS)), traded),
         also=(*EXTRA_MANAGERS, *THIRD_PARTIES),
         pages=pages,
         sftp=True,
     )
     add_custodians(providers, INSTRUCTING, all_markets=True)
+    if pages:
+        add_colleagues(providers)
+    for provider in providers:
+        provider.program = replace(provider.program, command=clock.command)
     return providers
 
 

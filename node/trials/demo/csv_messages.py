@@ -8,7 +8,7 @@ from typing import Final
 
 from canonical.amounts import plain
 from node.trials.demo.figures import DemoAllocation, DemoFigures
-from node.trials.demo.market import BROKER, BROKER_CODE, MARKET, SETTLEMENT_DATE, TRADE_DATE
+from node.trials.demo.market import BROKER, BROKER_CODE, MARKET
 from node.trials.demo.scenario import DemoPayload
 
 ENCODING: Final = "cp932"
@@ -106,8 +106,8 @@ def _terms(reference: str, figures: DemoFigures, remark: str) -> Row:
         "証券会社BIC": BROKER.bic,
         "銘柄コード": figures.security.code,
         "売買区分": "買" if figures.buys else "売",
-        "約定日": f"{TRADE_DATE:%Y/%m/%d}",
-        "受渡日": f"{SETTLEMENT_DATE:%Y/%m/%d}",
+        "約定日": f"{figures.dates.traded:%Y/%m/%d}",
+        "受渡日": f"{figures.dates.settles:%Y/%m/%d}",
         "市場": MARKET,
         "合計数量": f"{figures.quantity:,}",
         "平均単価": plain(figures.price),

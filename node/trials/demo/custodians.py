@@ -37,19 +37,23 @@ INSTRUCTING: Final = (*FIRMS, *EXTRA_MANAGERS)
 LOOK_SECONDS: Final = 0.1
 PATIENCE_SECONDS: Final = 60.0
 DEPOSITORY: Final = "JJSDJPJT"
-SINCE: Final = date(2026, 1, 5)
+SINCE: Final = date(2025, 1, 6)
 _STANDARDS: Final[Mapping[bool, dict[str, Any]]] = {
     True: {
         "format": "swift_mt",
         "mappings": "mt",
         "instructions": ["MT541", "MT543"],
-        "reads": {"MT548": "MT548"},
+        "reads": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},
     },
     False: {
         "format": "iso20022",
         "mappings": "iso20022",
         "instructions": ["sese.023", "sese.020"],
-        "reads": {"sese.027.001.09": "sese.027"},
+        "reads": {
+            "sese.024.002.12": "sese.024",
+            "sese.025.002.11": "sese.025",
+            "sese.027.001.09": "sese.027",
+        },
     },
 }
 _MT: Final = re.compile(
@@ -140,7 +144,7 @@ def _ssi_entries(
             account=fund,
             since=SINCE,
             place=DEPOSITORY,
-            own=SettlementSide(agent=_agent(firm), account=account),
+            own=SettlementSide(agent=custodian_bic(firm), account=account),
         )
         for fund, account in accounts or [(None, _safekeeping(firm, ""))]
     )
@@ -155,7 +159,7 @@ def _ssi_entries(
     yield build_ssi_entry(register, firm.lei, answered)
 
 
-def _agent(firm: DemoFirm) -> str:
+def custodian_bic(firm: DemoFirm) -> str:
     """Return the BIC of a firm's custodian."""
     return f"{firm.bic[0]}C{firm.bic[2:]}"
 

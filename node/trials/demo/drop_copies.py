@@ -40,7 +40,7 @@ def check_drop_copies(scenario: Scenario, listener: DemoFirm, heard: Iterable[Ra
 def _agreed(scenario: Scenario, listener: DemoFirm) -> Iterator[ScenarioBlock]:
     """Yield the agreed blocks that the third party must receive."""
     client = next(firm.client for firm in FIRMS if firm.lei == listener.lei)
-    return (block for block in scenario.blocks if block.client == client and block.agreed is not None)
+    return (one for one in scenario.all_blocks if one.client == client and one.agreed is not None)
 
 
 def _parts(block: ScenarioBlock) -> Iterator[FundAmounts]:

@@ -82,7 +82,7 @@ FIX_FAULTS: Final = (
     FixFault("price with an exponent", ("6: ", "2.8455E3"), _set("6", "2.8455E3")),
     FixFault("yen with decimals", ("78[1]/12: JPY has 0 decimals",), _set_in("78", "12", "1234.5")),
     FixFault("funds do not add up", ("add up to",), _set("53", "77700")),
-    FixFault("settlement before trade", ("settlement date is before trade date",), _set("64", "20261119")),
+    FixFault("settlement before trade", ("settlement date is before trade date",), _set("64", "20200106")),
     FixFault("unknown account", ("78[1]/79: ", "NOFUND"), _set_in("78", "79", "NOFUND")),
     FixFault("unknown counterparty", ("NONEJPJT",), _with_unknown_counterparty),
     FixFault("unknown security", ("48: ", "not a security of this network"), _set("48", "JP3538800008")),
@@ -127,7 +127,7 @@ CSV_FAULTS: Final = (
     CsvFault("price with an exponent", ("平均単価 malformed",), _column("平均単価", "2.8E3")),
     CsvFault("yen with decimals", ("手数料 decimals",), _cell("手数料", "123.5")),
     CsvFault("funds do not add up", ("sum",), _column("合計数量", "77,700")),
-    CsvFault("settlement before trade", ("date_order",), _column("受渡日", "2026/11/19")),
+    CsvFault("settlement before trade", ("date_order",), _column("受渡日", "2020/01/06")),
     CsvFault("unknown fund", ("ファンドコード unknown_account",), _cell("ファンドコード", "存在しない号")),
     CsvFault("unknown broker", ("証券会社BIC unknown_party",), _column("証券会社BIC", "NONEJPJT")),
     CsvFault("trade date missing", ("約定日 required",), _column("約定日", "")),
@@ -174,7 +174,11 @@ ISO_FAULTS: Final = (
         "yen with decimals", ("JPY has 0 decimals",), _last(rb'(<CsmptnTax>\s*<Amt Ccy="JPY">\d+)', rb"\1.5")
     ),
     IsoFault("funds do not add up", ("add up to",), _swap(rb"<Unit>\d+<", b"<Unit>77700<", 1)),
-    IsoFault("settlement before trade", ("settlement date is before",), _swap(rb"2026-11-25", b"2026-11-19")),
+    IsoFault(
+        "settlement before trade",
+        ("settlement date is before",),
+        _swap(rb"(<SttlmDt>\s*<Dt>\s*<Dt>)[\d-]+", rb"\g<1>2020-01-06"),
+    ),
     IsoFault("unknown account", ("SfkpgAcct", "NOFUND"), _last(_ACCOUNT, rb"\1NOFUND\2NOFUND<")),
     IsoFault("unknown broker", ("NONEJPJT",), _swap(rb"<AnyBIC>DEMOJPJT<", b"<AnyBIC>NONEJPJT<")),
     IsoFault(

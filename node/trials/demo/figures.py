@@ -10,6 +10,7 @@ from decimal import Decimal
 from typing import Final
 
 from canonical.amounts import plain
+from node.trials.demo.dates import FIXED_DATES, TradeDates
 from node.trials.demo.market import DemoFund, DemoSecurity
 
 COMMISSION_RATE: Final = Decimal("0.0010")
@@ -59,6 +60,7 @@ class DemoFigures:
     price: Decimal
     shares: tuple[DemoAllocation, ...]
     order: str = field(default="")
+    dates: TradeDates = FIXED_DATES
 
     @property
     def gross(self) -> int:

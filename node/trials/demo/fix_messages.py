@@ -12,7 +12,7 @@ from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from canonical.amounts import plain
 from node.trials.demo.figures import DemoAllocation, DemoFigures
-from node.trials.demo.market import BROKER, MARKET, SETTLEMENT_DATE, TRADE_DATE, DemoFirm
+from node.trials.demo.market import BROKER, MARKET, DemoFirm
 
 FixFields = dict[str, Any]
 
@@ -21,7 +21,7 @@ INSTRUCTION, AFFIRMATION = "J", "AU"
 EXCHANGE_FEE: Final = "4"
 CONSUMPTION_TAX: Final = "9"
 _NO_ORDER: Final = "MANUAL"
-_AT: Final = f"{TRADE_DATE:%Y%m%d}-06:31:05"  # 15:31 in Tokyo; fixed, so a seed gives the same bytes
+_TIME: Final = "06:31:05"  # 15:31 in Tokyo; fixed, so a seed gives the same bytes
 
 
 def encode_message(message: str, fields: Mapping[str, Any]) -> bytes:
@@ -46,7 +46,7 @@ def build_allocation_report(
         "794": "4" if accounts else "5",
         "87": "3",
         "857": "0",
-        "60": _AT,
+        "60": _transact_time(figures),
         **_terms(figures, manager),
         "53": str(figures.quantity),
         "6": plain(figures.price),
@@ -69,7 +69,7 @@ def build_execution_report(reference: str, manager: DemoFirm, figures: DemoFigur
         "14": str(figures.quantity),
         "38": str(figures.quantity),
         "6": plain(figures.price),
-        "60": _AT,
+        "60": _transact_time(figures),
         "381": str(figures.gross),
         **_terms(figures, manager),
     }
@@ -85,7 +85,15 @@ def build_trade_capture(reference: str, manager: DemoFirm, figures: DemoFigures)
         "381": str(figures.gross),
     }
     quantity, price = str(figures.quantity), plain(figures.price)
-    whole = {"571": reference, "570": "N", "487": "0", "32": quantity, "31": price, "6": price, "60": _AT}
+    whole = {
+        "571": reference,
+        "570": "N",
+        "487": "0",
+        "32": quantity,
+        "31": price,
+        "6": price,
+        "60": _transact_time(figures),
+    }
     return {**whole, **terms, "552": [side]}
 
 
@@ -98,7 +106,7 @@ def build_confirmation(
         "666": "0",
         "773": "2",
         "665": "4",
-        "60": _AT,
+        "60": _transact_time(figures),
         **_terms(figures, manager),
         "73": [_order(figures, _broker_order(block))],
         "80": str(share.quantity),
@@ -122,7 +130,7 @@ def build_allocation_instruction(
         "71": "0",
         "626": "1" if own_figures else "2",
         "857": "0",
-        "60": _AT,
+        "60": _transact_time(figures),
         **_terms(figures, manager),
         "53": str(figures.quantity),
         "6": plain(figures.price),
@@ -137,9 +145,9 @@ def mark_as_calculated(fields: FixFields) -> FixFields:
     return {**fields, "626": "8", "808": "4"}
 
 
-def build_affirmation(reference: str, *, affirmed: bool) -> FixFields:
-    """Build a ConfirmationAck (AU) that affirms or rejects a confirmation."""
-    fields = {"664": reference, "75": f"{TRADE_DATE:%Y%m%d}", "60": _AT}
+def build_affirmation(reference: str, traded: str, *, affirmed: bool) -> FixFields:
+    """Build a ConfirmationAck (AU) that affirms or rejects a confirmation. traded: its tag 75."""
+    fields = {"664": reference, "75": traded, "60": f"{traded}-{_TIME}"}
     return {**fields, "940": "3"} if affirmed else {**fields, "940": "2", "774": "99", "58": "not our trade"}
 
 
@@ -170,10 +178,14 @@ def _terms(figures: DemoFigures, manager: DemoFirm) -> dict[str, Any]:
         "48": figures.security.isin,
         "22": "4",
         "207": MARKET,
-        "75": f"{TRADE_DATE:%Y%m%d}",
-        "64": f"{SETTLEMENT_DATE:%Y%m%d}",
+        "75": f"{figures.dates.traded:%Y%m%d}",
+        "64": f"{figures.dates.settles:%Y%m%d}",
         **build_parties(manager),
     }
+
+
+def _transact_time(figures: DemoFigures) -> str:
+    return f"{figures.dates.traded:%Y%m%d}-{_TIME}"
 
 
 def _order(figures: DemoFigures, broker_order: str = "") -> dict[str, str]:

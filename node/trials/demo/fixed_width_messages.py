@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from node.trials.demo.figures import DemoAllocation, DemoFigures
-from node.trials.demo.market import BROKER_CODE, MANAGER_E, MARKET, SETTLEMENT_DATE, TRADE_DATE
+from node.trials.demo.market import BROKER_CODE, MANAGER_E, MARKET
 
 ENCODING: Final = "cp932"
 RECORD_BYTES: Final = 220
@@ -24,7 +24,7 @@ class FixedWidthAnswer:
 def encode_block(reference: str, figures: DemoFigures) -> bytes:
     """Encode one block as a fixed-width file with header and trailer."""
     details = [_detail(reference, figures, share) for share in figures.shares]
-    header = f"H{TRADE_DATE:%Y%m%d}{MANAGER_E.lei}"
+    header = f"H{figures.dates.traded:%Y%m%d}{MANAGER_E.lei}"
     trailer = f"T{len(details):08}{sum(share.net for share in figures.shares):015}"
     records = (record.ljust(RECORD_BYTES) for record in (header, *details, trailer))
     return "".join(f"{record}\r\n" for record in records).encode(ENCODING)
@@ -43,7 +43,7 @@ def _detail(reference: str, figures: DemoFigures, share: DemoAllocation) -> str:
     return "".join(
         (
             f"D{reference:32}N{'':32}{figures.order:16}{BROKER_CODE:5}{figures.security.code:5}",
-            f"{'B' if figures.buys else 'S'}{TRADE_DATE:%Y%m%d}{SETTLEMENT_DATE:%Y%m%d}",
+            f"{'B' if figures.buys else 'S'}{figures.dates.traded:%Y%m%d}{figures.dates.settles:%Y%m%d}",
             f"{figures.quantity:011}{int(figures.price.scaleb(4)):011}",
             f"{share.fund.code:12}{share.quantity:011}{share.gross:013}{share.commission:011}{share.tax:011}",
             f"{share.net:013}{share.fee or '':11}{MARKET}",

@@ -1,24 +1,28 @@
 """The demo's trades beyond Japanese shares: JGBs, a gilt ex-dividend, pence, and a US sale settled in yen.
 
-Their figures are written out, worked by hand. Except for the US sale, manager C only allocates, so the nodes
-must calculate the broker's amounts from the coupon terms and the agreed charges. The bonds are fictitious.
+Their figures are worked out here, without the nodes' code. Except for the US sale, manager C only allocates,
+so the nodes must calculate the broker's amounts from the coupon terms and the agreed charges. The bonds are
+fictitious, and their coupon dates follow the trade date.
 """
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from datetime import date
-from decimal import Decimal
+from datetime import date, timedelta
+from decimal import ROUND_DOWN, ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.trials.demo import fix_messages
-from node.trials.demo.market import BROKER, MANAGER_C, RULES, TRADE_DATE, DemoFirm
+from node.trials.demo.dates import add_business_days, is_holiday
+from node.trials.demo.market import BROKER, MANAGER_C, RULES, DemoFirm
 from node.trials.demo.native_messages import DemoMessage
 from node.trials.demo.scenario import DemoPayment, ExpectedAnswers, Scenario, ScenarioBlock
 
 FUND: Final = MANAGER_C.funds[0].code
 _STAMP, _LEVY, _REGULATORY = "5", "6", "1"  # FIX 139
+_JGB_PAYS_ON, _GILT_PAYS_BY = 20, 27  # days of the month, clear of its end
+_HALF_YEAR_DAYS = 183  # they earn exactly half of a JGB's annual coupon
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,53 +46,85 @@ def _fees(currency: str, *fees: tuple[str, str]) -> list[dict[str, str]]:
     return [{"137": amount, "138": currency, "139": kind} for kind, amount in fees]
 
 
-TRADES: Final = (
-    InstrumentTrade(
-        "JGB bought, with 157 days of accrued interest",
-        _bond("JP199999AJ67", "架空利付国債（10年）", "Demo JGB 1.1% 2034", "1.1", "japan", "2034-06-20"),
-        date(2026, 11, 24),
-        {"54": "1", "53": "100000000", "6": "98.765", "423": "1", "15": "JPY", "157": "157"},
-        {"12": "0", "742": "473150", "154": "99238150"},
-        DemoPayment(fund=FUND, buys=True, quantity=100_000_000, net=Decimal(99_238_150), is_face=True),
-    ),
-    InstrumentTrade(
-        "JGB sold, with 65 days of accrued interest",
-        _bond("JP199999AK98", "架空利付国債（5年）", "Demo JGB 0.4% 2029", "0.4", "japan", "2029-09-20"),
-        date(2026, 11, 24),
-        {"54": "2", "53": "500000000", "6": "99.42", "423": "1", "15": "JPY", "157": "65"},
-        {"12": "0", "742": "356164", "154": "497456164"},
-        DemoPayment(fund=FUND, buys=False, quantity=500_000_000, net=Decimal(497_456_164), is_face=True),
-    ),
-    InstrumentTrade(
-        "gilt bought ex-dividend: 461.96 pounds of interest are deducted",
-        _bond("GB00DEMGLT14", "架空英国債", "Demo Gilt 4.25% 2036", "4.25", "gilt", "2036-05-27"),
-        date(2026, 11, 23),
-        {"54": "1", "53": "1000000", "6": "97.31", "423": "1", "15": "GBP", "157": "-4"},
-        {"12": "0", "742": "-461.96", "154": "972638.04"},
-        DemoPayment(
-            fund=FUND, buys=True, quantity=1_000_000, net=Decimal("972638.04"), currency="GBP", is_face=True
+def list_instrument_trades(traded: date) -> tuple[InstrumentTrade, ...]:
+    """Return the five trades for a trade date."""
+    return (
+        _jgb(traded, "JP199999AJ67", 10, percent="1.1", month=6, face=100_000_000, price="98.765", buys=True),
+        _jgb(traded, "JP199999AK98", 5, percent="0.4", month=3, face=500_000_000, price="99.42", buys=False),
+        _gilt(add_business_days(traded, 1, "london")),
+        InstrumentTrade(
+            "London share bought at 72.46 pence, with stamp duty and levy",
+            {
+                "isin": "GB00BH4HKS39",
+                "name": "ボーダフォン",
+                "english_name": "Vodafone Group",
+                "kind": "share",
+            },
+            add_business_days(traded, 2, "london"),
+            {"54": "1", "53": "200000", "6": "72.46", "15": "GBX", "207": "XLON"},
+            {"12": "144.92", "136": _fees("GBP", (_STAMP, "724.6"), (_LEVY, "1.5")), "154": "145791.02"},
+            DemoPayment(fund=FUND, buys=True, quantity=200_000, net=Decimal("145791.02"), currency="GBP"),
         ),
-    ),
-    InstrumentTrade(
-        "London share bought at 72.46 pence, with stamp duty and levy",
-        {"isin": "GB00BH4HKS39", "name": "ボーダフォン", "english_name": "Vodafone Group", "kind": "share"},
-        date(2026, 11, 24),
-        {"54": "1", "53": "200000", "6": "72.46", "15": "GBX", "207": "XLON"},
-        {"12": "144.92", "136": _fees("GBP", (_STAMP, "724.6"), (_LEVY, "1.5")), "154": "145791.02"},
-        DemoPayment(fund=FUND, buys=True, quantity=200_000, net=Decimal("145791.02"), currency="GBP"),
-    ),
-    InstrumentTrade(
-        "US share sold for dollars, and settled in yen at 150.25",
-        {"isin": "US0378331005", "name": "アップル", "english_name": "Apple", "kind": "share"},
-        date(2026, 11, 23),
-        {"54": "2", "53": "1000", "6": "231.4", "15": "USD", "207": "XNAS"},
-        {
-            **{"12": "231.4", "136": _fees("USD", (_REGULATORY, "4.77")), "154": "231163.83"},
-            **{"737": "34732365", "736": "JPY", "155": "150.25", "156": "M"},
-        },
-        DemoPayment(fund=FUND, buys=False, quantity=1_000, net=Decimal(34_732_365)),
-    ),
-)
+        InstrumentTrade(
+            "US share sold for dollars, and settled in yen at 150.25",
+            {"isin": "US0378331005", "name": "アップル", "english_name": "Apple", "kind": "share"},
+            add_business_days(traded, 1, "us"),
+            {"54": "2", "53": "1000", "6": "231.4", "15": "USD", "207": "XNAS"},
+            {
+                **{"12": "231.4", "136": _fees("USD", (_REGULATORY, "4.77")), "154": "231163.83"},
+                **{"737": "34732365", "736": "JPY", "155": "150.25", "156": "M"},
+            },
+            DemoPayment(fund=FUND, buys=False, quantity=1_000, net=Decimal(34_732_365)),
+        ),
+    )
+
+
+def _jgb(
+    traded: date, isin: str, years: int, *, percent: str, month: int, face: int, price: str, buys: bool
+) -> InstrumentTrade:
+    """Build a trade in a JGB that pays on the 20th of `month`, and six months later."""
+    settles = add_business_days(traded, 1)
+    if settles.day == _JGB_PAYS_ON:  # so that some interest has always accrued
+        month = settles.month % 6 + 1
+    payments = (_add_months(date(settles.year - 1, month, _JGB_PAYS_ON), 6 * number) for number in range(4))
+    days = (settles - max(day for day in payments if day < settles)).days
+    year = Decimal("0.5") if days == _HALF_YEAR_DAYS else Decimal(days) / 365
+    accrued = int((Decimal(percent) * year).quantize(Decimal("1e-7"), ROUND_DOWN) * face / 100)
+    net, maturity = Decimal(price) * face // 100 + accrued, date(traded.year + years - 2, month, _JGB_PAYS_ON)
+    names = f"架空利付国債（{years}年）", f"Demo JGB {percent}% {maturity.year}"
+    return InstrumentTrade(
+        f"JGB {'bought' if buys else 'sold'}, with {days} day{'s' if days > 1 else ''} of accrued interest",
+        _bond(isin, *names, percent, "japan", maturity.isoformat()),
+        settles,
+        {"54": "1" if buys else "2", "53": str(face), "6": price, "423": "1", "15": "JPY", "157": str(days)},
+        {"12": "0", "742": str(accrued), "154": str(net)},
+        DemoPayment(fund=FUND, buys=buys, quantity=face, net=net, is_face=True),
+    )
+
+
+def _gilt(settles: date) -> InstrumentTrade:
+    """Build a purchase of a million pounds of a gilt whose coupon of 21,250 pounds is due within days."""
+    pays = settles + timedelta(days=4)
+    if pays.day > _GILT_PAYS_BY:
+        pays = _add_months(pays.replace(day=1), 1)
+    days, period = (pays - settles).days, (pays - _add_months(pays, -6)).days
+    deducted = (Decimal(21_250) * days / period).quantize(Decimal("0.01"), ROUND_HALF_UP)
+    net, maturity = 973_100 - deducted, _add_months(pays, 12 * 10)
+    names = "架空英国債", f"Demo Gilt 4.25% {maturity.year}"
+    return InstrumentTrade(
+        f"gilt bought ex-dividend: {deducted} pounds of interest are deducted",
+        _bond("GB00DEMGLT14", *names, "4.25", "gilt", maturity.isoformat()),
+        settles,
+        {"54": "1", "53": "1000000", "6": "97.31", "423": "1", "15": "GBP", "157": str(-days)},
+        {"12": "0", "742": str(-deducted), "154": str(net)},
+        DemoPayment(fund=FUND, buys=True, quantity=1_000_000, net=net, currency="GBP", is_face=True),
+    )
+
+
+def _add_months(day: date, months: int) -> date:
+    year, month = divmod(day.year * 12 + day.month - 1 + months, 12)
+    return date(year, month + 1, day.day)
+
 
 _UK: Final = {"securities": ["GB"], "currency": "GBP", "rounding": "half_up"}
 _RULES: Final = {
@@ -102,7 +138,6 @@ _RULES: Final = {
         {"kind": "levy", "name": "PTM", "flat": "1.5", "threshold": "10000", **_UK},
     ],
 }
-_LONDON: Final = {"name": "LONDON", "first": "2026-11-01", "last": "2026-11-30"}  # for the ex-dividend date
 _PLACES: Final = (
     ({"security": "JP1"}, "BOJPJPJT", None),
     ({"market": "GB"}, "CRSTGB22", "CREST"),
@@ -111,13 +146,16 @@ _PLACES: Final = (
 _PARTICIPANTS: Final = {"CREST": ("DEMO1", "DEMO2"), "DTC": ("00009901", "00009902")}
 
 
-def add_to_plan(plan: Mapping[str, Any]) -> dict[str, Any]:
+def add_to_plan(plan: Mapping[str, Any], traded: date) -> dict[str, Any]:
     """Add to a founding plan the securities, London's calendar, and the UK's charges for manager C."""
     relationships = [
         {**one, "rules": _RULES} if one["investor"] == MANAGER_C.lei else one for one in plan["relationships"]
     ]
-    securities = [*plan["securities"], *(trade.security for trade in TRADES)]
-    return {**plan, "relationships": relationships, "securities": securities, "calendars": [_LONDON]}
+    securities = [*plan["securities"], *(trade.security for trade in list_instrument_trades(traded))]
+    days = [traded + timedelta(days=number) for number in range(31)]  # enough for the ex-dividend date
+    closed = [day.isoformat() for day in days if is_holiday(day, "london")]
+    london = {"name": "LONDON", "first": days[0].isoformat(), "last": days[-1].isoformat(), "closed": closed}
+    return {**plan, "relationships": relationships, "securities": securities, "calendars": [london]}
 
 
 def list_market_ssis(firm: DemoFirm, usual: StandingDetail) -> Iterator[StandingDetail]:
@@ -132,21 +170,22 @@ def list_market_ssis(firm: DemoFirm, usual: StandingDetail) -> Iterator[Standing
             yield usual.model_copy(update={**keys, "place": place, "own": own})
 
 
-def add_to_scenario(scenario: Scenario) -> Scenario:
+def add_to_scenario(scenario: Scenario, traded: date) -> Scenario:
     """Put the trades in the place of as many plain ones, by preference manager C's."""
     plain = [block for block in scenario.blocks if block.story == "matched"]
     plain.sort(key=lambda block: block.client != MANAGER_C.client)
-    scripted = {old.number: _script(old.number, trade) for old, trade in zip(plain, TRADES, strict=False)}
+    pairs = zip(plain, list_instrument_trades(traded), strict=False)
+    scripted = {old.number: _script(old.number, trade, traded) for old, trade in pairs}
     return Scenario(tuple(scripted.get(block.number, block) for block in scenario.blocks))
 
 
-def _script(number: int, trade: InstrumentTrade) -> ScenarioBlock:
+def _script(number: int, trade: InstrumentTrade, traded: date) -> ScenarioBlock:
     block = ScenarioBlock(number, MANAGER_C.client, "matched", trade.title, payment=trade.payment)
     broker, investor, order = (f"XC-{kind}{number:05}" for kind in "BIN")
     shared = {
         **fix_messages.build_parties(MANAGER_C),
         **{"71": "0", "857": "0", "55": "[N/A]", "48": trade.security["isin"], "22": "4"},
-        **{"75": f"{TRADE_DATE:%Y%m%d}", "64": f"{trade.settles:%Y%m%d}", "73": [{"11": order}]},
+        **{"75": f"{traded:%Y%m%d}", "64": f"{trade.settles:%Y%m%d}", "73": [{"11": order}]},
         **trade.terms,
     }
     fund = {"79": FUND, "80": trade.terms["53"]}

@@ -11,8 +11,6 @@ from node.trials.demo.market import (
     MANAGER_B,
     MARKET,
     PROVIDER_BICS,
-    SETTLEMENT_DATE,
-    TRADE_DATE,
 )
 
 CONFIRMATION: Final = "setr.027.001.05"
@@ -45,7 +43,7 @@ def decode_file(raw: bytes) -> tuple[NativeMessage, ...]:
 def _message(reference: str, block: str, figures: DemoFigures, quantity: int, gross: int) -> dict[str, Any]:
     order = [{"Ref": {"ClntOrdrLkId": figures.order}}] if figures.order else []
     return {
-        "AppHdr": _header(reference),
+        "AppHdr": _header(reference, figures),
         "Id": {"TxId": reference},
         "Refs": [{"Ref": {"BlckId": block}}, *order],
         "TradDtls": {
@@ -54,8 +52,8 @@ def _message(reference: str, block: str, figures: DemoFigures, quantity: int, gr
             "Pmt": "APMT",
             "TradTxTp": {"Cd": "TRAD"},
             "PlcOfTrad": {"Id": {"MktIdrCd": MARKET}, "Tp": {"Cd": "EXCH"}},
-            "TradDt": {"Dt": {"Dt": TRADE_DATE.isoformat()}},
-            "SttlmDt": {"Dt": {"Dt": SETTLEMENT_DATE.isoformat()}},
+            "TradDt": {"Dt": {"Dt": figures.dates.traded.isoformat()}},
+            "SttlmDt": {"Dt": {"Dt": figures.dates.settles.isoformat()}},
             "ConfQty": {"Qty": {"Unit": str(quantity)}},
             "GrssTradAmt": {"Amt": _yen(gross)},
             "DealPric": {"Val": {"Amt": {"@Ccy": "JPY", "#": plain(figures.price)}}, "Tp": "ACTU"},
@@ -81,13 +79,13 @@ def _fund(block: str, number: int, total: int, figures: DemoFigures, share: Demo
     }
 
 
-def _header(reference: str) -> dict[str, Any]:
+def _header(reference: str, figures: DemoFigures) -> dict[str, Any]:
     return {
         "Fr": _firm(MANAGER_B.bic),
         "To": _firm(PROVIDER_BICS[MANAGER_B.sp]),
         "BizMsgIdr": reference,
         "MsgDefIdr": CONFIRMATION,
-        "CreDt": f"{TRADE_DATE.isoformat()}T15:31:05+09:00",
+        "CreDt": f"{figures.dates.traded.isoformat()}T15:31:05+09:00",
     }
 
 

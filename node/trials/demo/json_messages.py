@@ -5,7 +5,7 @@ from typing import Any
 
 from canonical.amounts import plain
 from node.trials.demo.figures import DemoAllocation, DemoFigures
-from node.trials.demo.market import BROKER, MARKET, SETTLEMENT_DATE, TRADE_DATE
+from node.trials.demo.market import BROKER, MARKET
 
 
 def encode_block(reference: str, figures: DemoFigures) -> bytes:
@@ -19,8 +19,8 @@ def encode_block(reference: str, figures: DemoFigures) -> bytes:
         "terms": {
             "side": "buy" if figures.buys else "sell",
             "instrument": {"isin": figures.security.isin},
-            "trade_date": TRADE_DATE.isoformat(),
-            "settlement_date": SETTLEMENT_DATE.isoformat(),
+            "trade_date": figures.dates.traded.isoformat(),
+            "settlement_date": figures.dates.settles.isoformat(),
             "venue": MARKET,
         },
         "block": {"quantity": str(figures.quantity), "price": _price(figures)},

@@ -7,7 +7,7 @@ from adapters.format import Fields, NativeMessage
 from adapters.formats.swift_mt.format import SwiftMtFormat
 from canonical.amounts import plain
 from node.trials.demo.figures import DemoAllocation, DemoFigures
-from node.trials.demo.market import BROKER, MANAGER_D, MARKET, PROVIDER_BICS, SETTLEMENT_DATE, TRADE_DATE
+from node.trials.demo.market import BROKER, MANAGER_D, MARKET, PROVIDER_BICS
 
 ALLOCATION, CONFIRMATION, AFFIRMATION, STATUS = "MT514", "MT515", "MT517", "MT509"
 _MT: Final = SwiftMtFormat()
@@ -65,8 +65,8 @@ def _fund(block: str, number: int, total: int, figures: DemoFigures, share: Demo
             "LINK": [{"20MAST": {"reference": block}}, *order],
         },
         "CONFDET": {
-            "98TRAD": {"date": f"{TRADE_DATE:%Y%m%d}"},
-            "98SETT": {"date": f"{SETTLEMENT_DATE:%Y%m%d}"},
+            "98TRAD": {"date": f"{figures.dates.traded:%Y%m%d}"},
+            "98SETT": {"date": f"{figures.dates.settles:%Y%m%d}"},
             "90DEAL": {"type": "ACTU", "currency": "JPY", "price": plain(figures.price)},
             "94TRAD": {"code": "EXCH", "text": MARKET},
             "22BUSE": {"code": "BUYI" if figures.buys else "SELL"},

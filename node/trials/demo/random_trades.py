@@ -5,6 +5,7 @@ from decimal import Decimal
 from random import Random
 from typing import Final
 
+from node.trials.demo.dates import FIXED_DATES, TradeDates
 from node.trials.demo.figures import DemoFigures, compute_allocation
 from node.trials.demo.market import SECURITIES, DemoFirm
 
@@ -18,6 +19,8 @@ class DemoTradeGenerator:
     """A source of random trades. No two of one manager share security, side and quantity."""
 
     random: Random
+    dates: TradeDates = FIXED_DATES
+    funds_max: int = FUNDS_MAX
     _drawn: set[tuple[str, str, bool, int]] = field(default_factory=set)
 
     def figures(self, manager: DemoFirm, *, order: str = "", funds_min: int = 1) -> DemoFigures:
@@ -34,9 +37,9 @@ class DemoTradeGenerator:
         security = self.random.choice(SECURITIES)
         buys = self.random.choice((True, False))
         price = security.price + Decimal(self.random.randrange(10_000)).scaleb(-self.random.randint(1, 4))
-        funds = self.random.sample(manager.funds, self.random.randint(funds_min, FUNDS_MAX))
+        funds = self.random.sample(manager.funds, self.random.randint(funds_min, self.funds_max))
         quantities = [LOT * self.random.randint(1, LOTS_MAX) for _ in funds]
         shares = tuple(
             compute_allocation(f, q, price, buys=buys) for f, q in zip(funds, quantities, strict=True)
         )
-        return DemoFigures(buys, security, sum(quantities), price, shares, order)
+        return DemoFigures(buys, security, sum(quantities), price, shares, order, self.dates)

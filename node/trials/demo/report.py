@@ -1,7 +1,8 @@
 """The data model of the demo's final report, and its construction."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from datetime import date
 from itertools import chain
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from node.trials.demo.custodians import (
     list_instruction_files,
     parse_instructions,
 )
+from node.trials.demo.dates import TradeDates
 from node.trials.demo.figures import BLOCK
 from node.trials.demo.ledger_view import read_node_head
 from node.trials.demo.market import (
@@ -124,11 +126,15 @@ class DemoReport(DemoReportPart):
     """The full report of a demo run. as_expected: nothing deviates from the scenario.
 
     duplicates_refused: messages sent twice and counted once. instructions: received by custodians.
-    instruments: the trades that are not in Japanese shares.
+    instruments: the trades that are not in Japanese shares. blocks, messages_sent, stories, mismatched: of
+    the latest day, `trade_date`. The other counts include the earlier days.
     """
 
     as_expected: bool
     blocks: int
+    trade_date: date
+    earlier_days: int
+    earlier_blocks: int
     seed: int
     messages_sent: int
     answers: int
@@ -146,16 +152,21 @@ class DemoReport(DemoReportPart):
     folder: str | None
 
 
-def build_report(demo: Demo, seed: int, seconds: DemoDurations, kept: Path | None) -> DemoReport:
+def build_report(
+    demo: Demo, seed: int, days: Sequence[TradeDates], seconds: DemoDurations, kept: Path | None
+) -> DemoReport:
     """Build the report of a demo that has become idle and is still running."""
     told = Counter(chain.from_iterable(_instructed(demo)))
-    due = count_expected_instructions(demo.scenario.blocks, INSTRUCTING)
+    due = count_expected_instructions(demo.scenario.all_blocks, INSTRUCTING)
     deviations = [*demo.deviations(), *check_instructions(due, told)]
     secrecy = tuple(_secrecy(demo))
     refused = tuple(_refusals(demo))
     return DemoReport(
         as_expected=not deviations and all(not s.found and s.found_at_party for s in secrecy),
         blocks=len(demo.scenario.blocks),
+        trade_date=days[-1].traded,
+        earlier_days=len(days) - 1,
+        earlier_blocks=len(demo.scenario.earlier),
         seed=seed,
         messages_sent=demo.sent,
         answers=demo.answers,
@@ -194,8 +205,9 @@ def _fields(demo: Demo) -> Iterator[FieldCount]:
     """Count the mismatched fields, once per trade and fund although both sides are notified."""
     told: dict[str, set[tuple[str, str]]] = {}
     examples: dict[str, str] = {}
+    earlier = {one.reference for block in demo.scenario.earlier for one in block.expected}
     for client, answer in _all_received_answers(demo):
-        if answer.status == MISMATCHED and client != BROKER.client:
+        if answer.status == MISMATCHED and client != BROKER.client and answer.reference not in earlier:
             for (scope, name), (ours, theirs) in answer.differences.items():
                 told.setdefault(name, set()).add((answer.reference, scope))
                 text = f"{answer.reference} {scope or 'block'}: broker {ours}, investor {theirs}"

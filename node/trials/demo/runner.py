@@ -80,6 +80,7 @@ class Demo:
         self.trades = len(scenario.blocks)
         self.answers = 0
         self.outstanding = len(self.verdict.expected)
+        self.other_deviations: list[str] = []
         self._affirms = {name: said for block in scenario.blocks for name, said in block.affirms.items()}
         self._tasks: list[asyncio.Task[None]] = []
 
@@ -158,7 +159,7 @@ class Demo:
         found += [*self.verdict.unsound, *check_ledger_roots(providers), *check_outcomes(providers)]
         for listener in self._listeners:
             found += check_drop_copies(self.scenario, listener, self.clients[listener.client].heard())
-        return [*found, *self._delivery_deviations()]
+        return [*found, *self._delivery_deviations(), *self.other_deviations]
 
     def _delivery_deviations(self) -> Iterator[str]:
         for client in self.clients.values():
@@ -207,7 +208,7 @@ class Demo:
         message, fields = decode_fix(raw)
         if message == fix_messages.CONFIRMATION and fields["664"] in self._affirms:
             affirmed = self._affirms[fields["664"]]
-            said = fix_messages.build_affirmation(fields["664"], affirmed=affirmed)
+            said = fix_messages.build_affirmation(fields["664"], fields["75"], affirmed=affirmed)
             yield fix_messages.encode_message(fix_messages.AFFIRMATION, said)
 
     async def _send(self, client: DemoClient) -> None:

@@ -1,7 +1,7 @@
 """The demo's scenario as data: for each block, what each side sends and must receive.
 
-A seed always gives the same bytes. The expected answers follow from each side's figures alone, never from a
-node's output.
+A seed and a trade date always give the same bytes. The expected answers follow from each side's figures
+alone, never from a node's output.
 """
 
 from collections.abc import Iterator
@@ -92,9 +92,18 @@ class ScenarioBlock:
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """All block trades of a demo or drill, in the order in which they are sent."""
+    """All block trades of a demo or drill, in the order in which they are sent.
+
+    earlier: the trades of earlier days, which node.trials.demo.replay sends.
+    """
 
     blocks: tuple[ScenarioBlock, ...]
+    earlier: tuple[ScenarioBlock, ...] = ()
+
+    @property
+    def all_blocks(self) -> tuple[ScenarioBlock, ...]:
+        """The trades of all days."""
+        return (*self.earlier, *self.blocks)
 
     def sendings(self, client: str) -> Iterator[DemoPayload]:
         """Yield the messages and files that one client sends, in order."""
@@ -105,7 +114,7 @@ class Scenario:
     def expected(self) -> dict[tuple[str, str], ExpectedAnswers]:
         """The expected answers of all blocks, by client and reference."""
         found: dict[tuple[str, str], ExpectedAnswers] = {}
-        for block in self.blocks:
+        for block in self.all_blocks:
             add_expected_answers(found, block)
         return found
 

@@ -6,6 +6,7 @@ from itertools import count
 from random import Random
 from typing import Final
 
+from node.trials.demo.dates import FIXED_DATES, TradeDates
 from node.trials.demo.faults import CSV_FAULTS, FIX_FAULTS, ISO_FAULTS
 from node.trials.demo.market import MANAGER_A, MANAGER_B, MANAGER_C, MANAGER_D, MANAGERS, DemoFirm
 from node.trials.demo.native_messages import BrokerReporting
@@ -46,10 +47,12 @@ BlockPlan = tuple[str, str, DemoFirm, Story]
 """The plan of one block: story name, detail, asset manager, and the function that scripts it."""
 
 
-def build_scenario(blocks: int, seed: int, guests: tuple[DemoFirm, ...] = ()) -> Scenario:
+def build_scenario(
+    blocks: int, seed: int, guests: tuple[DemoFirm, ...] = (), dates: TradeDates = FIXED_DATES
+) -> Scenario:
     """Build a day's scenario of `blocks` trades. guests: extra managers, whose trades all match."""
     random = Random(seed)  # noqa: S311 - reproducible test data
-    book = DemoTradeGenerator(random)
+    book = DemoTradeGenerator(random, dates)
     acts = _acts(blocks, random, (*MANAGERS, *guests))
     return Scenario(tuple(_block(number, act, book, random) for number, act in enumerate(acts, start=1)))
 

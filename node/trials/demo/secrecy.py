@@ -38,7 +38,7 @@ def collect_words(scenario: Scenario, clients: Iterable[str]) -> set[str]:
     """Collect the references, accounts, fund names and amounts in these asset managers' blocks."""
     chosen = set(clients)
     found: set[str] = set()
-    for block in scenario.blocks:
+    for block in scenario.all_blocks:
         if block.client in chosen:
             found.update(_words(block))
     return found

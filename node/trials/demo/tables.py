@@ -9,11 +9,11 @@ from rich.markup import escape
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from node.trials.demo.market import BROKER, MANAGER_A
+from node.trials.demo.colleagues import COLLEAGUES, create_sign_in_link
+from node.trials.demo.english_names import ENGLISH_NAMES
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.report import DemoReport
 from node.trials.demo.runner import Demo
-from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 
 LOOK_SECONDS = 0.2
 REFUSALS_SHOWN_MAX = 6  # of one client
@@ -77,6 +77,10 @@ def print_summary(report: DemoReport, console: Console) -> None:
         console.print("Among the agreed and instructed trades:")
     for title in report.instruments:
         console.print(f"       {title}")
+    if report.earlier_days:
+        days = "business day" if report.earlier_days == 1 else f"{report.earlier_days} business days"
+        before = f"The {days} before had {report.earlier_blocks:,} more trades."
+        console.print(f"The trade date is {report.trade_date}. {before}")
     formats = ", ".join(sorted({client.format.partition(",")[0] for client in report.clients}))
     console.print(f"Each firm sent and heard its own format: {formats}.")
     words = sum(proof.words for proof in report.secrecy)
@@ -90,14 +94,15 @@ def print_summary(report: DemoReport, console: Console) -> None:
 
 
 def print_sign_in_links(providers: Sequence[DemoProvider], console: Console) -> None:
-    """Print one-time sign-in links to the web page for the broker and an asset manager."""
+    """Print one-time sign-in links to the web page for the staff of the broker and of an asset manager."""
     console.print("\nSee the same day as the firms do. Each address signs you in once:")
-    for provider in providers:
-        sign_ins = PageSessions(provider.data)
-        for name, firm in provider.staff.items():
-            if firm in (BROKER, MANAGER_A) and (secret := sign_ins.create_link(name)):
-                address = f"http://127.0.0.1:{provider.page_port}{SIGN_IN_PATH}/{secret}"
-                console.print(f"  {escape(firm.name)}\n  {address}", soft_wrap=True)
+    by_sp = {provider.sp: provider for provider in providers}
+    for one in COLLEAGUES:
+        address = create_sign_in_link(by_sp[one.firm.sp], one)
+        console.print(
+            f"  {one.full_name}, {one.job} at {ENGLISH_NAMES[one.firm.lei]}\n  {address}", soft_wrap=True
+        )
+    console.print("The broker's corrections and cancellations need the team lead's approval.")
     folder = providers[0].folder.parent
     console.print(f"`yakujo page invite NAME {folder}/sp2` prints another one.", soft_wrap=True)
     console.print("Ctrl-C ends the demo.")
