@@ -1,7 +1,9 @@
 """The demo works on any day: weekends, holidays, and beyond the shipped calendars."""
 
+import subprocess
 from datetime import date, timedelta
 from decimal import Decimal
+from pathlib import Path
 
 import pytest
 
@@ -11,6 +13,7 @@ from node.consortium.network.network_file import Security
 from node.trials.demo.dates import list_trade_dates
 from node.trials.demo.earlier_days import script_earlier_days
 from node.trials.demo.instruments import add_to_plan, list_instrument_trades
+from node.trials.replay_clock import ReplayClock
 
 
 @pytest.mark.parametrize(
@@ -50,3 +53,13 @@ def test_earlier_days_are_played_in_order_and_end_on_the_latest(earlier: int):
     steps = script_earlier_days(days, seed=1, pages=True).steps
     assert [step.at for step in steps] == sorted(step.at for step in steps)
     assert [step.opens for step in steps if step.opens] == [one.traded for one in days]
+
+
+@pytest.mark.parametrize("leis", [[], ["9999DEMOBROKER000000", "353800EXAMPLE0000000"]])
+def test_the_replay_clock_starts_no_other_node_than_the_demos(leis: list[str], tmp_path: Path):
+    institutions = "".join(f'[[institutions]]\nlei = "{lei}"\n' for lei in leis)
+    (tmp_path / "network.toml").write_text(f'name = "demo"\n{institutions}')
+    command = [*ReplayClock(tmp_path / "clock").command, "run", str(tmp_path)]
+    ended = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert ended.returncode == 1
+    assert "only runs the nodes of `yakujo demo`" in ended.stderr
