@@ -37,7 +37,7 @@ IN_DOCS = {
 
 
 @contextmanager
-def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 10) -> Iterator[dict[str, str]]:
+def run_demo_nodes(folder: Path, blocks: int = 200, days: int = 5) -> Iterator[dict[str, str]]:
     """Run the demo and keep its nodes up; yield the sign-in URLs by the full name of their user."""
     command = [sys.executable, "-m", "node", "demo", "--stay", "--blocks", str(blocks), "--keep", str(folder)]
     command += ["--days", str(days)]

@@ -17,7 +17,7 @@ def demo(
     days: Annotated[
         int,
         typer.Option(min=0, max=60, help="The number of earlier business days, with a dozen trades each."),
-    ] = 10,
+    ] = 5,
     seed: Annotated[int, typer.Option(help="The random seed for trades and errors.")] = 1,
     keep: Annotated[
         Path | None,

@@ -104,7 +104,12 @@ def print_sign_in_links(providers: Sequence[DemoProvider], console: Console) -> 
         )
     console.print("The broker's corrections and cancellations need the team lead's approval.")
     folder = providers[0].folder.parent
-    console.print(f"`yakujo page invite NAME {folder}/sp2` prints another one.", soft_wrap=True)
+    console.print("For another address:")
+    for sp in dict.fromkeys(one.firm.sp for one in COLLEAGUES):
+        names = ", ".join(one.name for one in COLLEAGUES if one.firm.sp == sp)
+        console.print(
+            f"  yakujo page invite NAME {escape(str(folder / sp))}  (NAME: {names})", soft_wrap=True
+        )
     console.print("Ctrl-C ends the demo.")
 
 
