@@ -7,7 +7,7 @@ from node.trials.demo.market import BROKER, EXTRA_MANAGERS, MANAGERS
 
 ENGLISH_NAMES: Final = {
     BROKER.lei: "Yakujo Demo Securities",
-    **{one.lei: f"Demo Asset Management {one.letter}" for one in (*MANAGERS, *EXTRA_MANAGERS)},
+    **{one.lei: f"Demo Funds {one.letter}" for one in (*MANAGERS, *EXTRA_MANAGERS)},
 }
 _SECURITIES: Final = {
     "7203": "Toyota Motor",
