@@ -29,10 +29,10 @@ VIEWS = {
     "trade": "",
     "trades": "/trades",
     "cash": "/cash",
+    "reports": "/reports",
 }  # of a trade: the first that is open
 IN_DOCS = {
     ("today", "wide", "light", "en"): "page-today.png",
-    ("trade", "wide", "light", "en"): "page-trade.png",
 }
 
 
