@@ -19,6 +19,7 @@ pytestmark = [
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]
 MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
+TEAM_LEAD = "Ken Sato"  # who approves changes of the broker's figures
 SOON = 30_000  # milliseconds: beside other tests
 QUESTION, ANSWER = "Whose fee is this? 先週の手数料率のままでした", "Ours was right; please take it over"
 DONE = re.compile(r"^All \d+ trades are agreed\.$")
@@ -54,7 +55,7 @@ def test_two_people_end_the_afternoon(browser: Browser, addresses: dict[str, str
     write(broker, first, ANSWER)
     typed = correct(manager, first)
     assert end_all(manager) == []
-    [refused] = end_all(broker)
+    [refused] = end_all(broker, open_signed_in(browser, addresses[TEAM_LEAD], locale="en-GB"))
     third = open_signed_in(browser, address(folder / "sp3", "manager-c"), locale="en-GB")
     accept(third, refused)
     for page in (manager, broker):
@@ -105,17 +106,20 @@ def correct(page: Page, trade: str) -> set[str]:
     return {one for one in typed if len(one) > 6}
 
 
-def end_all(page: Page) -> list[str]:
+def end_all(page: Page, approver: Page | None = None) -> list[str]:
     """Accept what the other side has for each open trade; those for which that is not offered."""
-    return [trade for trade in open_trades(page) if not accept(page, trade)]
+    return [trade for trade in open_trades(page) if not accept(page, trade, approver)]
 
 
-def accept(page: Page, trade: str) -> bool:
+def accept(page: Page, trade: str, approver: Page | None = None) -> bool:
     """Press the button that ends a trade, if it has one."""
     page.goto(f"{home(page)}{trade}")
     button = page.get_by_role("button", name=re.compile("^(Accept these figures|Affirm)$"))
     if button.count():
         button.click()
+        if approver is not None:
+            approver.goto(f"{home(approver)}{trade}")
+            approver.get_by_role("button", name="Approve", exact=True).click()
         expect(page.locator(".why.settled")).to_be_visible(timeout=SOON)
         return True
     return False
