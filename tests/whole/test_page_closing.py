@@ -119,7 +119,7 @@ def accept(page: Page, trade: str, approver: Page | None = None) -> bool:
         button.click()
         if approver is not None:
             approver.goto(f"{home(approver)}{trade}")
-            approver.get_by_role("button", name="Approve", exact=True).click()
+            approver.get_by_role("button", name="Approve and send").click()
         expect(page.locator(".why.settled")).to_be_visible(timeout=SOON)
         return True
     return False
