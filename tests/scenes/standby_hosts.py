@@ -1,7 +1,7 @@
 """A member with two hosts, in a scene's network: each has its own store, link, lease clock and connection."""
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from contextlib import aclosing, asynccontextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -23,6 +23,7 @@ from node.daemon.host_roles import HostRoles
 from node.daemon.operator_commands import TAKE_OVER, OperatorCommand
 from node.daemon.reload import OperatorResult
 from node.pipeline.publishing.lease import HostLease, LeaseTiming
+from node.web.action_handlers.dispatcher import ActionDispatcher
 
 
 @dataclass
@@ -89,16 +90,20 @@ class Connection:
 
 @dataclass
 class Host(Node):
-    """A node that runs in either role. standby: None for a node.toml without that section."""
+    """A node that runs in either role. standby: None for a node.toml without that section.
+
+    changes: of its other settings.
+    """
 
     standby: StandbySettings | None = None
     lease_clock: Clock = field(default_factory=Clock)
     lease: HostLease | None = None
+    changes: Mapping[str, object] = field(default_factory=dict)
 
     @property
     def settings(self):
         """What its node.toml would say."""
-        return super().settings.model_copy(update={"standby": self.standby})
+        return super().settings.model_copy(update={"standby": self.standby, **self.changes})
 
     @property
     def is_serving(self) -> bool:
@@ -130,7 +135,9 @@ class Host(Node):
             pace = replace(self.pace, now=self._now)
             roles = HostRoles(lambda: self.settings, *parts, self.lease, lambda _: None, pace)
             serve = partial(compose.serve, make_links=links, make_workers=self.make_workers, pace=pace)
-            await roles.run(partial(serve, self.settings, *parts, today=lambda: self.today, lease=self.lease))
+            self.desk = ActionDispatcher(self.settings, self.network) if self.settings.page else None
+            serve = partial(serve, desk=self.desk, today=lambda: self.today, lease=self.lease)
+            await roles.run(partial(serve, self.settings, *parts))
 
 
 @dataclass
@@ -168,6 +175,21 @@ class TwoHosts:
         await until(lambda: host.is_serving)
 
 
+async def enabled(hosts: TwoHosts) -> None:
+    """Enable takeover, and wait until the active host replicates."""
+    await hosts.enable_takeover()
+    await until(
+        lambda: hosts.a.is_serving and hosts.b.rows("SELECT 1 FROM setting WHERE name LIKE '%d clients'")
+    )
+
+
+async def take_over(hosts: TwoHosts, dead: Host, successor: Host) -> None:
+    """Stop one host, and wait until the other serves."""
+    await dead.stop()
+    assert (await successor.take_over()).refused == ()
+    await hosts.let_lease_expire(successor)
+
+
 def vote_for_takeover(node: Node) -> None:
     """Queue a member's vote, as `yakujo propose takeover` does."""
     entry = encode_entry(ActEntry(encode_act(EnableTakeover())))
@@ -180,11 +202,14 @@ def active_host(node: Node) -> str | None:
 
 
 @asynccontextmanager
-async def two_hosts(root: Path, **of_standby) -> AsyncIterator[TwoHosts]:
-    """Run three members, the first on two hosts. Takeover is not enabled yet."""
-    scene, clock = in_folder(root, MemoryLedger()), Clock()
+async def two_hosts(
+    root: Path, scene: Scene | None = None, changes: Mapping[str, object] | None = None, **of_standby
+) -> AsyncIterator[TwoHosts]:
+    """Run three members, the first on two hosts. Takeover is not enabled yet. changes: see Host."""
+    scene, clock = scene or in_folder(root, MemoryLedger()), Clock()
     a = _host(scene.sp1, scene.ledger, clock, "a", primary=True)
     b = _host(scene.sp1, scene.ledger, clock, "b", primary=False, **of_standby)
+    a.changes = b.changes = changes or {}
     scene.nodes.update(sp1=a, b=b)
     async with running(scene):
         yield TwoHosts(scene, clock, a, b)
@@ -199,5 +224,6 @@ def _host(like: Node, ledger: MemoryLedger, clock: Clock, name: str, **standby) 
         like.network,
         like.keys,
         standby=StandbySettings(host=name, **standby),
+        today=like.today,
         lease_clock=clock,
     )

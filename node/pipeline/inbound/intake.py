@@ -202,7 +202,7 @@ class MessageIntake:
         while True:
             await asyncio.sleep(LOOK_SECONDS)
             async with self._reading:
-                if await self._store.write(self._processor.process_overdue_parts):
+                if await self._write_with_records(self._processor.process_overdue_parts):
                     self._changed.set()
 
     async def finish_retries(self) -> None:
@@ -236,7 +236,7 @@ class MessageIntake:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
             try:
-                await self._store.write(partial(self._processor.process_batch, read=read))
+                await self._write_with_records(partial(self._processor.process_batch, read=read))
             except Exception as error:  # noqa: BLE001 - retried one by one below
                 raise_if_fatal(error)
                 await self._process_separately(read)
@@ -248,16 +248,16 @@ class MessageIntake:
     async def _process_separately(self, read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]]) -> None:
         """Set aside the messages that fail; hold a client if even that needs an archived day's file."""
         with suppress(ArchivedDayError):
-            return await self._store.write(partial(self._processor.process_batch, read=read, isolate=True))
+            await self._write_with_records(partial(self._processor.process_batch, read=read, isolate=True))
+            return
         for raw, items in read:
             if raw.client not in self._held:
                 try:
-                    await self._store.write(
+                    await self._write_with_records(
                         partial(self._processor.process_batch, read=[(raw, items)], isolate=True)
                     )
                 except ArchivedDayError as error:
                     await self._hold(raw, error)
-        return None
 
     async def _hold(self, raw: StoredArrival, error: ArchivedDayError) -> None:
         def release() -> None:
@@ -276,6 +276,16 @@ class MessageIntake:
         for client in clients & self._alarmed:
             self._alarmed.discard(client)
             await self._store.write(partial(clear_alarm, key=f"{ALARM_PREFIX}{_HELD}{client}"))
+
+    async def _write_with_records(self, job: Callable[[sqlite3.Connection], bool | None]) -> bool | None:
+        """Run a job that may queue submissions, with its records for the standby right behind them."""
+
+        def run(connection: sqlite3.Connection) -> bool | None:
+            result = job(connection)
+            self.replication.queue_changes(connection)
+            return result
+
+        return await self._store.write(run)
 
     def _read(
         self, batch: list[StoredArrival], beside: Sequence[ParsedItems | None]

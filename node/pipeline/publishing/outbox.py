@@ -106,19 +106,28 @@ class Outbox:
             else:
                 sealed.append(found)
             if len(sealed) == ENTRIES_PER_BLOCK_MAX:
+                sealed = _cut(sealed, len(sealed))
                 break
         sealed = self._attestations_first(connection, day, sealed, but)
-        made = [self._secrets.create_entry(*relationship, day) for relationship in missing]
-        carried = (one.carried for one in sealed if one.carried is not None)
-        entries = [
-            *(encode_entry(entry) for entry in made if entry),
-            *self._origins.build_entries(connection, carried),  # also for some that will not fit
-            *(one.entry for one in sealed),
-        ]
-        count = count_fitting_entries(entries)
-        ids = tuple(one.id for one in sealed[: max(0, count - len(entries) + len(sealed))])
-        is_followed = bool(ids) and not missing and all(one.is_followed for one in sealed)
-        return BlockContents(tuple(entries[:count]), ids, is_followed) if entries else None
+        made = (self._secrets.create_entry(*relationship, day) for relationship in missing)
+        entries, sealed = self._fit(connection, [encode_entry(entry) for entry in made if entry], sealed)
+        is_followed = bool(sealed) and not missing and all(one.is_followed for one in sealed)
+        return BlockContents(entries, tuple(one.id for one in sealed), is_followed) if entries else None
+
+    def _fit(
+        self, connection: sqlite3.Connection, secrets: list[bytes], sealed: list[_Sealed]
+    ) -> tuple[tuple[bytes, ...], list[_Sealed]]:
+        """Return the entries that fit into a block, and the rows among them.
+
+        The block names the senders of its own submissions only: a standby takes all named ones as published.
+        """
+        while True:
+            origins = self._origins.build_entries(connection, (one.carried for one in sealed if one.carried))
+            entries = [*secrets, *origins, *(one.entry for one in sealed)]
+            count = count_fitting_entries(entries)
+            if count == len(entries) or not sealed:
+                return tuple(entries[:count]), sealed
+            sealed = _cut(sealed, max(0, count - len(entries) + len(sealed)))
 
     def _attestations_first(
         self, connection: sqlite3.Connection, day: datetime.date, sealed: list[_Sealed], but: Collection[int]
@@ -145,6 +154,16 @@ class Outbox:
             return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body, _BESIDE[row.kind])))
         carried = CarriedSubmission(row.sender, row.broker, row.investor, secret.day, row.body)
         return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body)), carried)
+
+
+def _cut(sealed: list[_Sealed], count: int) -> list[_Sealed]:
+    """Keep at most `count` rows. If possible, end where a transaction's records for the standby end.
+
+    Otherwise a standby could have a submission without the local answers that were made with it.
+    """
+    is_record = [one.entry[1] == EntryKind.HOST_RECORD for one in sealed[: count + 1]]
+    ends = (end for end in range(len(is_record) - 1, 0, -1) if is_record[end - 1] and not is_record[end])
+    return sealed[: next(ends, count)]
 
 
 def _waiting(connection: sqlite3.Connection) -> Iterator[_Row]:

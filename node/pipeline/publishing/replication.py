@@ -63,6 +63,9 @@ class Replication:
     async def wait(self, client: str) -> None:
         """Wait until all that is stored for a client, or an institution's LEI, would survive this host."""
 
+    def queue_changes(self, connection: sqlite3.Connection) -> None:
+        """Queue the changes so far. A job that queues submissions ends so: the next job may build a block."""
+
     async def copy_files(self, client: str) -> None:
         """Queue the changes of a client's files, or an institution's, ahead of whatever is stored next."""
 
@@ -190,7 +193,7 @@ class StandbyReplication(Replication):
         if not epoch or self._recorder is not None:
             return
         self._recorder = ChangeRecorder(connection)
-        self._store.before_commit = self._queue_changes
+        self._store.before_commit = self.queue_changes
         if read_setting(connection, _COPIED_EPOCH) != str(epoch) or read_setting(connection, RESTORING):
             remove_records(connection)
             save_setting(connection, _COPIED_EPOCH, str(epoch))
@@ -199,9 +202,10 @@ class StandbyReplication(Replication):
                 clients = [name for name, own in self._institutions.items() if own == lei]
                 self._queue(connection, lei, UpdateKind.RESTART, lei, clients)
 
-    def _queue_changes(self, connection: sqlite3.Connection) -> None:
-        """End a transaction. This outlasts `run`, because cancelled tasks may have left jobs."""
-        assert self._recorder is not None, "it is set first"
+    def queue_changes(self, connection: sqlite3.Connection) -> None:
+        """See Replication. It also ends each transaction, even after `run`, whose tasks may leave jobs."""
+        if self._recorder is None or self._store.before_commit is None:
+            return
         if is_following(connection):
             stop_recording(connection)
             self._store.before_commit = None

@@ -9,9 +9,12 @@ import pytest
 from messages import block, file, fix, report
 from network_setup import BROKER, client
 from scene import until
-from standby_hosts import Host, TwoHosts, two_hosts
+from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts
 
 from adapters.link import FileLinkSettings
+from node.core.ledger.block import parse_archived_block
+from node.core.ledger.entry import EntryKind
+from node.pipeline.publishing import outbox
 
 REJECTED = report("B-BAD", isin="XX0000000000")
 
@@ -22,21 +25,9 @@ def on_ledger(hosts: TwoHosts) -> list[str]:
     return [one for (one,) in hosts.scene.sp2.rows(query)]
 
 
-def waiting(host: Host) -> list[str]:
-    return [one for (one,) in host.rows("SELECT id FROM delivery WHERE delivered IS NULL ORDER BY number")]
-
-
-async def enabled(hosts: TwoHosts) -> None:
-    await hosts.enable_takeover()
-    await until(
-        lambda: hosts.a.is_serving and hosts.b.rows("SELECT 1 FROM setting WHERE name LIKE '%d clients'")
-    )
-
-
-async def take_over(hosts: TwoHosts, dead: Host, successor: Host) -> None:
-    await dead.stop()
-    assert (await successor.take_over()).refused == ()
-    await hosts.let_lease_expire(successor)
+def waiting(host: Host, client: str = "*") -> list[str]:
+    query = "SELECT id FROM delivery WHERE delivered IS NULL AND client GLOB ? ORDER BY number"
+    return [one for (one,) in host.rows(query, client)]
 
 
 def fragment(fund: str, quantity: int, *, is_last: bool) -> bytes:
@@ -86,6 +77,9 @@ async def test_only_undelivered_answers_come_after_a_takeover(tmp_path: Path):
         assert [one.id for one in repeated] == undelivered
         assert all(one.may_be_known and one.is_marked for one in repeated)
         assert not new.may_be_known
+        codec = client("broker").whole_format.codec("AT", {})
+        read = [codec.decode(one.raw)[0] for one in hosts.b.link.sent]  # which checks length and checksum
+        assert [(one.fields.get("97"), one.problems) for one in read] == [("Y", ())] * 3 + [(None, ())]
 
 
 async def test_a_fragment_taken_by_the_old_host_is_completed_at_the_new_one(tmp_path: Path):
@@ -185,3 +179,55 @@ async def test_a_queue_repeats_a_message_under_a_new_origin(tmp_path: Path, monk
         await hosts.b.arrives("broker", report("B-2"), "next")
         await until(lambda: "B-2" in on_ledger(hosts))
         assert on_ledger(hosts) == ["B-1", "B-2"]
+
+
+async def test_no_block_separates_submissions_from_their_records(tmp_path: Path):
+    """A host may die after any block. Its standby would lack the receipts of a trade's single parts."""
+    async with two_hosts(tmp_path) as hosts:
+        await enabled(hosts)
+        await hosts.a.arrives("broker", report("first"))  # the day's secret
+        hosts.a.ledger.cut()
+        arriving = []
+        for number in range(240):  # more than a block holds
+            arriving.append(asyncio.create_task(hosts.a.arrives("broker", report(f"R{number}"))))
+            if number % 40 == 39:
+                await until(lambda n=number: len(hosts.a.rows("SELECT 1 FROM submission")) == n + 2)
+        hosts.a.ledger.restore()
+        for number in range(240, 300):  # and while blocks are built all the time
+            arriving.append(asyncio.create_task(hosts.a.arrives("broker", report(f"R{number}"))))
+            await asyncio.sleep(0.005)
+        await asyncio.gather(*arriving)
+        await until(lambda: hosts.b.rows("SELECT COUNT(*) FROM said") == [(301,)])
+        blocks = hosts.b.rows("SELECT block FROM archive WHERE sp = 'sp1'")
+    for (raw,) in blocks:
+        kinds = [entry[1] for entry in parse_archived_block(raw).entries]
+        last = [kind for kind in kinds if kind in (EntryKind.SEALED, EntryKind.HOST_RECORD)][-1:]
+        assert last != [EntryKind.SEALED]
+
+
+async def test_a_submission_that_did_not_fit_into_the_last_block_is_not_lost(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    async with two_hosts(tmp_path) as hosts:
+        a, b = hosts.a, hosts.b
+        await enabled(hosts)
+        await a.arrives("broker", report("B-1"))
+
+        def fit_one_submission(entries: list[bytes]) -> int:
+            submissions = [at for at, entry in enumerate(entries) if entry[1] == EntryKind.SEALED]
+            return submissions[1] if len(submissions) > 1 else len(entries)
+
+        async def die_after_a_submission(raw: bytes, *rest, append=a.ledger.append) -> int:
+            sequence = await append(raw, *rest)
+            if any(entry[1] == EntryKind.SEALED for entry in parse_archived_block(raw).entries):
+                a.ledger.cut()
+            return sequence
+
+        await until(lambda: "B-1" in on_ledger(hosts))
+        monkeypatch.setattr(outbox, "count_fitting_entries", fit_one_submission)
+        monkeypatch.setattr(a.ledger, "append", die_after_a_submission)
+        arriving = asyncio.gather(*(a.arrives("broker", report(name)) for name in ("B-2", "B-3")))
+        await until(lambda: len(on_ledger(hosts)) == 2)
+        arriving.cancel()
+        await take_over(hosts, a, b)
+        await until(lambda: on_ledger(hosts) == ["B-1", "B-2", "B-3"])
