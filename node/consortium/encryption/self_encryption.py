@@ -6,11 +6,14 @@ AES-256-GCM, padded to multiples of 64 bytes, with 28 bytes of overhead as no ke
 
 import datetime
 import zlib
+from collections.abc import Iterator
 from contextlib import suppress
 
 from node.consortium.encryption.cipher import pad, unpad
 from node.core.base.box_cipher import BoxCipher, BoxError
 from node.core.keys.keyring import KeyRing
+from node.core.ledger.block import Block
+from node.core.ledger.entry import EntryInvalidError, EntryKind, OriginEntry, decode_entry
 
 SUITE = 1
 _STEP_BYTES = 64
@@ -33,6 +36,20 @@ class SelfCipher:
         packed = zlib.compress(content, wbits=_DEFLATE)
         size = -(-(len(packed) + 1) // _STEP_BYTES) * _STEP_BYTES
         return BoxCipher(key).closed(pad(packed, size), f"{self._name} {lei} {day}")
+
+    def open_entries(self, block: Block, kind: EntryKind) -> Iterator[bytes]:
+        """Yield the content of each readable box in a block's entries of one kind."""
+        for raw in block.entries:
+            if raw[1:2] != bytes([kind]):
+                continue
+            try:
+                entry = decode_entry(raw)
+            except EntryInvalidError:
+                continue
+            if isinstance(entry, OriginEntry) and entry.suite == SUITE:
+                for box in entry.boxes:
+                    if (content := self.opened(entry.day, box)) is not None:
+                        yield content
 
     def opened(self, day: datetime.date, box: bytes) -> bytes | None:
         """Decrypt a box of a day; None if its key is destroyed or was never this node's."""

@@ -9,7 +9,7 @@ import structlog
 
 from node.consortium.encryption.self_encryption import SUITE, SelfCipher
 from node.core.ledger.block import Block
-from node.core.ledger.entry import EntryInvalidError, EntryKind, OriginEntry, decode_entry
+from node.core.ledger.entry import EntryKind, OriginEntry
 from node.pipeline.publishing.outbox import queue_record
 
 RECORD_BYTES_MAX = 64 * 1024
@@ -44,17 +44,8 @@ class HostRecords:
 
     def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
         """Pass the records in a block of this member's other host to their handlers."""
-        for raw in block.entries:
-            if raw[1:2] != bytes([EntryKind.HOST_RECORD]):
-                continue
-            try:
-                entry = decode_entry(raw)
-            except EntryInvalidError:
-                continue
-            if isinstance(entry, OriginEntry) and entry.suite == SUITE:
-                for box in entry.boxes:
-                    if (record := self._boxes.opened(entry.day, box)) is not None:
-                        self._handle(connection, record)
+        for record in self._boxes.open_entries(block, EntryKind.HOST_RECORD):
+            self._handle(connection, record)
 
     def _handle(self, connection: sqlite3.Connection, record: bytes) -> None:
         topic, _, content = record.partition(b"\n")

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from node.consortium.encryption.self_encryption import SUITE, SelfCipher
 from node.core.ledger.block import Block
-from node.core.ledger.entry import EntryInvalidError, EntryKind, OriginEntry, decode_entry, encode_entry
+from node.core.ledger.entry import EntryKind, OriginEntry, encode_entry
 from node.pipeline.history.message_state import encode_origins, store_origins
 
 BYTES_MAX = 256 * 1024  # fits in a block together with the largest message
@@ -53,14 +53,5 @@ class OriginRecorder:
 
     def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
         """Store the senders recorded in one of this node's own blocks."""
-        for raw in block.entries:
-            if raw[1:2] != bytes([EntryKind.ORIGIN]):
-                continue
-            try:
-                entry = decode_entry(raw)
-            except EntryInvalidError:
-                continue
-            if isinstance(entry, OriginEntry) and entry.suite == SUITE:
-                for box in entry.boxes:
-                    if (content := self._boxes.opened(entry.day, box)) is not None:
-                        store_origins(connection, content, block.time)
+        for content in self._boxes.open_entries(block, EntryKind.ORIGIN):
+            store_origins(connection, content, block.time)
