@@ -1,5 +1,6 @@
 """Client settings of the FIX format: the version and the client's dialect."""
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -7,12 +8,14 @@ from typing import Any, ClassVar, Literal
 
 from typing_extensions import override
 
+from adapters.fix_checksum import checksum
 from adapters.format import Format, FormatSettings, NativeMessage
 from adapters.formats.fix.dictionary import FixDictionary, get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.formats.fix.text import DEFAULT_CHARSET
 
 _APPLICATION = {"FIXT.1.1": ("FIX.5.0SP2", "9")}  # the version that a transport carries, and its ApplVerID
+_FRAMED = re.compile(rb"(8=[^\x01]+\x01)9=\d+\x01(35=[^\x01]+\x01)(.*)10=\d{3}\x01", re.DOTALL)
 
 
 class FixSettings(FormatSettings):
@@ -40,6 +43,15 @@ class FixSettings(FormatSettings):
     @override
     def choices(self) -> dict[str, str]:
         return {"trade_identifiers": "Y" if self.trade_identifiers else ""}
+
+    @override
+    def mark_duplicates(self, raw: bytes) -> bytes:
+        """Set PossResend (97=Y) in the one message of `raw`. In a session, the engine does that."""
+        if self.in_session or (found := _FRAMED.fullmatch(raw)) is None:
+            return raw
+        body = found[2] + b"97=Y\x01" + found[3]
+        head = found[1] + b"9=%d\x01" % len(body) + body
+        return head + b"10=%03d\x01" % checksum(head)
 
     @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:

@@ -115,6 +115,13 @@ def test_an_answer_for_ibm_mq_has_no_annotations_and_only_text_ids(messages: Any
     assert (answer.id, answer.correlation_id, answer.annotations, answer.durable) == ("d1", sent, None, True)
 
 
+@pytest.mark.parametrize("is_marked", [False, True])
+def test_a_possible_duplicate_has_a_property(messages: Any, *, is_marked: bool):
+    answer, delivery = messages.Message(), Delivery("d1", "a", "result", b"x", is_marked=is_marked)
+    answer.decode(messages.write_answer(delivery, None, settings()))
+    assert answer.properties.get("possible_duplicate") == ("true" if is_marked else None)
+
+
 def test_a_record_that_a_power_cut_has_emptied_is_no_obstacle(tmp_path: Path):
     file, message = tmp_path / "a.json", AmqpMessage(b"x", 1, "digest", "id", is_redelivered=True)
     origins = AmqpOrigins(file)

@@ -137,7 +137,7 @@ async def test_an_answer_finds_its_question(tmp_path: Path, broker: Broker) -> N
         await until(lambda: len(node.arrivals) == len(wishes))
         for number, origin in enumerate(node.arrivals):
             await link.send(Delivery(f"answer-{number}", "client", "result", b"received", origin))
-        await link.send(Delivery("copy", "client", "copy", b"answers none of them"))
+        await link.send(Delivery("copy", "client", "copy", b"answers none of them", is_marked=True))
         await until(lambda: len(heard) == 2 + len(wishes))
         assert link.faults() == {}
     assert [message.topic.value for message in heard[1:]] == [OUT, REPLIES, OUT, OUT, OUT]
@@ -145,6 +145,7 @@ async def test_an_answer_finds_its_question(tmp_path: Path, broker: Broker) -> N
     assert [getattr(each, "CorrelationData", None) for each in found] == [None, b"\0&7", None, None, None]
     assert {each.ContentType for each in found} == {"text/csv"}
     assert found[1].UserProperty == [("id", "answer-1"), ("kind", "result")]
+    assert found[-1].UserProperty == [("id", "copy"), ("kind", "copy"), ("possible_duplicate", "true")]
 
 
 async def test_the_broker_says_whether_the_node_is_there(tmp_path: Path, broker: Broker) -> None:
