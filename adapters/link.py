@@ -369,8 +369,8 @@ class LinkSettings(BaseModel):
         return ""
 
     @property
-    def standby_warning(self) -> str:
-        """A warning, with its remedy, if the link can lose messages at a takeover; else empty."""
+    def standby_obstacle(self) -> str:
+        """The problem and its remedy if the link would lose messages at a takeover; else empty."""
         return ""
 
     @property

@@ -36,8 +36,17 @@ from node.daemon.own_membership import watch_membership
 from node.daemon.periodic_tasks import PeriodicTasks, TaskIntervals
 from node.daemon.port_alarms import watch_ports
 from node.daemon.ports import check_ports
+from node.daemon.readiness import HostReadiness
+from node.daemon.replica_alarms import watch_replicas
 from node.daemon.replication_setup import start_replication
-from node.daemon.startup import IntakeGate, LedgerAttachment, attach_ledger, check_contracts, check_member
+from node.daemon.startup import (
+    IntakeGate,
+    LedgerAttachment,
+    attach_ledger,
+    check_contracts,
+    check_member,
+    check_standby_links,
+)
 from node.daemon.startup_replay import StartupReplay
 from node.daemon.takeover_hooks import record_handlers
 from node.daemon.usage_records import keep_usage_records
@@ -95,20 +104,15 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
     """
     network = load_network(settings.network_file)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
-    check_member(settings, network, ring.keys)
-    check_contracts()
-    lease = HostLease(is_needed=settings.standby is not None)
+    _check_settings(settings, network, ring)
+    lease, in_effect = HostLease(is_needed=settings.standby is not None), deque([settings], maxlen=1)
+    readiness = HostReadiness(lambda: in_effect[0], lease)
     sampler, zone = StatusSampler(settings), network.time_zone
-    metrics, collector = metrics_server(settings, sampler, lease), build_exporter(settings)
+    metrics, collector = metrics_server(settings, sampler, readiness.is_ready), build_exporter(settings)
     settings.data_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with lock_data_folder(settings.data_folder), rare_collections():
         async with AsyncExitStack() as stack:
-            check_ports(settings)
-            delete_heartbeat(settings.data_folder)
-            store = await stack.enter_async_context(Store(settings.data_folder / STORE_FILE))
-            is_new = await _check_store(store, settings, network)
-            attaching = attach_ledger(settings, network, ring, store, create=is_new)
-            found = await stack.enter_async_context(attaching)
+            store, found = await _attach(stack, settings, network, ring)
             async with asyncio.TaskGroup() as group:
                 group.create_task(found.guard.run(), name="guard")
                 group.create_task(feed_watchdog(lambda: _probe_store(store)), name="watchdog of systemd")
@@ -116,7 +120,8 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
                 _keep_running(group, settings, "telemetry", partial(send_metrics, collector, sampler))
                 _keep_running(group, settings, "notices", partial(run_notifier, settings, zone, sampler))
                 _keep_running(group, settings, "usage records", partial(keep_usage_records, settings, store))
-                page, in_effect = PageSupervisor(settings, network), deque([settings], maxlen=1)
+                page = PageSupervisor(settings, network, ring)
+                group.create_task(readiness.run(), name="readiness")
                 group.create_task(lease.run_while_held(page.run), name="page")
                 group.create_task(watch_ports(lambda: in_effect[0], store), name="ports")
 
@@ -136,6 +141,13 @@ async def run_node(settings: NodeSettings, ready: Callable[[], None] = lambda: N
                     await room.wait()
 
 
+def _check_settings(settings: NodeSettings, network: Network, ring: KeyRing) -> None:
+    """Raise SettingsError if the node must not run with these keys, matching versions or links."""
+    check_member(settings, network, ring.keys)
+    check_contracts()
+    check_standby_links(settings)
+
+
 async def _check_store(store: Store, settings: NodeSettings, network: Network) -> bool:
     """Check a newly opened store, and return whether it is empty. Raises NetworkError."""
     await store.write(lambda connection: record_exposed_clients(connection, settings.clients))
@@ -148,6 +160,19 @@ def _keep_running(
     group: asyncio.TaskGroup, settings: NodeSettings, name: str, task: Callable[[], Awaitable[None]]
 ) -> None:
     group.create_task(keep_running(settings.data_folder, name, task), name=name)
+
+
+async def _attach(
+    stack: AsyncExitStack, settings: NodeSettings, network: Network, ring: KeyRing
+) -> tuple[Store, LedgerAttachment]:
+    """Open the store and connect to the ledger, until `stack` is closed."""
+    check_ports(settings)
+    delete_heartbeat(settings.data_folder)
+    store = await stack.enter_async_context(Store(settings.data_folder / STORE_FILE))
+    is_new = await _check_store(store, settings, network)
+    return store, await stack.enter_async_context(
+        attach_ledger(settings, network, ring, store, create=is_new)
+    )
 
 
 async def _probe_store(store: Store) -> None:
@@ -414,6 +439,7 @@ def _watches(
     restarted = {
         "alarms": partial(watch.run, replica.caught_up, pace.watch),
         "membership": partial(watch_membership, current, register, ring, store, replica.caught_up),
+        "replicas": partial(watch_replicas, current, register, store, ledger, pace.watch),
         "link alarms": partial(watch_links, serving.links, store, serving.outbound.keyrings),
     }
     return (

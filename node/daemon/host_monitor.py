@@ -34,13 +34,22 @@ _ABOUT = "standby/hosts"  # the prefix of alarm keys
 
 
 class HostReport(BaseModel):
-    """One host's response to the other. digests: of its settings, by part. behind_*: of a standby."""
+    """One host's response to the other, or to another member.
+
+    digests: of its settings, by part. behind_*: of a standby. other_silent_seconds: see HostStatus.
+    """
 
     host: str
     primary: bool
     digests: dict[str, str]
     behind_blocks: int | None = None
     behind_seconds: float | None = None
+    other_silent_seconds: float = 0.0
+
+
+def host_address(sp: str, *, is_standby: bool = False) -> str:
+    """Return the name under which a member's active host, or its standby, gives its HostReport."""
+    return f"{sp}_{'standby' if is_standby else 'active'}"  # no member's name has a _
 
 
 class HostMonitor:
@@ -67,11 +76,9 @@ class HostMonitor:
     async def run(self) -> None:
         """Respond to the other host, and poll it, until cancelled."""
         self._digests = await asyncio.to_thread(digest_shared_settings, self._current(), self._ring)
-        answering = self._ledger.answer(self._address(is_standby=self._standby is not None), self._answer)
+        address = host_address(self._sp, is_standby=self._standby is not None)
+        answering = self._ledger.answer(address, self._answer)
         await run_together((("responses", answering), ("polls", self._poll())))
-
-    def _address(self, *, is_standby: bool) -> str:
-        return f"{self._sp}_{'standby' if is_standby else 'active'}"  # no member's name has a _
 
     async def _answer(self, _: bytes) -> bytes:
         return self._report().model_dump_json().encode()
@@ -84,10 +91,11 @@ class HostMonitor:
             digests=self._digests,
             behind_blocks=standby.behind_blocks if standby is not None else None,
             behind_seconds=round(standby.behind_seconds, 1) if standby is not None else None,
+            other_silent_seconds=round(self._lease.timing.clock() - self._answered, 1),
         )
 
     async def _poll(self) -> None:
-        timing, other = self._lease.timing, self._address(is_standby=self._standby is None)
+        timing, other = self._lease.timing, host_address(self._sp, is_standby=self._standby is None)
         while True:
             for _ in range(_POLLS_PER_DIGEST):
                 with suppress(LedgerUnavailableError, ValidationError):

@@ -53,6 +53,12 @@ def list_ports(settings: NodeSettings) -> Iterator[ListeningPort]:
     """Yield all ports that a node listens on. One that clients share is yielded for each of them."""
     if isinstance(settings.ledger, EmbeddedLedger):
         yield from server_ports(settings.ledger)
+    yield from client_ports(settings)
+    yield from optional_ports(settings).values()
+
+
+def client_ports(settings: NodeSettings) -> Iterator[ListeningPort]:
+    """Yield the ports of the links and of the API."""
     for client in settings.clients:
         if client.link.listen_address:
             host, port = client.link.listen_address
@@ -60,7 +66,6 @@ def list_ports(settings: NodeSettings) -> Iterator[ListeningPort]:
             yield ListeningPort(host, port, setting, is_needed=not client.link.waits_for_port)
     if settings.api is not None:
         yield ListeningPort(settings.api.host, settings.api.port, "port under [api]")
-    yield from optional_ports(settings).values()
 
 
 def optional_ports(settings: NodeSettings) -> dict[str, ListeningPort]:

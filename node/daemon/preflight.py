@@ -296,8 +296,8 @@ def _clients(settings: NodeSettings, register: NetworkState) -> Iterator[Preflig
     for client in settings.clients:
         yield from _client(client, register.now, settings.provider_bic)
         yield from _link(client, is_served=not exposed.fault(client))
-        if settings.standby is not None and client.link.standby_warning:
-            yield _warning(f"client {client.name}", client.link.standby_warning)
+        if settings.standby is not None and client.link.standby_obstacle:
+            yield _error(f"client {client.name}", client.link.standby_obstacle)
     try:
         build_links(settings, NullRejectionHandler())
         http_settings(settings)

@@ -234,6 +234,8 @@ class SettingsReloader:
         link, served = client.settings.link, list(self._serving.clients.values())
         if any(one.name == client.name and one.settings.link == link for one in served):
             return
+        if self._settings.standby is not None and link.standby_obstacle:
+            yield f"client {client.name}: {link.standby_obstacle}"
         for fault in find_folder_problems(link):
             yield f"client {client.name}: {fault}"
         if link.waits_for_port and link.listen_address not in {

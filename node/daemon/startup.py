@@ -107,6 +107,7 @@ class _Access:
     user: str
     password: str
     monitoring: str | None
+    has_replica: bool = True
 
 
 def _ledger(
@@ -121,6 +122,7 @@ def _ledger(
             sp=settings.sp,
             replicas=network.replicas,
             monitoring=access.monitoring,
+            has_replica=access.has_replica,
             create=create,
         )
     )
@@ -139,8 +141,9 @@ async def _entered(
 
 
 def _to_own(server: EmbeddedServer) -> _Access:
-    monitoring = server.monitoring if server.settings.has_replica else None  # it is asked about JetStream
-    return _Access((server.url,), server.user, server.password, monitoring)
+    return _Access(
+        (server.url,), server.user, server.password, server.monitoring, server.settings.has_replica
+    )
 
 
 async def _to_external(guard: ExternalWatchdog, chosen: ExternalLedger) -> _Access:
@@ -206,6 +209,13 @@ def check_contracts() -> None:
             "the matching versions installed here differ from the released ones: "
             f"{'; '.join(found[:3])}. Install yakujo again"
         )
+
+
+def check_standby_links(settings: NodeSettings) -> None:
+    """Raise SettingsError if this host has [standby], and a link that would lose messages at a takeover."""
+    clients = settings.clients if settings.standby is not None else ()
+    if found := [f"client {one.name}: {why}" for one in clients if (why := one.link.standby_obstacle)]:
+        raise SettingsError("\n".join(found))
 
 
 def check_member(settings: NodeSettings, network: Network, keys: NodeKeys) -> None:

@@ -85,10 +85,10 @@ class MqttLinkSettings(LinkSettings):
 
     @property
     @override
-    def standby_warning(self) -> str:
-        """A warning if the client uses the node's own broker, which acknowledges before the node reads."""
-        own = "the node's own MQTT broker loses its queues with this host: use a broker on neither host"
-        return "" if self.host else own
+    def standby_obstacle(self) -> str:
+        """The problem with the node's own broker, which acknowledges messages that only this host has."""
+        own = "with [standby], the node's own MQTT broker would lose acknowledged messages at a takeover"
+        return "" if self.host else f"{own}: set `host` to a broker that runs on neither host"
 
     @property
     @override

@@ -79,6 +79,7 @@ class LedgerSettings:
     servers: URLs, nats://host:port. sp: this node's name; it publishes on ledger.<sp>. replicas: 1, 3 or 5.
     monitoring: the server's monitoring URL, if any. create: create a missing stream; False once the node
     holds blocks. wait_seconds: how long to wait at startup for the servers and their quorum.
+    has_replica: False for a server that only routes, and so has no storage to check.
     """
 
     servers: tuple[str, ...]
@@ -90,6 +91,7 @@ class LedgerSettings:
     monitoring: str | None = None
     create: bool = True
     wait_seconds: float = 120.0
+    has_replica: bool = True
 
 
 class JetStreamLedger:
@@ -177,11 +179,11 @@ class JetStreamLedger:
     async def check(self) -> tuple[LedgerFinding, ...]:
         """Return the problems in the server's version and settings and in the stream's settings."""
         info = await self._stream_info()
-        version = self._client.connected_server_version
+        version, settings = self._client.connected_server_version, self._settings
         return (
             *check_server_version(f"{version.major}.{version.minor}.{version.patch}"),
-            *check_stream_config(info["config"], self._settings.stream, self._settings.replicas),
-            *await check_monitoring(self._settings.monitoring, self._settings.stream),
+            *check_stream_config(info["config"], settings.stream, settings.replicas),
+            *(await check_monitoring(settings.monitoring, settings.stream) if settings.has_replica else ()),
         )
 
     async def _connect(self) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import sqlite3
+from collections.abc import Callable
 from functools import partial
 from http import HTTPStatus
 
@@ -16,7 +17,6 @@ from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.store.internal_errors import report_request_error
 from node.operations.monitoring.metrics import CONTENT_TYPE, render_metrics
 from node.operations.monitoring.status_sampler import StatusSampler
-from node.pipeline.publishing.lease import NO_LEASE, HostLease
 
 AGAIN_SECONDS = 10.0
 
@@ -24,11 +24,11 @@ log = structlog.get_logger(__name__)
 
 
 def metrics_server(
-    settings: NodeSettings, sampler: StatusSampler, lease: HostLease = NO_LEASE
+    settings: NodeSettings, sampler: StatusSampler, is_ready: Callable[[], bool] = lambda: True
 ) -> HttpServer | None:
     """Build the HTTP server for metrics; None without a [metrics] section. Raises SettingsError.
 
-    With [standby] it also answers /ready, which tells a load balancer whether this host is the active one.
+    With [standby] it also answers /ready, which tells a load balancer whether this host serves clients.
     """
     wanted = settings.metrics
     if wanted is None:
@@ -42,8 +42,8 @@ def metrics_server(
         return HttpResponse(HTTPStatus.OK, render_metrics(status).encode(), CONTENT_TYPE)
 
     async def ready(_: HttpRequest) -> HttpResponse:
-        if not lease.is_held:
-            raise http_error(503, "this host is not active: it is a standby, or has lost the ledger")
+        if not is_ready():
+            raise http_error(503, "this host is a standby, is starting, or has lost the ledger")
         return HttpResponse(HTTPStatus.OK, b"active\n", "text/plain")
 
     routes = [Route("GET", "/metrics", answer, is_open=True)]

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
+from adapters.link import LinkSettings
 from node.consortium.setup.settings import NodeSettings
 from node.consortium.setup.toml_folder import toml_files
 from node.consortium.setup.user_files import read_user_files
@@ -20,8 +21,8 @@ _OF_ONE_HOST = frozenset({"host", "certificate_file", "key_file"})
 def digest_shared_settings(settings: NodeSettings, ring: KeyRing) -> dict[str, str]:
     """Return a digest for each part: keys, node.toml, people, and each client with its mappings.
 
-    Host names, paths and server certificates may differ, and are left out. The digests pass through other
-    members' servers, so they are keyed: nobody can test a guess of a password against them.
+    Host names, listening ports, paths and server certificates may differ, and are left out. The digests pass
+    through other members' servers, so they are keyed: nobody can test a guess of a password against them.
     """
     folders = {mappings_folder(client) for client in settings.clients}
     mappings = {folder: _contents(*toml_files(folder, "**/*.toml")) for folder in folders}
@@ -55,7 +56,9 @@ def _contents(*files: Path) -> list[str]:
 def _values(part: object) -> Iterator[str]:
     """Yield a setting's values in a fixed order. A path stands for its file's contents."""
     if isinstance(part, BaseModel):
-        for name in sorted(type(part).model_fields.keys() - _OF_ONE_HOST):
+        is_connecting = isinstance(part, LinkSettings) and part.listen_address is None
+        own = _OF_ONE_HOST if is_connecting else _OF_ONE_HOST | {"port"}
+        for name in sorted(type(part).model_fields.keys() - own):
             yield name
             yield from _values(getattr(part, name))
     elif isinstance(part, Path):

@@ -40,8 +40,10 @@ class HostStatus(OutputModel):
         differ = f"differ in {', '.join(self.settings_differ)}" if self.settings_differ else "equal"
         seen = f"{self.other_host}, seen {self.other_silent_seconds:.0f} s ago, settings {differ}"
         silent = f"no response for {self.other_silent_seconds:.0f} s"
+        count = self.epoch - 1  # the first host starts epoch 1 itself
+        takeovers = f"takeovers so far: {count}" if self.epoch else "takeover is not enabled"
         return (
-            ("host", f"{self.host}, {role}, epoch {self.epoch}"),
+            ("host", f"{self.host}, {role}, {takeovers}"),
             ("other host", seen if self.other_host is not None else silent),
             ("standby", lag),
         )
