@@ -6,13 +6,11 @@ import os
 import shutil
 import signal
 import socket
-import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -20,10 +18,9 @@ import pytest
 from fix_certificates import identity
 from running_node import until
 
+from node.trials.drill.rabbitmq import find_amqp_obstacle, start_rabbitmq
 from node.trials.ports import claim_ports
 
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "yakujo" / "rabbitmq"
-SERVER = Path(os.environ.get("YAKUJO_RABBITMQ") or CACHE / "lib" / "rabbitmq" / "sbin") / "rabbitmq-server"
 USER, PASSWORD = "yakujo", "a secret, 秘密"
 OTHER_HOST, ODD_QUEUES = "firm/one", ("約定 in/1", "約定 out%1")
 ANSWER_BYTES_MAX = 5_000_000
@@ -34,8 +31,6 @@ ARGUMENTS = {
     "quorum": {"x-queue-type": "quorum"},
     "full": {"x-max-length": 2, "x-overflow": "reject-publish"},
 }
-# The whole process group dies when standard input is closed, however the tests end.
-SCRIPT = 'epmd & "$0" </dev/null & read -r _; kill -9 0'
 CONFIGURATION = """
 listeners.tcp.1 = 127.0.0.1:{port}
 listeners.ssl.1 = 127.0.0.1:{tls_port}
@@ -80,30 +75,8 @@ class RabbitMq:
 
     def start(self) -> None:
         """Start it, and wait until it listens."""
-        files = {"CONFIG_FILE": "rabbitmq.conf", "ENABLED_PLUGINS_FILE": "plugins", "CONF_ENV_FILE": "none"}
-        files |= {"ADVANCED_CONFIG_FILE": "none.config", "MNESIA_BASE": "data", "LOG_BASE": "log"}
-        environment = {
-            **{f"RABBITMQ_{name}": str(self.folder / file) for name, file in files.items()},
-            "PATH": f"{CACHE / 'bin'}{os.pathsep}{os.environ['PATH']}",
-            "HOME": str(self.folder),
-            "LANG": "C.UTF-8",
-            "ERL_EPMD_ADDRESS": "127.0.0.1",
-            "ERL_EPMD_PORT": str(self._epmd_port),
-            "RABBITMQ_DIST_PORT": str(self._cluster_port),
-            "RABBITMQ_NODENAME": "yakujo@localhost",
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+S 2:2 +sbwt none +sbwtdcpu none +sbwtdio none",
-        }
+        self._process = start_rabbitmq(self.folder, self._epmd_port, self._cluster_port)
         output = self.folder / "output"
-        with output.open("wb") as log:
-            self._process = subprocess.Popen(
-                ["sh", "-c", SCRIPT, SERVER],
-                stdin=subprocess.PIPE,
-                stdout=log,
-                stderr=log,
-                env=environment,
-                cwd=self.folder,
-                start_new_session=True,
-            )
         until(lambda: self._listens() or b"BOOT FAILED" in output.read_bytes(), 200)
         assert self._listens(), output.read_text()
         self._listening_since = time.monotonic()
@@ -129,10 +102,8 @@ class RabbitMq:
 @cache
 def shared_broker() -> RabbitMq:
     """The running broker; skips the test where it cannot run. Its tests are in xdist_group("link amqp")."""
-    if find_spec("proton") is None:
-        pytest.skip("the AMQP link needs python-qpid-proton, which scripts/bootstrap could not compile")
-    if not SERVER.exists():
-        pytest.skip("the AMQP link is tested with RabbitMQ 4: scripts/rabbitmq installs it")
+    if obstacle := find_amqp_obstacle():
+        pytest.skip(f"the AMQP link is not tested: {obstacle}")
     broker = RabbitMq(Path(tempfile.mkdtemp(prefix="yakujo-rabbitmq-")))
     atexit.register(shutil.rmtree, broker.folder, ignore_errors=True)
     atexit.register(broker.kill)

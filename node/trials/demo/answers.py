@@ -24,6 +24,7 @@ from node.trials.demo.market import (
     MANAGER_E,
     MANAGER_F,
     MANAGER_G,
+    MANAGER_H,
     TRUST_BANK,
 )
 
@@ -235,6 +236,7 @@ _READERS: Final[dict[str, Callable[[RawAnswer], ParsedAnswer]]] = {
     MANAGER_E.client: _records,
     MANAGER_F.client: _json,
     MANAGER_G.client: _json,
+    MANAGER_H.client: _json,
     TRUST_BANK.client: _iso,
 }
 

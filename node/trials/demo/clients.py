@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Final, Literal, Protocol
 
 from adapters.link import Arrival, ClientUnreachableError, Delivery
 from adapters.links.fix.link import FixLink
@@ -23,7 +23,7 @@ from node.trials.demo.scenario import DemoPayload
 AT_ONCE_MAX: Final = 32
 AWAY_SECONDS: Final = 0.1
 LOOK_SECONDS: Final = 0.5
-_NO_ANSWER: Final = re.compile(r"\.|\d{5}-")
+_NO_ANSWER: Final = re.compile(r"\.|\d{5}-|.*\.part$")
 """Names of files that are no answers: partly written ones, and input returned unread as too large."""
 
 
@@ -59,7 +59,7 @@ class DemoClient(Protocol):
 
 
 class DemoFixClient:
-    """A simulated firm that connects as a FIX initiator with its own quickfix engine.
+    """A simulated firm that has its own quickfix engine, by default as the initiator.
 
     replies: builds the firm's automatic replies to a message, such as the affirmation of a confirmation.
     """
@@ -70,6 +70,7 @@ class DemoFixClient:
         provider: DemoProvider,
         folder: Path,
         replies: Callable[[bytes], Iterable[bytes]] = lambda _: (),
+        role: Literal["acceptor", "initiator"] = "initiator",
     ) -> None:
         self.firm = firm
         self.answers: tuple[Path, ...] = (folder / "received.fix",)
@@ -78,7 +79,7 @@ class DemoFixClient:
         self._to_reply: asyncio.Queue[tuple[str, bytes]] = asyncio.Queue()
         session = FixSession(
             client=firm.client,
-            role="initiator",
+            role=role,
             sender_comp_id=comp_id(firm),
             target_comp_id=provider.sp.upper(),
             port=provider.fix_port,

@@ -66,6 +66,8 @@ MANAGER_D: Final = DemoFirm("デモ投信ディー", _lei("9999DEMOMANAGERD00"),
 MANAGER_E: Final = DemoFirm("デモ投信イー", _lei("9999DEMOMANAGERE00"), "DEMEJPJT", "sp2", "manager-e", "E")
 MANAGER_F: Final = DemoFirm("デモ投信エフ", _lei("9999DEMOMANAGERF00"), "DEMFJPJT", "sp3", "manager-f", "F")
 MANAGER_G: Final = DemoFirm("デモ投信ジー", _lei("9999DEMOMANAGERG00"), "DEMGJPJT", "sp2", "manager-g", "G")
+MANAGER_H: Final = DemoFirm("デモ投信エイチ", _lei("9999DEMOMANAGERH00"), "DEMHJPJT", "sp2", "manager-h", "H")
+"""The asset manager that uses AMQP. It takes part in the failover drill, where RabbitMQ is installed."""
 MANAGERS: Final = (MANAGER_A, MANAGER_B, MANAGER_C)
 EXTRA_MANAGERS: Final = (MANAGER_D, MANAGER_E, MANAGER_F)
 """Asset managers that take part in the demo, but by default not in tests and drills."""

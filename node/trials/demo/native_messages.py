@@ -23,6 +23,7 @@ from node.trials.demo.market import (
     MANAGER_E,
     MANAGER_F,
     MANAGER_G,
+    MANAGER_H,
     DemoFirm,
 )
 from node.trials.demo.scenario import DemoPayload
@@ -74,7 +75,7 @@ class DemoMessage:
             return DemoPayload(self.client, f"{name}.xml", iso_messages.encode_file(self.content))
         if self.client == MANAGER_D.client:
             return DemoPayload(self.client, f"{name}.fin", mt_messages.encode_file(self.content))
-        if self.client in (MANAGER_E.client, MANAGER_F.client, MANAGER_G.client):
+        if self.client in (MANAGER_E.client, MANAGER_F.client, MANAGER_G.client, MANAGER_H.client):
             return DemoPayload(self.client, f"{name}.txt", self.content)
         native = fix_messages.REPORT if self.native == BrokerReporting.RECAP else self.native
         raw = insert_bad_bytes(fix_messages.encode_message(native, self.content))
@@ -129,7 +130,7 @@ def build_investor_message(
         return DemoMessage(
             manager.client, "records", reference, fixed_width_messages.encode_block(reference, figures)
         )
-    if manager in (MANAGER_F, MANAGER_G):
+    if manager in (MANAGER_F, MANAGER_G, MANAGER_H):
         return DemoMessage(manager.client, "json", reference, json_messages.encode_block(reference, figures))
     fields = fix_messages.build_allocation_instruction(reference, manager, figures, own_figures=own_figures)
     return DemoMessage(manager.client, fix_messages.INSTRUCTION, reference, fields)

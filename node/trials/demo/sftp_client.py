@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from asyncssh import SFTPClient
 
 _ANSWER_FOLDERS: Final = ("out", "error")
+_SILENCE_SECONDS: Final = 10  # a login gets this long; a session ends after three unanswered keepalives
 
 
 class DemoSftpClient:
@@ -28,7 +29,7 @@ class DemoSftpClient:
             local.mkdir(mode=0o700, parents=True, exist_ok=True)
 
     async def run(self) -> None:
-        """Collect answers until cancelled, logging in again while the provider is down."""
+        """Collect answers until cancelled, logging in again while the provider is down or silent."""
         import asyncssh  # noqa: PLC0415 - the drills and benchmarks do without it
 
         provider, client = self._provider, self.firm.client
@@ -42,8 +43,10 @@ class DemoSftpClient:
                     known_hosts=([asyncssh.read_public_key(provider.ssh_key_file("host"))], [], []),
                     config=None,
                     agent_path=None,
+                    connect_timeout=_SILENCE_SECONDS,
+                    keepalive_interval=_SILENCE_SECONDS,
                 ) as connection:
-                    self._session = await connection.start_sftp_client()
+                    self._session = await asyncio.wait_for(connection.start_sftp_client(), _SILENCE_SECONDS)
                     while True:
                         for local in self.answers:
                             await self._collect(self._session, local)

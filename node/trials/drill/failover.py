@@ -1,7 +1,7 @@
 """Drill: a member's active host is destroyed under traffic, again and again, and its standby takes over.
 
-The clients use FIX (quickfix), folders, SFTP, MQTT and the API. They reconnect and retry as programs do,
-and nobody resets a sequence number or resends a message by hand.
+The clients use every link: FIX (quickfix) and SFTP in both roles, folders, MQTT, AMQP and the API. They
+reconnect and retry as programs do, and nobody resets a sequence number or resends a message by hand.
 """
 
 import asyncio
@@ -12,16 +12,18 @@ import time
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Final
 
 from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import load_settings
 from node.reporting.inspection.host_status import read_host_status
 from node.trials.demo.clients import LOOK_SECONDS, DemoClient, DemoFixClient
 from node.trials.demo.custodians import custodian_name, wait_for_ssis
 from node.trials.demo.errors import DemoError
-from node.trials.demo.market import ALL_EXTRA_MANAGERS, BROKER, MANAGER_E, DemoFirm
+from node.trials.demo.market import BROKER, MANAGER_C, MANAGER_E, MANAGER_H, DemoFirm
 from node.trials.demo.providers import DemoProvider
 from node.trials.demo.scenario import DemoPayload, ScenarioBlock
 from node.trials.demo.scenario_builder import generate_blocks
@@ -29,18 +31,20 @@ from node.trials.demo.sftp_client import DemoSftpClient
 from node.trials.drill.custodian_files import check_custodian_files
 from node.trials.drill.failover_hosts import (
     INSTRUCTING,
-    MOVED_FIRMS,
     SP,
     FailoverHost,
     FailoverSite,
     HostPlace,
 )
-from node.trials.drill.invariants import query_store
+from node.trials.drill.failover_peers import DrillAmqpClient
+from node.trials.drill.invariants import check_alarms, query_store
+from node.trials.drill.rabbitmq import find_amqp_obstacle
 from node.trials.drill.recovery_network import RecoveryNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
 
 SERVED_SECONDS_MAX: Final = 30.0
 SILENCE_SECONDS: Final = 15
+ALARM_SECONDS: Final = 30.0  # for the alarms about the last dead host to clear
 TRADES_PER_SECOND: Final = 0.2  # beside the bursts; a trade has about 8 messages and 40 answers
 BURST_SECONDS: Final = 0.6
 """A trade of every client begins up to this long before each kill, so that the kill hits all links."""
@@ -57,19 +61,19 @@ async def run_host_failover_drill(asked: DrillParameters, account: DrillLog) -> 
             for number in range(1, asked.count + 1):
                 starting = traffic.create_task(stage.start_standby(standby))
                 # The dead machine's successor is installed from this backup while the clients wait.
-                vault = await stage.back_up() if number < asked.count else None
+                vault = await stage.back_up()
                 await starting
                 await asyncio.sleep(random.uniform(0, asked.seconds))
                 stage.trade_on_every_link(traffic)
                 await asyncio.sleep(random.uniform(0, BURST_SECONDS))
                 dead = stage.active
                 killed = await stage.destroy_active(standby, f"{number} of {asked.count}")
-                installing = vault and traffic.create_task(stage.install_host(number + 1, dead.place, vault))
+                installing = traffic.create_task(stage.install_host(number + 1, dead.place, vault))
                 stage.trade_on_every_link(traffic)
                 rounds.append(await stage.time_takeover(killed))
-                standby = await installing if installing else standby
+                standby = await installing
             steady.cancel()
-        await stage.wait_until_idle()
+        await asyncio.gather(stage.start_standby(standby), stage.wait_until_idle())
         _report_times(account, rounds)
         await stage.check_outcome()
 
@@ -106,9 +110,11 @@ class _FailoverNetwork(RecoveryNetwork):
     """A drill network in which `providers[SP]` is whichever host of that member is active."""
 
     def __init__(self, asked: DrillParameters, account: DrillLog) -> None:
-        super().__init__(asked, account)
-        self.site = FailoverSite(asked.folder)
-        self._source = generate_blocks(asked.seed, ALL_EXTRA_MANAGERS)
+        if obstacle := find_amqp_obstacle():
+            account.tell(f"the AMQP link is skipped: {obstacle}")
+        self.site = FailoverSite(asked.folder, has_amqp=not obstacle)
+        super().__init__(asked, account, self.site.guests)
+        self._source = generate_blocks(asked.seed, self.site.guests)
         self._hosts: list[FailoverHost] = []
         self._site_task: asyncio.Task[None] | None = None
         self._engines: dict[str, int | None] = {}
@@ -124,9 +130,12 @@ class _FailoverNetwork(RecoveryNetwork):
         providers, ready = await asyncio.to_thread(self.site.prepare, self.folder), asyncio.Event()
         self._prepared = lambda _: providers
         self._site_task = asyncio.create_task(self.site.run(ready), name="site")
-        await self.wait_for(ready.is_set, "the MQTT broker runs")
+        self._tasks = [self._site_task]
+        await self.wait_for(ready.is_set, "the clients' servers run")
         await super()._start()
         self._tasks.append(self._site_task)
+        links = sorted({one.link.kind for one in load_settings(self.active.folder / NODE_FILE).clients})
+        self.account.tell(f"links: {', '.join(links)}")
         self._engines = self._list_engines()
 
     async def _stop(self) -> None:
@@ -137,15 +146,24 @@ class _FailoverNetwork(RecoveryNetwork):
             await asyncio.gather(self._site_task, return_exceptions=True)
 
     def _provider_of(self, firm: DemoFirm) -> DemoProvider:
-        return self.site.front if firm in (BROKER, *MOVED_FIRMS) else super()._provider_of(firm)
+        return self.site.front if firm in (BROKER, *self.site.managers) else super()._provider_of(firm)
 
     def _client(self, firm: DemoFirm) -> DemoClient:
+        folder = self.folder / "clients" / firm.client
+        if firm is MANAGER_C:
+            return self.fix_client(firm, self.site.fix_acceptor, folder, self._affirmations, "acceptor")
         if firm is MANAGER_E:
-            return _RetryingSftpClient(firm, self.site.front, self.folder / "clients" / firm.client)
+            return _RetryingSftpClient(firm, self.site.front, folder)
+        if firm is MANAGER_H:
+            return DrillAmqpClient(firm, self.site.amqp, folder)
         return super()._client(firm)
 
     def _list_engines(self) -> dict[str, int | None]:
         return {name: one.engine_pid for name, one in self.clients.items() if isinstance(one, DemoFixClient)}
+
+    def entries(self) -> int:
+        """Count the messages on the ledger: lease renewals would hide a stall by adding entries for ever."""
+        return int(query_store(self.active, "SELECT COUNT(*) FROM said")[0][0])
 
     async def _run(self, *arguments: object) -> None:
         code, out, errors = await self.typed("sp2", *map(str, arguments))
@@ -216,7 +234,7 @@ class _FailoverNetwork(RecoveryNetwork):
 
     def trade_on_every_link(self, group: asyncio.TaskGroup) -> None:
         """Begin one trade of each asset manager that the member serves."""
-        wanted = {firm.client for firm in MOVED_FIRMS}
+        wanted = {firm.client for firm in self.site.managers}
         while wanted:
             block = next(self._source)
             if block.story == "matched" and block.client in wanted:
@@ -248,18 +266,19 @@ class _FailoverNetwork(RecoveryNetwork):
             began, before = now, heard  # the last look before the takeover errs on the long side
             return False
 
+        def is_served(name: str) -> bool:
+            return self._read_answer_times()[name] > before.get(name, 0)
+
         await self.wait_for(has_begun, f"{self.active.name} has taken over")
-        await self.wait_for(
-            lambda: all(last > before.get(name, 0) for name, last in self._read_answer_times().items()),
-            "all clients are served again",
-        )
+        for name in self._read_answer_times():
+            await self.wait_for(partial(is_served, name), f"{name} is served again")
         now = time.monotonic()
         self.account.tell(f"{self.active.name} serves all: {now - began:.1f} s after its takeover")
         return now - began, now - killed
 
     def _read_answer_times(self) -> dict[str, int]:
         """Return when each client last stored an answer. Reading the answers would hold up the clients."""
-        places = {firm.client: self.clients[firm.client].answers for firm in (BROKER, *MOVED_FIRMS)}
+        places = {firm.client: self.clients[firm.client].answers for firm in (BROKER, *self.site.managers)}
         return {
             name: max((path.stat().st_mtime_ns for path in paths if path.exists()), default=0)
             for name, paths in places.items()
@@ -269,6 +288,10 @@ class _FailoverNetwork(RecoveryNetwork):
         """Check answers, ledger, FIX sessions and the custodians' files."""
         account = self.account
         account.tell(f"{len(self.blocks)} trades, {self.sent} messages, {self.collect_answers()} answers")
+        with suppress(DemoError):  # the check below reports those that stay
+            await self.wait_for(
+                lambda: not any(check_alarms(self.providers.values())), "no alarm", ALARM_SECONDS
+            )
         found = [text async for text in self.check_all()]
         account.check("every message is on the ledger once and has its answers; no alarm is open", found)
         account.check("no FIX client has reset its numbers, or restarted its engine", self._check_sessions())

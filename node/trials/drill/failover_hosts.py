@@ -1,4 +1,4 @@
-"""The hosts of one member in the failover drill, with their load balancer and MQTT broker."""
+"""The hosts of one member in the failover drill, with their load balancer and the clients' servers."""
 
 import asyncio
 import shutil
@@ -24,16 +24,18 @@ from node.trials.demo.market import (
     BROKER,
     MANAGER_A,
     MANAGER_C,
+    MANAGER_D,
     MANAGER_F,
+    MANAGER_H,
+    DemoFirm,
     build_network_plan,
 )
 from node.trials.demo.provider_setup import build_client_settings, prepare_providers
 from node.trials.demo.providers import DemoProvider
+from node.trials.drill.failover_peers import DrillAmqpBroker, PolledSftpServer
 from node.trials.ports import claim_ports
 
 SP: Final = BROKER.sp
-MOVED_FIRMS: Final = (MANAGER_A, MANAGER_C, *ALL_EXTRA_MANAGERS)
-"""The asset managers that the broker's member serves in this drill. Manager B stays with another member."""
 INSTRUCTING: Final = (BROKER, *(replace(firm, sp=SP) for firm in (MANAGER_A, MANAGER_C)))
 """The firms that have a custodian."""
 PROBE_SECONDS: Final = 0.2
@@ -79,7 +81,7 @@ class FailoverHost(DemoProvider):
         for file in (self.folder / "clients").glob("*.toml"):
             with _editing(file) as client:
                 link = client["link"]
-                if "sender_comp_id" in link:
+                if "sender_comp_id" in link and link.get("role") != "initiator":
                     link["port"] = place.fix
                 elif "host_key_file" in link:
                     link |= {"port": place.sftp, "folder": f"../sftp/{client['name']}"}
@@ -106,13 +108,19 @@ def _editing(file: Path) -> Iterator[dict[str, Any]]:
 
 
 class FailoverSite:
-    """The services that survive a host failure: shared folders, an MQTT broker and a load balancer.
+    """The services that survive a host failure: shared folders, a load balancer and the clients' servers.
 
-    front: the member as its clients see it. places: the primary machine and the second one.
+    front: the member as its clients see it. places: the primary machine and the second one. managers: those
+    that the member serves; manager B stays with another. fix_acceptor: has the port of manager C's engine.
     """
 
-    def __init__(self, folder: Path) -> None:
-        fix, mqtt, api, sftp = claim_ports(4)
+    def __init__(self, folder: Path, *, has_amqp: bool) -> None:
+        fix, mqtt, api, sftp, acceptor = claim_ports(5)
+        self.guests = (*ALL_EXTRA_MANAGERS, *[MANAGER_H] * has_amqp)
+        self.managers = (MANAGER_A, MANAGER_C, *self.guests)
+        self.fix_acceptor = DemoProvider(SP, folder / "shared", acceptor)
+        self.amqp = DrillAmqpBroker(folder / "rabbitmq")
+        self._sftp = PolledSftpServer(folder / "shared" / MANAGER_D.client)
         self.front = DemoProvider(SP, folder / "shared", fix, mqtt, api)
         self.front.sftp_port = sftp
         self.places: tuple[HostPlace, ...] = ()
@@ -122,9 +130,10 @@ class FailoverSite:
 
     def prepare(self, folder: Path) -> tuple[DemoProvider, ...]:
         """Create the three members; the first serves a client on each kind of link, and has [standby]."""
-        delegating = tuple(replace(firm, sp=SP, client="") for firm in MOVED_FIRMS)
-        plan = build_network_plan(ALL_EXTRA_MANAGERS)
-        first, *others = prepare_providers(folder, plan, (*ALL_EXTRA_MANAGERS, *delegating))
+        unserved = (replace(firm, client="") for firm in self.guests)  # their usual members read along
+        delegating = (replace(firm, sp=SP, client="") for firm in self.managers)
+        plan = build_network_plan(self.guests)
+        first, *others = prepare_providers(folder, plan, (*unserved, *delegating))
         ledger = tomllib.loads((first.folder / NODE_FILE).read_text("utf-8"))["ledger"]
         own = tuple(ledger[name] for name in ("client_port", "cluster_port", "monitor_port"))
         self.places = (
@@ -132,7 +141,7 @@ class FailoverSite:
             _claim_place(tuple(claim_ports(3)), is_primary=False),
         )
         for other in others:
-            for firm in MOVED_FIRMS:
+            for firm in self.managers:
                 (other.folder / "clients" / f"{firm.client}.toml").unlink(missing_ok=True)
         host = FailoverHost("host-0", first.folder, self.places[0])
         add_custodians([host], INSTRUCTING)
@@ -146,19 +155,33 @@ class FailoverSite:
         written.mkdir(mode=0o700, parents=True)
         for firm in INSTRUCTING:
             write_custodian(self.front, firm)
-        for firm in MOVED_FIRMS:
-            client = build_client_settings(firm, self.front)
-            if firm is MANAGER_F:
-                self._mqtt_clients[firm.client] = MqttLinkSettings.model_validate(client["link"])
-                password = self.front.data / "mqtt" / "broker" / f"{firm.client}.password"
-                client["link"] |= {"host": "127.0.0.1", "version": "3.1.1", "identifier": "node"}
-                client["link"] |= {"user": firm.client, "password_file": str(password)}
-            write_client(written, ClientSettings.model_validate(client))
+        for firm in self.managers:
+            write_client(written, ClientSettings.model_validate(self._describe_client(firm)))
         for file in list(written.iterdir()):
             file.replace(host.folder / "clients" / file.name)
 
+    def _describe_client(self, firm: DemoFirm) -> dict[str, Any]:
+        """Return a firm's settings: the demo's, except where the node connects to the firm's server."""
+        client = build_client_settings(MANAGER_F if firm is MANAGER_H else firm, self.front)
+        if firm is MANAGER_C:
+            client["link"] |= {
+                "role": "initiator",
+                "port": self.fix_acceptor.fix_port,
+                "reconnect_seconds": 1,
+            }
+        elif firm is MANAGER_D:
+            client["link"] = self._sftp.prepare()
+        elif firm is MANAGER_F:
+            self._mqtt_clients[firm.client] = MqttLinkSettings.model_validate(client["link"])
+            password = self.front.data / "mqtt" / "broker" / f"{firm.client}.password"
+            client["link"] |= {"host": "127.0.0.1", "version": "3.1.1", "identifier": "node"}
+            client["link"] |= {"user": firm.client, "password_file": str(password)}
+        elif firm is MANAGER_H:
+            client |= {"name": firm.client, "institution": firm.lei, "link": self.amqp.prepare()}
+        return client
+
     async def run(self, ready: asyncio.Event) -> None:
-        """Run the broker, and pass connections to the machine whose /ready answers 200, until cancelled."""
+        """Run the servers, and pass connections to the machine whose /ready answers 200, until cancelled."""
         routes: dict[int, Callable[[HostPlace], int]] = {
             self.front.fix_port: lambda place: place.fix,
             self.front.api_port: lambda place: place.api,
@@ -168,6 +191,9 @@ class FailoverSite:
             for port, port_of in routes.items():
                 server = await asyncio.start_server(partial(self._forward, port_of), "127.0.0.1", port)
                 stack.callback(server.close)
+            await stack.enter_async_context(self._sftp.running())
+            if MANAGER_H in self.managers:
+                await stack.enter_async_context(self.amqp.running())
             await self._broker.change(self._mqtt_clients)
             group.create_task(self._broker.run(), name="MQTT broker")
             await self._broker.ready.wait()

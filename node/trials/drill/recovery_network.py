@@ -12,7 +12,6 @@ from node.trials.demo.clients import DemoClient, DemoFixClient, DemoFolderClient
 from node.trials.demo.ledger_view import check_outcomes
 from node.trials.demo.market import (
     ALL_EXTRA_MANAGERS,
-    FIRMS,
     MANAGER_B,
     MANAGER_C,
     MANAGER_D,
@@ -100,13 +99,15 @@ class RecoveryNetwork(DrillNetwork):
 
     fix_client = _ByContent
 
-    def __init__(self, asked: DrillParameters, account: DrillLog) -> None:
+    def __init__(
+        self, asked: DrillParameters, account: DrillLog, guests: tuple[DemoFirm, ...] = ALL_EXTRA_MANAGERS
+    ) -> None:
         prepared = partial(
             prepare_providers,
             planned=build_network_plan(ALL_EXTRA_MANAGERS),
             also=(*ALL_EXTRA_MANAGERS, *BACKED_UP_FIRMS),
         )
-        super().__init__(asked, account, Scenario(()), prepared, guests=ALL_EXTRA_MANAGERS)
+        super().__init__(asked, account, Scenario(()), prepared, guests=guests)
         self.blocks: list[ScenarioBlock] = []
         self.repeated: set[tuple[str, str]] = set()
         self._before_loss = 0
@@ -157,7 +158,7 @@ class RecoveryNetwork(DrillNetwork):
 
     def times_sent(self, lei: str, reference: str) -> int:
         """Return how many times an institution has sent the message with this reference."""
-        client = next(firm.client for firm in (*FIRMS, *ALL_EXTRA_MANAGERS) if firm.lei == lei)
+        client = next(firm.client for firm in self._firms if firm.lei == lei)
         key = (client, reference)
         expected = self.verdict.expected.get(key)
         more = expected.again + len(expected.refusals) if expected is not None else 0
