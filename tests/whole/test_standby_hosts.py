@@ -1,20 +1,40 @@
 """A member's standby with real daemons and nats-servers: set up, frozen host, takeover, return."""
 
+import asyncio
+import json
 import os
 import re
+import shutil
 import signal
+import subprocess
+from contextlib import ExitStack, closing, suppress
+from http.client import HTTPConnection
 from pathlib import Path
 
-from consortium import SERVED, Consortium, done, running
-from running_node import Daemon, as_data, until, yakujo
+import pytest
+from aiohttp import ClientError, ClientSession
+from consortium import BROKER, SERVED, Consortium, done, running
+from page_browser import Browser
+from running_node import Daemon, as_data, free_ports, until, yakujo
+
+from node.trials.demo.program import find_program
+from node.trials.drill.release_setup import found_providers
+from node.web.users.passwords import hash_password
+
+EARLIER_RELEASE = os.environ.get("YAKUJO_EARLIER_RELEASE")
+PASSWORD = "correct horse battery staple"
+PRIMARY = '\n[standby]\nhost = "a"\nprimary = true\n'
 
 
-def set_up_standby(consortium: Consortium) -> Daemon:
-    """Restart sp1 as the host `a`, and make the host `b` from its backup, with the ports of sp4."""
+def set_up_standby(consortium: Consortium, ports: dict[str, int]) -> Daemon:
+    """Restart sp1 as the host `a`, and make the host `b` from its backup, with the ports of sp4.
+
+    ports: of each host's page. Its metrics have the next one.
+    """
     root, active = consortium.root, consortium.daemons["sp1"]
     active.end()
     with (active.folder / "node.toml").open("a") as settings:
-        settings.write('\n[standby]\nhost = "a"\nprimary = true\n')
+        settings.write(f"\n[page]\nport = {ports['a']}\n[metrics]\nport = {ports['a'] + 1}\n{PRIMARY}")
     active.start()
     done("keys", "reader", root / "reader", "--name", "vault")
     active.wait_until_it_runs()
@@ -22,9 +42,11 @@ def set_up_standby(consortium: Consortium) -> Daemon:
     command = ("standby", root / "vault", root / "b", "--key", root / "reader", "--host")
     assert "give the standby another name" in yakujo(*command, "a").stderr
     done(*command, "b")
-    text, ports = (root / "b" / "node.toml").read_text(), consortium.settings("sp4").ledger
+    text, ledger = (root / "b" / "node.toml").read_text(), consortium.settings("sp4").ledger
+    for step in (0, 1):
+        text = text.replace(f"\nport = {ports['a'] + step}\n", f"\nport = {ports['b'] + step}\n")
     for name in ("client_port", "cluster_port", "monitor_port"):
-        text = re.sub(rf"{name} = \d+", f"{name} = {getattr(ports, name)}", text)
+        text = re.sub(rf"{name} = \d+", f"{name} = {getattr(ledger, name)}", text)
     (root / "b" / "node.toml").write_text(text)
     for part in ("in", "out", "error", "archive"):
         (root / "b" / "exchange" / "broker-files" / part).mkdir(parents=True, exist_ok=True)
@@ -40,9 +62,35 @@ def host_of(host: Daemon) -> dict:
     return as_data("status", host.folder)["host"] or {}
 
 
-def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
+def is_ready(page_port: int) -> bool:
+    with closing(HTTPConnection("127.0.0.1", page_port + 1)) as connection:
+        connection.request("GET", "/ready")
+        return connection.getresponse().status == 200
+
+
+def add_person(host: Daemon) -> None:
+    (host.folder / "people").mkdir(exist_ok=True)
+    file = host.folder / "people" / "sato.toml"
+    file.touch(0o600)
+    file.write_text(f'full_name = "Sato"\ninstitution = "{BROKER}"\npassword = "{hash_password(PASSWORD)}"\n')
+    done("reload", host.folder)
+
+
+async def can_sign_in(port: int) -> bool:
+    address = f"http://127.0.0.1:{port}"
+    async with ClientSession() as session:
+        browser = Browser(session, address, address)
+        with suppress(ClientError):
+            await browser.get("/sign-in")
+            await browser.post("/sign-in", name="sato", password=PASSWORD, to="/")
+            return (await browser.get("/")).status == 200
+    return False
+
+
+def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):  # noqa: PLR0915 - one story
     with running(tmp_path) as consortium:
-        a, b = consortium.daemons["sp1"], set_up_standby(consortium)
+        ports = {"a": free_ports(2), "b": free_ports(2)}
+        a, b = consortium.daemons["sp1"], set_up_standby(consortium, ports)
         b.start()
         try:
             until(lambda: host_of(b).get("behind_blocks") == 0)
@@ -54,6 +102,10 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
             until(lambda: answers(a) and host_of(b)["active_host"] == "a")
             assert (answers(b), host_of(b)["settings_differ"]) == (set(), [])
             assert "restored" not in yakujo("status", b.folder).stdout
+            assert "monitoring URL" not in b.logged()
+            add_person(a)  # after the backup
+            until(lambda: (b.folder / "people" / "sato.toml").exists() and is_ready(ports["a"]))
+            assert not is_ready(ports["b"])
 
             frozen = (a.process.pid, int((a.folder / "data" / "nats" / "nats.pid").read_text()))
             try:
@@ -68,11 +120,12 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
                 consortium.allocate("sp2", 2)
                 until(lambda: len(found := consortium.statuses("b")) == 2 and found[0] == found[1])
                 until(lambda: len(answers(b) - before) >= 3)
+                until(lambda: is_ready(ports["b"]) and asyncio.run(can_sign_in(ports["b"])))
             finally:
                 for pid in frozen:
                     os.kill(pid, signal.SIGCONT)
             until(lambda: host_of(a)["role"] == "standby" and consortium.statuses("sp1") == found_at(b))
-            assert answers(a) == before
+            assert (answers(a), is_ready(ports["a"])) == (before, False)
             until(lambda: host_of(a)["active_host"] == "b")
         finally:
             b.end()
@@ -83,3 +136,42 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
 
 def found_at(host: Daemon) -> list[str]:
     return [row["status"] for row in as_data("trades", host.folder)]
+
+
+@pytest.mark.skipif(not EARLIER_RELEASE, reason="set YAKUJO_EARLIER_RELEASE: scripts/earlier_release 0.3.0")
+def test_there_is_no_takeover_while_a_member_runs_an_earlier_release(tmp_path: Path):
+    """That member would go on counting the old host's blocks."""
+    old = find_program(Path(str(EARLIER_RELEASE)))
+    sp1, sp2, sp3 = (provider.folder for provider in found_providers(old, tmp_path))
+    standby = shutil.copytree(sp1, tmp_path / "b")
+    text = (sp1 / "node.toml").read_text()
+    (sp1 / "node.toml").write_text(text + PRIMARY)
+    text = re.sub(r"(?<=_port = )\d+", lambda _: str(free_ports(1)), text)
+    (standby / "node.toml").write_text(text + '\n[standby]\nhost = "b"\n')
+    shutil.rmtree(standby / "clients")
+    members = (Daemon(sp1), Daemon(sp2), Daemon(sp3, program=old.command))
+    with ExitStack() as stack:
+        for daemon in (*members, Daemon(standby)):
+            daemon.start()
+            stack.callback(daemon.end)
+        for daemon in members:
+            daemon.wait_until_it_runs()
+        until(lambda: "sp3 has no release yet that knows takeover" in refusal("propose", "takeover", sp1))
+        assert "sp3 has no release yet that knows takeover" in refusal("propose", "takeover", sp2)
+        until(lambda: "yakujo propose takeover" in refusal("takeover", standby))
+
+        def roots() -> set[str]:
+            of_old = subprocess.run([*old.command, "status", "--json", sp3], capture_output=True, check=False)
+            return {
+                one["root"]
+                for one in (json.loads(of_old.stdout), as_data("status", sp1), as_data("status", sp2))
+            }
+
+        until(lambda: len(roots()) == 1)
+        assert (host_of(members[0])["role"], host_of(members[0])["epoch"]) == ("active", 0)
+
+
+def refusal(*command: str | Path) -> str:
+    ended = yakujo(*command)
+    assert ended.returncode != 0, ended.stdout
+    return " ".join((ended.stdout + ended.stderr).split())

@@ -2,26 +2,36 @@
 
 import asyncio
 import re
+import shutil
 import sqlite3
+from collections import Counter
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from api_queue import opened
+from api_scene import ApiClient
 from custodians import custodian_settings
+from fix_peers import free_port
 from lxml import etree
-from messages import report
+from memory_ledger import MemoryLedger
+from messages import block, file, report
 from native_messages import split
 from network_setup import BROKER, client, network
-from scene import until
-from standby_hosts import active_host, two_hosts
-from test_replication import enabled, take_over, waiting
+from scene import in_folder, until
+from standby_hosts import TwoHosts, active_host, enabled, take_over, two_hosts, vote_for_takeover
+from test_replication import waiting
 
+from adapters.links.http.access import token_digest
 from node.consortium.network_state.state import NetworkState
-from node.core.store.store import STORE_FILE
+from node.consortium.setup.settings import ApiSettings, ClientSettings
+from node.core.store.store import STORE_FILE, StoreError
+from node.operations.recovery.downgrade import downgrade
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.host_status import read_host_status
 from node.reporting.inspection.members import list_member_statuses
+from node.trials.drill.custodian_files import check_custodian_files
 
 
 def is_marked(raw: bytes) -> bool:
@@ -35,17 +45,22 @@ def content(raw: bytes) -> bytes:
     return re.sub(rb"\s|\{5:\{PDE:\}\}|<PssblDplct>true</PssblDplct>", b"", raw)
 
 
+async def add_custodian(hosts: TwoHosts, standard: str) -> None:
+    """Give the broker a custodian, and enable takeover. The investor uses ISO 20022."""
+    custodian = custodian_settings(standard, {}, institution=BROKER)
+    for node in (hosts.b, hosts.a, hosts.scene.sp2):
+        await node.stop()
+        node.clients = (client("iso"),) if node is hosts.scene.sp2 else (*node.clients, custodian)
+        await node.start()
+    await enabled(hosts)
+
+
 @pytest.mark.parametrize("standard", ["mt", "iso"])
 async def test_an_instruction_that_may_have_gone_out_is_marked(tmp_path: Path, standard: str):
     """The old host dies after the custodian has the instructions, and before it has recorded that."""
     async with two_hosts(tmp_path) as hosts:
         a, b, sp2 = hosts.a, hosts.b, hosts.scene.sp2
-        custodian = custodian_settings(standard, {}, institution=BROKER)
-        for node in (b, a, sp2):
-            await node.stop()
-            node.clients = (client("iso"),) if node is sp2 else (*node.clients, custodian)
-            await node.start()
-        await enabled(hosts)
+        await add_custodian(hosts, standard)
         a.link.away.add("custodian")
         await a.arrives("broker", report("B-1"))
         await sp2.arrives("iso", split("block-and-two-funds"))
@@ -62,6 +77,114 @@ async def test_an_instruction_that_may_have_gone_out_is_marked(tmp_path: Path, s
         first, again = (next(one for one in host.link.sent if one.client == "custodian") for host in (a, b))
         assert (is_marked(first.raw), is_marked(again.raw)) == (False, True)
         assert (first.id, content(first.raw)) == (again.id, content(again.raw))
+
+
+@pytest.mark.parametrize("standard", ["mt", "iso"])
+async def test_a_custodian_gets_no_second_live_instruction(tmp_path: Path, standard: str):
+    """Each host instructs one trade. The first was only cut off, returns, and becomes active again."""
+    async with two_hosts(tmp_path) as hosts:
+        a, b, sp2 = hosts.a, hosts.b, hosts.scene.sp2
+        await add_custodian(hosts, standard)
+
+        async def agree(host, number: int) -> None:
+            await host.arrives("broker", report(f"B-{number}"))
+            allocation = split("block-and-two-funds", f"B-{number}")
+            await sp2.arrives(
+                "iso",
+                re.sub(rb"(<(?:TxId|BizMsgIdr|PoolId|BlckId|CmonId)>)", rb"\g<1>%d" % number, allocation),
+            )
+
+        def received() -> list[bytes]:
+            return [one.raw for host in (a, b) for one in host.link.sent if one.client == "custodian"]
+
+        async def wait_for_instructions(count: int) -> None:
+            await until(lambda: len(received()) >= count and not waiting(a) and not waiting(b))
+
+        await agree(a, 1)
+        await wait_for_instructions(2)
+        a.link.away.add("custodian")
+        await agree(a, 2)
+        await until(lambda: len(a.rows("SELECT 1 FROM delivery WHERE client = 'custodian'")) == 4)
+        a.ledger.cut()
+        assert (await b.take_over()).done
+        await hosts.let_lease_expire(b)
+        a.link.away.clear()
+        await until(lambda: len(received()) >= 4)
+        a.ledger.restore()
+        await until(
+            lambda: a.is_standby and (found := read_host_status(a.folder)) and found.role == "standby"
+        )
+        await wait_for_instructions(4)
+        a.link.receive = None
+        await take_over(hosts, b, a)
+        await agree(a, 3)
+        await until(lambda: len(received()) >= 6 and not waiting(a))
+
+        nets = Counter({56_972_601: 3, 28_486_300: 3})
+        assert (len(received()), list(check_custodian_files(received(), nets))) == (6, [])
+
+
+async def test_the_api_marks_only_the_answers_that_were_not_acknowledged(tmp_path: Path):
+    link, port = {"kind": "http", "token_sha256": [token_digest("token")]}, free_port()
+    copies = {"format": "canonical", "copies": {"investor_calculation": "canonical"}}
+    reader = ClientSettings.model_validate({"name": "reader", "institution": BROKER, "link": link, **copies})
+    scene, api = in_folder(tmp_path, MemoryLedger()), ApiClient(port, "token")
+    scene.sp1.clients += (reader,)
+
+    async def fetch(host, reference: str, after: str = "") -> list[dict]:
+        await scene.sp2.arrives("investor", file(block(reference)))
+        await until(
+            lambda: host.rows(
+                "SELECT 1 FROM delivery WHERE client = 'reader' AND instr(bytes, ?)", reference.encode()
+            )
+        )
+        return (await asyncio.to_thread(api.get, f"/v1/answers?after={after}")).json["answers"]
+
+    async with two_hosts(tmp_path, scene, {"api": ApiSettings(port=port)}) as hosts:
+        await enabled(hosts)
+        acknowledged = await fetch(hosts.a, "B-1")
+        fetched = await fetch(hosts.a, "B-2", acknowledged[-1]["id"])
+        await until(lambda: waiting(hosts.b, "reader") == [one["id"] for one in fetched])
+        await take_over(hosts, hosts.a, hosts.b)
+        found = await fetch(hosts.b, "B-3")
+    repeated, new = found[: len(fetched)], found[len(fetched) :]
+    assert repeated == [{**one, "possible_duplicate": True} for one in fetched]
+    assert {"possible_duplicate" in one for one in (*acknowledged, *fetched, *new)} == {False}
+    assert (len(fetched), len(new)) == (len(acknowledged), len(acknowledged))
+
+
+async def test_other_members_report_the_missing_replica(tmp_path: Path):
+    scene = in_folder(tmp_path, MemoryLedger())
+    scene.sp3.pace = replace(scene.sp3.pace, watch=0.05)
+    async with two_hosts(tmp_path, scene) as hosts:
+        await enabled(hosts)
+        await take_over(hosts, hosts.a, hosts.b)
+        await until(lambda: (found := read_host_status(hosts.b.folder)) and found.has_lease)
+        assert dict(read_host_status(hosts.b.folder).lines)["host"].endswith("takeovers so far: 1")
+        assert "standby/replica/sp1" not in scene.sp3.alarms()
+        hosts.clock.now += 41
+        await until(lambda: "one replica less" in scene.sp3.alarms().get("standby/replica/sp1", ""))
+        await hosts.a.start()
+        await until(lambda: "standby/replica/sp1" not in scene.sp3.alarms())
+
+
+async def test_no_member_can_downgrade_once_takeover_is_enabled(tmp_path: Path):
+    """An earlier release would count the blocks of a superseded host. One vote is not enough."""
+    async with two_hosts(tmp_path) as hosts:
+        sp2, sp3 = hosts.scene.sp2, hosts.scene.sp3
+        await until(lambda: len(sp2.rows("SELECT 1 FROM act")) == 3)
+        vote_for_takeover(sp2)
+        await until(lambda: len(sp3.rows("SELECT 1 FROM act")) == 4)
+        await sp3.stop()
+        shutil.copytree(sp3.folder, tmp_path / "before")
+        await sp3.start()
+        vote_for_takeover(sp3)
+        await until(lambda: active_host(sp3) == "a")
+    downgrade(tmp_path / "before")
+    head = sp3.head()
+    with pytest.raises(StoreError, match="enabled takeover"):
+        downgrade(sp3.folder)
+    assert sp3.head() == head
 
 
 async def test_the_new_host_soon_reports_that_the_ledger_lacks_a_replica(tmp_path: Path):
