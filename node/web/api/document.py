@@ -287,6 +287,14 @@ _PARAMETERS = {
     "format": "JSON with everything, or one table as CSV. The header Accept can ask for text/csv, too.",
     "search": "Securities with this text in a code or a name only.",
     "table": "Which table, as CSV.",
+    "market": "Items of this market only.",
+    "cause": "Items with this cause only, or those of this `group`.",
+    "day": "Items of this trade date only.",
+    "offset": "How many items to skip.",
+    "person": "Actions by or approved by this person only: a part of a name or login.",
+    "trade": "Actions on this trade only: its id, or any reference.",
+    "first": "Actions from this day on, in the network's time zone.",
+    "last": "Actions up to and including this day.",
 }
 _REJECTIONS = {
     400: "some parameters are wrong: correct them",
