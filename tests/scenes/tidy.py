@@ -75,7 +75,11 @@ OWNERS = {
         "node/trials/demo/colleagues.py",  # fills in the page's forms
     ),
     "signxml": ("adapters/formats/iso20022/signature.py", "adapters/alliance/xml_signature.py"),
-    "openpyxl": ("adapters/formats/delimited/workbook_numbers.py", "node/web/uploads/template.py"),
+    "openpyxl": (
+        "adapters/formats/delimited/workbook_numbers.py",
+        "node/web/uploads/template.py",
+        "node/web/page/workbook.py",  # writes the exports
+    ),
     "pkcs11": ("node/core/keys/pkcs11.py",),
     "typer": ("node/cli/*",),
     "jinja2": ("node/web/page/*",),
