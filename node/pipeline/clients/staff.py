@@ -151,3 +151,8 @@ def build_staff_client(institution: str, network: Network) -> StaffClient:
         {"name": "staff", "institution": institution, "format": CANONICAL, "link": HttpLinkSettings()}
     )
     return StaffClient(settings.model_copy(update={"name": staff_name(institution)}), network, None)
+
+
+def parse_staff_messages(text: str | bytes) -> tuple[Message, ...]:
+    """Parse messages that `encode_staff_messages` wrote. Raises pydantic's ValidationError."""
+    return Submitted.model_validate_json(text).messages

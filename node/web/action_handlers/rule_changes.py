@@ -34,9 +34,9 @@ from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, qu
 from node.web.action_handlers.audit_records import build_user_action
 from node.web.action_handlers.dismissals import NO_TRADE
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
-from node.web.audit_trail.sent import RULE_CHANGE
 from node.web.users.user import User
 
+RULE_CHANGE = "rules"  # the `act` of the user action that records an upload; it sends no message
 ON_LEDGER_SECONDS = 8.0
 _POLL_SECONDS = 0.1
 

@@ -13,14 +13,15 @@ from typing import Final, NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
 
-from adapters.formats.canonical_json.format import Submitted
 from canonical.message import Message
 from canonical.submission import SUBMISSION, Submission
 from node.core.store import decrypted_table
 from node.core.store.store import fetch_all
+from node.pipeline.clients.staff import parse_staff_messages
 from node.pipeline.clients.stored_upload import digest_upload_source, unpack_upload
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, build_decision_id
 from node.reporting.inspection.half_outline import read_halves
+from node.web.action_handlers.rule_changes import RULE_CHANGE
 from node.web.trade_actions.restatement import Group
 from node.web.uploads.approval import WHOLE_UPLOAD, decode_upload
 from node.web.uploads.limits import ROWS_MAX
@@ -31,7 +32,6 @@ _UPLOADS_NEAR: Final = 20  # an upload's record reaches the ledger just before i
 _GROUPS: TypeAdapter[tuple[Group, ...]] = TypeAdapter(tuple[tuple[Message, ...], ...])
 _BY_ID: Final = "SELECT deed FROM deed WHERE institution = ? AND id = ?"
 DISMISSAL: Final = "dismiss"  # of an item in the work queue
-RULE_CHANGE: Final = "rules"  # the upload of a signed one; like a dismissal, it sends no message
 _SENDING: Final = f"""
     +institution = ? AND deed ->> 'did' IN ('acted', 'approved')
     AND ifnull(deed ->> 'act', '') NOT IN ('{DISMISSAL}', '{RULE_CHANGE}')
@@ -84,7 +84,7 @@ def list_proposed(action: UserAction) -> tuple[Group, ...]:
             return _GROUPS.validate_json(action.messages or "[]")
         head, _ = unpack_upload(decode_upload(action.messages))
         trades = head.trades if head is not None else []
-        return tuple(Submitted.model_validate_json(one.messages).messages for one in trades)
+        return tuple(parse_staff_messages(one.messages) for one in trades)
     except ValidationError:  # written by a later release at another provider
         return ()
 
