@@ -13,17 +13,29 @@ from running_node import Daemon, as_data, until, yakujo
 from node.consortium.setup.node_folder import NODE_FILE
 from node.core.store.store import STORE_FILE, close_store, open_store
 
-# `yakujo`, on a night more than a year from now.
+# `yakujo`, on a night more than a year from now. Archiving waits with its first file written, for as
+# long as a file "hold" lies beside it.
 AT_NIGHT = """
+import time
 from datetime import datetime
 from zoneinfo import ZoneInfo
 from node.cli import app
+from node.operations.backup import day_archiving
 from node.operations.backup.nightly_archiving import archive_nightly
 night = datetime(datetime.now().year + 2, 1, 10, 3, 31, tzinfo=ZoneInfo("Asia/Tokyo"))
 archive_nightly.__kwdefaults__.update(clock=lambda: night)
+publish = day_archiving._published
+def publish_and_wait(draft, folder, name, pause):
+    published = publish(draft, folder, name, pause)
+    while (folder / "hold").exists():
+        time.sleep(0.02)
+        pause()
+    return published
+day_archiving._published = publish_and_wait
 app()
 """
 AGREED, CANCELLED = "B20261120-1", "B20261120-4"
+DELIVERED = "delivery WHERE delivered IS NOT NULL"
 pytestmark = pytest.mark.xdist_group("running node")
 
 
@@ -45,15 +57,25 @@ def test_a_released_node_archives_its_past_while_it_serves_clients(release: str,
     with_free_ports([folder])
     store = folder / "data" / STORE_FILE
     close_store(open_store(store), store)
-    before, stats = ask(folder), as_data("stats", folder)
+    before, answers = ask(folder), count(folder, DELIVERED)
+    last_fund, *new_trade = sorted((RELEASED / "messages" / "after").glob("*/*"), key=lambda path: path.name)
     (folder / "old").mkdir()
+    (folder / "old" / "hold").touch()
     with (folder / NODE_FILE).open("a") as settings:
         settings.write('\n[old_days]\nfolder = "old"\n')
     with Daemon(folder, program=(sys.executable, "-c", AT_NIGHT)) as daemon:
+        until(lambda: any((folder / "old").glob("*.sealed")))
+        daemon.drop(last_fund.parent.name, last_fund)
+        until(lambda: count(folder, DELIVERED) > answers)
+        until(lambda: len(as_data("trades", folder, "--status", "MAGR")) == 2)
+        until(lambda: as_data("stats", folder)["total"]["not_final"] == 0)
+        stats = as_data("stats", folder)
+        assert count(folder, "sealed_day") == 0
+        (folder / "old" / "hold").unlink()
         until(lambda: '"an old day is sealed"' in daemon.logged())
         assert count(folder, f"reference WHERE reference IN ('{AGREED}', '{CANCELLED}')") == 0
         assert list(missing(stats, as_data("stats", folder), MOVES_ON)) == []
-        for message in sorted((RELEASED / "messages" / "after").glob("*/*"), key=lambda path: path.name):
+        for message in new_trade:
             daemon.drop(message.parent.name, message)
         until(lambda: len(as_data("trades", folder, "--status", "MAGR")) == 3)
     assert list(missing(before, ask(folder))) == []

@@ -5,7 +5,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from archiving import Archiver
+from archiving import Archiver, count_live
 from memory_ledger import MemoryLedger
 from rich.console import Console
 from scene import Node, in_folder, running
@@ -15,7 +15,9 @@ from test_shredding import traded
 from node.cli.market_clock import MarketClock
 from node.cli.status import print_status
 from node.consortium.setup.settings import ArchivedDaysSettings
+from node.core.store import delivery_table
 from node.core.store.locator import LOCATOR_FILE
+from node.core.store.store import STORE_FILE
 from node.reporting.audit.scrub import ScrubRotation, scrub
 from node.reporting.audit.scrub_verifier import build_verifier
 from node.reporting.inspection.status import read_node_status
@@ -76,3 +78,20 @@ async def test_status_counts_archived_days_and_names_a_client_that_holds_archivi
         0
     )
     assert ["trades of investor since" in printed(days) for days in (6, 8)] == [False, True]
+
+
+async def test_trades_stay_until_their_answers_are_acknowledged(tmp_path: Path):
+    scene = in_folder(tmp_path, MemoryLedger())
+    node, archiver = scene.sp2, Archiver(scene.sp2)
+    async with running(scene):
+        for number in range(3):
+            await traded(scene, number)
+    async with node.make_store(node.folder / STORE_FILE) as store:
+        node.change("UPDATE delivery SET delivered = NULL")
+        await archiver.archive()
+        assert count_live(node, "said") == 6
+        await store.write(lambda one: delivery_table.acknowledge(one, "investor", 2**62))
+    async with running(scene):
+        await traded(scene, 3)
+        await archiver.archive()
+    assert count_live(node, "said") == 2  # the newest trade's
