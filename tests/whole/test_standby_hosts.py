@@ -21,6 +21,8 @@ from node.trials.demo.program import find_program
 from node.trials.drill.release_setup import found_providers
 from node.web.users.passwords import hash_password
 
+pytestmark = pytest.mark.timeout(300)  # four daemons, and each command is a process of its own
+
 EARLIER_RELEASE = os.environ.get("YAKUJO_EARLIER_RELEASE")
 PASSWORD = "correct horse battery staple"
 PRIMARY = '\n[standby]\nhost = "a"\nprimary = true\n'
@@ -147,7 +149,7 @@ def test_there_is_no_takeover_while_a_member_runs_an_earlier_release(tmp_path: P
     text = (sp1 / "node.toml").read_text()
     (sp1 / "node.toml").write_text(text + PRIMARY)
     text = re.sub(r"(?<=_port = )\d+", lambda _: str(free_ports(1)), text)
-    (standby / "node.toml").write_text(text + '\n[standby]\nhost = "b"\n')
+    (standby / "node.toml").write_text(text + '\n[standby]\nhost = "b"\nprimary = false\n')
     shutil.rmtree(standby / "clients")
     members = (Daemon(sp1), Daemon(sp2), Daemon(sp3, program=old.command))
     with ExitStack() as stack:
