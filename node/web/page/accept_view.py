@@ -116,7 +116,7 @@ def _page(store: StoreReader, rights: AccessRights, cause: OpenCause | None) -> 
             break
         looked_at += 1
         now = find_available_actions(store, rights, row.trade)
-        if now.is_under_way:  # true of every trade that was just accepted
+        if now.is_under_way or now.standing is None or now.standing.is_agreed:  # it was just accepted
             continue
         offer = next((one for one in now.offers if one.act in _ACCEPTING), None)
         if offer is None:
