@@ -93,7 +93,7 @@ class Browser:
         async with self.session.request(
             method, f"{self.at}{path}", data=body, headers=sent, allow_redirects=False
         ) as reply:
-            text = await reply.text()
+            text = await reply.text(errors="replace")  # a workbook is no text
             self.set_cookies = reply.headers.getall("Set-Cookie", [])
             for cookie in self.set_cookies:
                 name, _, value = cookie.partition(";")[0].partition("=")

@@ -210,11 +210,9 @@ async def test_a_quantity_that_keeps_two_trades_apart_is_accepted_where_today_le
         while "differ only in" not in day:  # what is new may take two looks
             await pages["sp2"].look()
             day = (await browser.get("/?day=2026-11-20&every=need_you")).text
-    [link] = [unescape(one) for one in re.findall(r'href="(/accept[^"]+nearly[^"]+)"', day)]
-    assert "Accept their figures</a>" in day
-    shown = (await browser.get(link)).text
-    assert "30,000" in shown
-    assert "1 trades" not in shown
+    [trade] = re.findall(r'value="(\w+)" data-for="accept[^"]*" aria-label="Select A17"', day)
+    shown = re.sub(r"<[^>]+>", "", (await browser.post("/bulk", action="accept", trade=trade)).text)
+    assert "30,100 → 30,000" in " ".join(shown.split())
     path, offer = acts["Pair with B17"]
     assert (await browser.post(path, offer=offer)).to.endswith("?told=done")
     await scene.settled()
@@ -222,12 +220,13 @@ async def test_a_quantity_that_keeps_two_trades_apart_is_accepted_where_today_le
         assert "Nobody has to act" in (await browser.get(f"/trades/{name}")).text
 
 
-async def test_today_calls_the_quantity_beside_a_fund_that_of_the_whole_trade(pages: dict[str, Page]):
+async def test_the_queue_names_the_fund_beside_its_figure(pages: dict[str, Page]):
     browser = pages["sp2"].browser()
     await browser.sign_in(pages["sp2"].sign_ins, "tanaka")
     text = (await browser.get("/?day=2026-11-20")).text
-    assert re.search(r"Fund</th><th[^>]*>Whole trade</th>", text)
-    assert re.search(r"F1</bdi></td>\s*<td[^>]*>30,000</td>", text)
+    assert "Commission F1 50,000 56,910" in " ".join(
+        re.sub(r"<[^>]+>", "", text.replace("<td", " <td")).split()
+    )
 
 
 async def test_the_next_step_names_the_button_to_who_has_one(pages: dict[str, Page]):

@@ -86,6 +86,33 @@ async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path):
         assert scene.sp1.rows(agreed) == [(7,)]
 
 
+async def test_a_clerk_rejects_and_cancels_by_keyboard_alone(tmp_path: Path):
+    trades = three_days(Story.BROKER_ONLY, Story.BROKER_ONLY, Story.PRICE)
+    async with chromium() as browser, acting_page(tmp_path) as (scene, page):
+        await send_days(scene, trades)
+        async with signed_in(browser, page, "tanaka") as tab:
+            await expect(tab.locator(ROWS)).to_have_count(3)
+            await press(tab, *"jxjx", "a")
+            await tab_to(tab, "Not our trades")
+            await press(tab, "Enter")
+            await tab.wait_for_url("/bulk")
+            await tab_to(tab, r"Not our trades \(2\)")
+            await press(tab, "Shift+Tab")
+            await tab.keyboard.type("no such order\n")
+            await return_to_queue(tab)
+            await expect(tab.locator(f"{ROWS} a:focus")).to_have_text("A102")
+            await press(tab, "Enter")
+            await tab.wait_for_url("**/trades/*")
+            await tab_to(tab, "Cancel your trade")
+            await press(tab, "Enter", "Tab")
+            await tab.keyboard.type("booked twice\n")
+            await return_to_queue(tab)
+            await scene.settled()
+            await expect(tab.locator(ROWS).filter(has_text="A102")).to_have_count(0, timeout=SOON)
+        told = b"".join(raw for (raw,) in scene.sp1.rows("SELECT bytes FROM delivery"))
+        assert all(re.search(rb"=B10%d\x01[^\n]*?no such order" % number, told) for number in (0, 1))
+
+
 async def test_25_items_fit_a_laptop_and_everybody_can_use_them(tmp_path: Path):
     trades = three_days(
         *[Story.PRICE, Story.COMMISSION, Story.BROKER_ONLY, Story.PRICE, Story.PRICE] * 5, Story.REJECTED

@@ -154,7 +154,9 @@ async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
         await scene.settled()
         queue = queue_of(scene.sp2, INVESTOR)
         assert references(queue) == ["A1", "A2"]
-        assert queue.items[0].title.en.startswith("Your message A1 was not accepted. ファンドコード, line 2")
+        assert queue.items[0].title.en.startswith(
+            'Your message A1 was not accepted. Fund (field ファンドコード, line 2) is "NO"'
+        )
         note = "3 of the 5 trades in day.csv were accepted: A10, A11, A12. Still missing: A1, A2."
         assert {one.note and one.note.en for one in queue.items} == {note}
         with reading(scene.sp2) as (view, index):
