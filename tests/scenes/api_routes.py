@@ -15,6 +15,7 @@ from node.consortium.setup.settings import ExternalLedger, NodeSettings
 from node.core.store.store import Store
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.api.actions import ActionEndpoints
+from node.web.api.bulk_actions import BulkEndpoints
 from node.web.api.endpoints import build_routes
 from node.web.api.events import EventEndpoint
 from node.web.api.mailbox import NodeMailbox
@@ -32,7 +33,8 @@ def registered(folder: Path) -> tuple[Route, ...]:
         )
         http = HttpSettings(ListenAddress("127.0.0.1", 1), TokenAuthenticator(()), HttpLimits(), 1)
         reading = QueryEndpoints(questions, {}.get, 1.0).endpoints()
-        acting = ActionEndpoints(questions, ActionDispatcher(settings, network()), 1.0).endpoints()
+        desk, kinds = ActionDispatcher(settings, network()), (ActionEndpoints, BulkEndpoints)
+        acting = [one for kind in kinds for one in kind(questions, desk, 1.0).endpoints()]
         read = build_routes((EventEndpoint(questions, mailbox, dict).endpoint(), *acting, *reading), dict)
         return HttpLink(http, mailbox, read).routes
 
