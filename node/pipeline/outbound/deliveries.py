@@ -333,9 +333,9 @@ class DeliveryRouter:
             one for one in submission.messages if isinstance(one, Cancellation) and not is_request
         ]
         for client, writing in wanting:
-            for message in cancellations:
-                about = (COPY, "", message.kind.value, source)
-                for told in build_cancellation_copies(connection, writing, message, lei):
+            for cancellation in cancellations:
+                about = (COPY, "", cancellation.kind.value, source)
+                for told in build_cancellation_copies(connection, writing, cancellation, lei):
                     self._queue(connection, client, f"{told.name}-staff", about, told.write)
             for message in writing.select_for_copy(submission.messages):
                 about = (COPY, "", message.kind.value, source)

@@ -26,5 +26,5 @@ def read_rejected_quantity(view: StoreReader, trade: str, funds: Iterable[FundSt
         return None
     book = Book(Working(view.state))
     broker, investor = sides_of_pair(book, half, book.other(half))
-    shares = (one for key in accounts for one in broker.shares.get(key) or investor.shares.get(key, ()))
+    shares = (one for key in accounts for one in broker.shares.get(key) or investor.shares.get(key) or [])
     return plain(total(Decimal(one.figures.quantity) for one in shares))

@@ -267,8 +267,9 @@ def build_trade_row(
         block, standing = BlockState(status=last.block.status), None
 
     def references(role: Role, booked: tuple[str, ...]) -> tuple[str, ...]:
-        sources = (*block.sources, *(one.source for half in trade.halves for one in half.statements))
-        said = [(one.reference, one.raw) for one in sources if one.author is role]
+        stated = (one.source for half in trade.halves for one in half.statements)
+        said = [(one.reference, one.raw) for one in block.sources if one.author is role]
+        said += [(one.reference, one.raw) for one in stated if one.author is role]
         return tuple(
             find_own_references(view.connection, summary.id, role, [*said, *((one, "") for one in booked)])
         )

@@ -192,7 +192,7 @@ def _build_screen(store: StoreReader, reader: Viewer, action: str, names: Sequen
                 left_out.append(found)
     for one in review_trades(store, reader.rights, BulkAction(action), asked) if action != APPROVE else ():
         if isinstance(one, ExcludedTrade):
-            left_out.append(LeftOutRow(one.name, one.trade and label(one.trade), one.why))
+            left_out.append(LeftOutRow(one.name, label(one.trade) if one.trade else None, one.why))
         else:
             effect, choice = describe_action(one.standing, one.offer), f"{one.trade.id}.{one.offer.name}"
             needs_consent = action == BulkAction.WITHDRAW and one.standing.is_agreed

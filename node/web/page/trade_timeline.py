@@ -100,7 +100,7 @@ def _find_colleagues(
         if one.place is not None and one.canonical is not None and one.canonical.sender == institution
         if not any(arrival.client in clients for arrival in one.arrivals)
     ]
-    return {**find_authors(view.connection, institution, trade, sent)} if sent else {}
+    return dict(find_authors(view.connection, institution, trade, sent).items()) if sent else {}
 
 
 def _with_authors(event: TimelineEvent, authors: Authors | None) -> TimelineEvent:
