@@ -64,6 +64,7 @@ WRITE_BY_VARIABLE = {
     "node/pipeline/publishing/unconfirmed_blocks.py": "its own two tables, which are alike",
     "node/operations/backup/day_archiving.py": "the tables of a sealed day's file",
     "node/pipeline/match_workers/recording_connection.py": "a judge's copies of tables, in memory",
+    "node/reporting/stats/store_extract.py": "its copy of some trades' rows, in memory",
 }
 """The modules whose statements name a table by a variable, and which tables those are."""
 
@@ -89,6 +90,7 @@ READERS = {
     "node/pipeline/history/trade_results.py": "the results by which a trade stands",
     "node/reporting/inspection/trades.py": "lists and counts of trades, joined with the matching state",
     "node/reporting/trade_index/store_snapshot.py": "follows the outcomes row by row",
+    "node/reporting/stats/store_extract.py": "copies some trades' rows for the reports",
 }
 """The modules that may query the guarded tables, beside those that write any table."""
 

@@ -343,6 +343,22 @@ def search_undecided(connection: sqlite3.Connection, text: bytes, limit: int) ->
     return [source for (source,) in fetch_all(connection, query, text, limit)]
 
 
+def list_first_references(connection: sqlite3.Connection, sources: Iterable[str]) -> list[str]:
+    """List the reference of each submission's first message, in ledger order."""
+    query = """SELECT submission ->> '$.messages[0].reference' FROM said
+        WHERE source IN (SELECT value FROM json_each(?)) ORDER BY position"""
+    return [name for (name,) in fetch_all(connection, query, json.dumps(list(sources)))]
+
+
+def list_accepted_texts(connection: sqlite3.Connection, sources: Iterable[str], sender: str) -> list[str]:
+    """List the JSON of a sender's submissions with these sources that the matching has accepted."""
+    query = """SELECT submission FROM said WHERE source IN (SELECT value FROM json_each(?)) AND sender = ?
+        AND fault IS NULL AND NOT EXISTS (
+            SELECT 1 FROM outcome WHERE position = said.position AND kind = 'rejection')
+        ORDER BY position"""
+    return [text for (text,) in fetch_all(connection, query, json.dumps(sorted(sources)), sender)]
+
+
 def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:
     """Run a query now; parse each row's first column only when it is needed."""
     return (SUBMISSION.validate_json(row[0]) for row in fetch_all(connection, query, *values))

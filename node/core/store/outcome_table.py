@@ -260,6 +260,11 @@ def last_status(connection: sqlite3.Connection, trade: str) -> str | None:
     return next((status for (status,) in fetch_all(connection, query, trade)), None)
 
 
+def last_row(connection: sqlite3.Connection) -> int:
+    """Return the row id of the live store's newest outcome; 0 if it has none."""
+    return int(fetch_all(connection, "SELECT COALESCE(MAX(rowid), 0) FROM main.outcome")[0][0])
+
+
 def _results(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Result]:
     return (one for one in _outcomes(connection, query, *values) if isinstance(one, Result))
 

@@ -13,7 +13,6 @@ from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.diagnosis.written import grouped, has_uncompared_inputs, parting
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
-from canonical.problems import Problem
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.break_groups import (
     DAYS,
@@ -23,9 +22,9 @@ from node.reporting.breaks.break_groups import (
     suggest_correction,
     total_notional,
 )
-from node.reporting.breaks.japanese_problems import NO_FIELDS, translate_problem
 from node.reporting.breaks.models import Acts, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
+from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.breaks.reasons import Kind, is_wrong
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.values import format_price
@@ -226,21 +225,6 @@ def describe_extent(group: BreakGroup) -> Words:
     if not group.net or (group.field in MONEY and sum(group.apart) == group.net):
         return text
     return words("extent_net", text=text, amount=_money(group.net, group.currency))
-
-
-def describe_problem(problem: Problem, *, with_line: bool = True) -> Words:
-    """Say what is wrong with a message, and where. with_line: name the line of its file too."""
-    field, line = "" if problem.field in NO_FIELDS else problem.field, problem.line if with_line else None
-    place = untranslated(field)
-    if line:
-        place = words("fault_field_line" if field else "fault_line", field=field, line=line)
-    text, before = problem.text.removesuffix("."), place.en
-    if not field or text.startswith(f"{field} "):  # the English text names the field itself
-        before = words("fault_line", line=line).en.capitalize() if line else ""
-    return Words(
-        en=f"{before}: {text}." if before else f"{text[:1].upper()}{text[1:]}.",
-        ja=f"{place.ja}: {translate_problem(problem)}" if place.ja else translate_problem(problem),
-    )
 
 
 def _deals(group: BreakGroup) -> Words:

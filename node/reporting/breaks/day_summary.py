@@ -3,9 +3,10 @@
 The caller must check access: only those who may read all of the institution's trades, no third parties.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from functools import partial
+from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from canonical.result import TradeStatus
@@ -62,60 +63,89 @@ def summarize_day(
     unresolved = track_rejections(view, index, institution, known.rejections, seconds_max).messages
     with index.with_pending(view, seconds_max) as filled:
         now = at.astimezone(ZoneInfo(view.network.time_zone)).date()
-        asked = day or index.latest_day(institution, now) or now
+        latest = index.latest_day(institution, now)
+        asked = day or latest or now
         listed = index.list_day(institution, asked, only_open=True)
         counts, trades = index.counted(institution, asked), known.of(view, institution, listed, at)
-        reader, places = build_viewer(view, institution), known.follows(listed, _places)
-        clocks = {isin: clock_for_security(view.register.now, isin, asked) for _, _, isin in places}
-        goes_on = asked in {now, *(clock.at(at).date() for clock in clocks.values())}
+        reader = build_viewer(view, institution)
+        deadline, goes_on = _read_clocks(view, known.follows(listed, _places), asked, (now, at))
         silence_of = partial(_silence, known, view, index, institution, asked if goes_on else None)
         found = known.causes.of(trades, reader, rows_max, silence_of, view.report_error)
-        needing = [cause for cause in found if cause.acts is not Acts.THEY]
-        open_ones, needs_you = (sum(cause.count for cause in some) for some in (found, needing))
-        every = sum(n for status, n in counts.items() if status not in _GONE) - len(trades) + open_ones
-        deadline, held = _deadline(view, places, clocks, asked, at), count_backlog(view, institution, at)
-        elsewhere = sum(item.day != asked for item in queue.items) if queue is not None else 0
+        totals = _count_items(counts, len(trades), found, queue, asked)
         return Today(
             institution=view.name_of(institution),
             institution_lei=institution,
             day=asked,
             at=at,
             deadline=deadline,
-            trades=every,
-            agreed=counts[TradeStatus.MATCH_AGREED],
-            open=open_ones,
-            needs_you=needs_you,
-            waits=open_ones - needs_you,
-            one_sided=sum(cause.count for cause in needing if cause.one_sided),
-            unknown=counts[TradeStatus.UNKNOWN],
+            **totals._asdict(),
             headline=_headline(
-                (every, open_ones, needs_you, elsewhere), held, at, deadline, is_past=asked < now
+                totals, count_backlog(view, institution, at), at, deadline, is_past=asked < now
             ),
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
-            other_days=elsewhere,
             complete_from=filled.complete_from,
             settlement=_settlement(view, index, reader, institution, asked, rows_max),
-            rejected=_rejected(
-                view, institution, unresolved, (asked, index.latest_day(institution, now)), trades
-            ),
+            rejected=_rejected(view, institution, unresolved, (asked, latest), trades),
             delayed=list_delays(view, institution, asked, rows_max),
         )
 
 
+def _read_clocks(
+    view: StoreReader, places: Collection[Place], day: date, now: tuple[date, datetime]
+) -> tuple[datetime | None, bool]:
+    """Return a day's next deadline, and whether it is still that day in the network or in any market."""
+    today, at = now
+    clocks = {isin: clock_for_security(view.register.now, isin, day) for _, _, isin in places}
+    goes_on = day in {today, *(clock.at(at).date() for clock in clocks.values())}
+    return _deadline(view, places, clocks, day, at), goes_on
+
+
+class _DayTotals(NamedTuple):
+    """The counts of `Today`, under its names."""
+
+    trades: int
+    agreed: int
+    open: int
+    needs_you: int
+    waits: int
+    one_sided: int
+    unknown: int
+    other_days: int
+
+
+def _count_items(
+    counts: Mapping[TradeStatus, int],
+    listed: int,
+    causes: Sequence[OpenCause],
+    queue: WorkQueue | None,
+    day: date,
+) -> _DayTotals:
+    """Count a day's trades. listed: how many trades the causes were made from."""
+    needing = [cause for cause in causes if cause.acts is not Acts.THEY]
+    open_ones, needs_you = (sum(cause.count for cause in some) for some in (causes, needing))
+    return _DayTotals(
+        trades=sum(n for status, n in counts.items() if status not in _GONE) - listed + open_ones,
+        agreed=counts[TradeStatus.MATCH_AGREED],
+        open=open_ones,
+        needs_you=needs_you,
+        waits=open_ones - needs_you,
+        one_sided=sum(cause.count for cause in needing if cause.one_sided),
+        unknown=counts[TradeStatus.UNKNOWN],
+        other_days=sum(item.day != day for item in queue.items) if queue is not None else 0,
+    )
+
+
 def _headline(
-    counts: tuple[int, int, int, int],
+    totals: _DayTotals,
     messages: int,
     at: datetime,
     deadline: datetime | None,
     *,
     is_past: bool,
 ) -> Words:
-    """Build the headline. messages: how many of the viewer's messages wait for the ledger.
-
-    counts: the day's trades, its open ones, those that need the viewer, and queue items of other days.
-    """
-    trades, open_ones, needs_you, elsewhere = counts
+    """Build the headline. messages: how many of the viewer's messages wait for the ledger."""
+    trades, open_ones, needs_you, elsewhere = totals.trades, totals.open, totals.needs_you, totals.other_days
     parts = [
         format_headline(trades, open_ones, needs_you, deadline - at if deadline else None, is_past=is_past)
     ]

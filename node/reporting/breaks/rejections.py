@@ -13,6 +13,7 @@ from canonical.contracts.facade import half_key
 from canonical.message import Role
 from canonical.problems import Problem
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
+from node.core.store import decrypted_table
 from node.core.store.store import fetch_all
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.history.message_state import MessageState, format_origin
@@ -38,10 +39,6 @@ _MESSAGES = (
     "SELECT source, fate FROM submission WHERE raw = ? AND fate IN ('answered', 'under way', 'ordered')"
 )
 _REJECTED_SOURCES = "SELECT source FROM refused WHERE at >= ? AND client = ?"
-_REFERENCES = """
-    SELECT submission ->> '$.messages[0].reference' FROM said
-    WHERE source IN (SELECT value FROM json_each(?)) ORDER BY position
-"""
 _WORDS = re.compile(rb"[0-9A-Za-z_.-]+")
 
 
@@ -143,9 +140,7 @@ def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
         accepted = [source for source in accepted if source not in rejected]
     file = None
     if accepted and format_origin(origin) != origin:
-        named = tuple(
-            name for (name,) in fetch_all(store, _REFERENCES, json.dumps(accepted[:ACCEPTED_NAMED_MAX]))
-        )
+        named = tuple(decrypted_table.list_first_references(store, accepted[:ACCEPTED_NAMED_MAX]))
         file = PartlyAcceptedFile(raw, format_origin(origin), len(states), len(accepted), named)
     is_final = state != "stored" and MessageState.UNDER_WAY not in states.values()
     return _Arrival(origin, bytes(content).splitlines(), frozenset(accepted), file, is_final)

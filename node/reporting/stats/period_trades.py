@@ -15,6 +15,7 @@ from time import monotonic
 from typing import NamedTuple
 
 from canonical.message import Role
+from node.core.store import outcome_table
 from node.core.store.store import fetch_all
 from node.reporting.breaks.open_trade import BreakViewer
 from node.reporting.breaks.settlement_fails import find_settlement_issues
@@ -134,7 +135,7 @@ class PeriodCounter:
     def _count_batch(self, store: StoreReader, rows: Sequence[PeriodRow]) -> None:
         with extract_trades(store.connection, [row.id for row in rows]) as extract:
             counted = count_each_trade(extract, store.register.now)
-        [(last,)] = fetch_all(store.connection, "SELECT COALESCE(MAX(rowid), 0) FROM main.outcome")
+        last = outcome_table.last_row(store.connection)
         for row in rows:  # a row newer than this snapshot of the store is counted again next time
             self._cached[row.id] = min(row.version, last), counted.get(row.id)
 

@@ -43,12 +43,6 @@ _UPLOADS: Final = tuple(
     f"SELECT deed FROM deed WHERE trade = ? AND {_SENDING} AND position {side} LIMIT ?"  # noqa: S608 - constants
     for side in ("< ? ORDER BY position DESC", "> ? ORDER BY position")
 )
-_ACCEPTED: Final = """
-    SELECT submission FROM said WHERE source IN (SELECT value FROM json_each(?)) AND sender = ?
-    AND fault IS NULL AND NOT EXISTS (
-        SELECT 1 FROM outcome WHERE position = said.position AND kind = 'rejection')
-    ORDER BY position
-"""
 
 
 class Authors(NamedTuple):
@@ -140,8 +134,8 @@ def _with_proposal(connection: sqlite3.Connection, record: UserAction) -> Author
 
 
 def _accepted(connection: sqlite3.Connection, sender: str, sources: Iterable[str]) -> list[Submission]:
-    rows = fetch_all(connection, _ACCEPTED, json.dumps(sorted(sources)), sender)
-    return [SUBMISSION.validate_json(text) for (text,) in dict.fromkeys(rows)]
+    texts = decrypted_table.list_accepted_texts(connection, sources, sender)
+    return [SUBMISSION.validate_json(text) for text in dict.fromkeys(texts)]
 
 
 def _numbered(stem: str, length: int) -> Iterator[str]:

@@ -103,7 +103,8 @@ class QueueRow:
     def compared(self, say: Translator) -> tuple[Pieces, Pieces]:
         """Format both sides' values of the first mismatch."""
         figure, trade = self.item.figure, self.item.trade
-        assert figure is not None and trade is not None, "only trades have figures"  # noqa: PT018
+        assert figure is not None, "only items with a mismatch are compared"
+        assert trade is not None, "only trades have figures"
         return compare_values(figure.field, (figure.yours, figure.theirs), say, is_bond=trade.is_bond)
 
 

@@ -41,7 +41,7 @@ class ReportAddress:
 
     def report(self, **changes: str | int) -> str:
         """Return the URL of this report with some fields changed."""
-        return f"{PATH}?{urlencode(replace(self, **changes).parameters())}"  # type: ignore[arg-type]
+        return f"{PATH}?{urlencode(replace(self, **changes).parameters())}"  # type: ignore[arg-type]  # any field
 
     def trades(self, figure: str, **more: object) -> str:
         """Return the URL of a figure's trades, with fixed dates. more: parameters to add or replace."""

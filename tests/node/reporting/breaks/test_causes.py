@@ -22,7 +22,7 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.trade import Side
-from node.reporting.breaks.break_texts import describe_problem, field_name, format_headline
+from node.reporting.breaks.break_texts import field_name, format_headline
 from node.reporting.breaks.causes import list_breaks
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.open_trade import (
@@ -288,23 +288,6 @@ def test_what_was_refused_is_known_to_its_sender_alone():
         Acts.THEY,
         "Example Asset Management has sent nothing for 1 trade of yours.",
     )
-
-
-@pytest.mark.parametrize(
-    ("field", "line", "text", "en", "ja"),
-    [
-        ("備考", 41, "cannot be read", "備考, line 41: cannot be read.", "備考(41行目): 文字化け"),
-        ("file", None, "The file is damaged.", "The file is damaged.", "文字化け"),
-        ("row", 3, "it has no end", "Line 3: it has no end.", "3行目: 文字化け"),
-        ("54", None, "54 (Side) must be 1 or 2", "54 (Side) must be 1 or 2.", "54: 文字化け"),
-    ],
-)
-def test_what_is_wrong_with_a_message_is_told_with_its_place(
-    field: str, line: int | None, text: str, en: str, ja: str
-):
-    problem = Problem(field=field, line=line, rule=Rule.UNDECODABLE, text=text)
-    assert describe_problem(problem).en == en
-    assert describe_problem(problem).ja.startswith(ja)
 
 
 def test_one_habit_is_one_cause_with_its_money():
