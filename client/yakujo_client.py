@@ -186,7 +186,19 @@ AccrualConvention = Literal[
     "30/360us",
     "30e/360",
 ]
-Act = Literal["accept", "affirm", "confirm", "consent", "cancel", "refuse", "correct"]
+Act = Literal[
+    "accept",
+    "affirm",
+    "confirm",
+    "consent",
+    "cancel",
+    "refuse",
+    "correct",
+    "withdraw",
+    "dispute",
+    "retract",
+    "pair",
+]
 Acts = Literal["you", "they", "both"]
 AnswerStatus = Literal[
     "received",
@@ -207,8 +219,12 @@ AnswerStatus = Literal[
     "amend_refused",
     "calculated",
 ]
+AuditOutcome = Literal[
+    "done", "sending", "awaiting_approval", "rejected", "lapsed", "expired", "not_on_ledger"
+]
 Awaited = Literal["trust_bank"]
 Bands = Literal["whole", "marginal"]
+BulkAction = Literal["accept", "pair", "withdraw", "dispute", "consent", "refuse"]
 By = Literal["quantity", "gross"]
 Capacity = Literal[
     "agency", "agent_for_member", "individual", "principal", "proprietary", "riskless_principal"
@@ -216,6 +232,29 @@ Capacity = Literal[
 Code = Literal["EXCT", "PTOL", "PTMX", "MNMX", "NUFM", "CPOP", "TELL"]
 DatedBy = Literal["trade_date", "settlement_date"]
 Discounted = Literal["last", "first"]
+Exclusion = Literal[
+    "not_found",
+    "cancelled",
+    "not_final",
+    "under_way",
+    "proposed",
+    "same_trade",
+    "agreed",
+    "change_pending",
+    "not_asked",
+    "withheld",
+    "no_figures",
+    "still_differs",
+    "no_partner",
+    "several_partners",
+    "not_sent",
+    "already_sent",
+    "already_disputed",
+    "not_possible",
+    "no_proposal",
+    "own_proposal",
+    "several_proposals",
+]
 FeeKind = Literal[
     "regulatory",
     "exchange",
@@ -250,6 +289,22 @@ MatchingModel = Literal[
 ]
 Mode = Literal["down", "up", "half_up", "half_even", "floor", "ceiling"]
 OrderFormat = Literal["basic", "discretionary", "algorithmic", "principal"]
+QueueCause = Literal[
+    "quantity",
+    "price",
+    "charges",
+    "funds",
+    "dates",
+    "other",
+    "refused",
+    "unsent",
+    "rejected",
+    "consent",
+    "approval",
+    "settlement",
+    "reminder",
+    "rules",
+]
 Remainder = Literal["largest_fund", "larger_fraction", "larger_order", "receipt"]
 Resolution = Literal["tell", "propose"]
 Role = Literal["broker", "investor"]
@@ -299,9 +354,13 @@ class ActTaken(TypedDict):
 
 
 class ActWanted(TypedDict):
-    """An action to take: its name in `act`, or corrected `figures` together with `seen`."""
+    """An action to take: its name in `act`, or corrected `figures` together with `seen`.
+
+    reason: for the counterparty. A dispute needs one, and a withdrawal may have one.
+    """
 
     act: NotRequired[str]
+    reason: NotRequired[str]
     seen: NotRequired[int | None]
     figures: NotRequired[dict[str, str]]
 
@@ -429,6 +488,61 @@ class AnswerHead(TypedDict):
     taken: bool
 
 
+class AuditChange(TypedDict):
+    """One value that an action changes, or would have changed. An empty value was not stated.
+
+    reference: of the message; for an SSI, the trades that it applies to. fund: empty for the whole trade.
+    """
+
+    reference: str
+    fund: str
+    field: str
+    before: str
+    after: str
+
+
+class AuditEntry(TypedDict):
+    """One action of a user, with the colleague's decision if it needed approval.
+
+    action: one of the kinds of /acts; or upload, ssi, rules, dismiss, note, taken, handed_back, reminder.
+    trade: its id. references: yours for the trade. file: an upload's name.
+    """
+
+    action: str
+    outcome: AuditOutcome
+    channel: NotRequired[Literal["page", "bulk", "api"]]
+    by: AuditStep
+    approved: NotRequired[AuditStep]
+    rejected: NotRequired[AuditStep]
+    trade: str
+    references: list[str]
+    counterparty: str
+    counterparty_references: list[str]
+    file: str
+    changes: list[AuditChange]
+
+
+class AuditPage(TypedDict):
+    """A page of the audit trail, the latest first. next: the `before` of the next page; none on the last."""
+
+    entries: list[AuditEntry]
+    next: NotRequired[int]
+
+
+class AuditStep(TypedDict):
+    """One user's part in an action. login: empty for notes; `client NAME` for a system that used the API.
+
+    at: in the network's time zone. comment: a reason, or a note's text. position: of the record on the
+    ledger; absent while it is on its way there, and for the decision on an SSI.
+    """
+
+    name: str
+    login: str
+    at: str
+    comment: str
+    position: NotRequired[int]
+
+
 class Band(TypedDict):
     """What is charged from an amount on. Of rate, per_share and flat one or several, which add up.
 
@@ -500,6 +614,45 @@ class BondTerms(TypedDict):
 
     days_accrued: NotRequired[int]
     factor: NotRequired[str]
+
+
+class BulkActsTaken(TypedDict):
+    """The trades' ids by outcome. proposed: a colleague has to approve. changed: nothing was sent."""
+
+    sent: list[str]
+    proposed: list[str]
+    changed: list[str]
+
+
+class BulkActsWanted(TypedDict):
+    """Actions to take. acts: each action's name, by the id of its trade. reason: for all of them."""
+
+    acts: dict[str, str]
+    reason: NotRequired[str]
+
+
+class BulkReview(TypedDict):
+    """What an action would do to many trades. Nothing has been sent."""
+
+    included: list[IncludedAct]
+    excluded: list[ExcludedAct]
+    totals: list[BulkTotal]
+
+
+class BulkReviewWanted(TypedDict):
+    """One action for many trades. trades: their ids, or references of either side."""
+
+    action: BulkAction
+    trades: list[str]
+
+
+class BulkTotal(TypedDict):
+    """The included trades in one currency: their number, and the amounts bought and sold."""
+
+    currency: str
+    trades: int
+    bought: str
+    sold: str
 
 
 class Calculation(TypedDict):
@@ -632,6 +785,15 @@ class ChangeState(TypedDict):
     by: Role
     cancels: bool
     refused: bool
+
+
+class ChangedFigure(TypedDict):
+    """A figure that an action changes. account: the fund; none for the block. Empty means not stated."""
+
+    account: NotRequired[str]
+    field: str
+    before: str
+    after: str
 
 
 class Charge(TypedDict):
@@ -768,6 +930,14 @@ class ExchangeRate(TypedDict):
     value: str
 
 
+class ExcludedAct(TypedDict):
+    """A trade that the action does not apply to. trade: as you named it. text: why, in English."""
+
+    trade: str
+    why: Exclusion
+    text: str
+
+
 class ExecutionNotice(TypedDict):
     """Step 1: the broker reports the executed block."""
 
@@ -849,6 +1019,20 @@ class FieldFigures(TypedDict):
     ended_by_investor: int
     dissolved: int
     open: int
+
+
+class FigurePair(TypedDict):
+    """Both sides' values of one field of a trade. account: the fund; None for the block.
+
+    calculated: the value by the agreed rules, if that has been released.
+    """
+
+    account: NotRequired[str]
+    field: str
+    name: Words
+    yours: NotRequired[str]
+    theirs: NotRequired[str]
+    calculated: NotRequired[str]
 
 
 class Figures(TypedDict):
@@ -1002,6 +1186,21 @@ class FundShown(TypedDict):
     uti: NotRequired[str]
 
 
+class FurtherAct(TypedDict):
+    """An action that cancels, rejects or pairs a trade. name: send it to take the action.
+
+    needs_reason: send `reason` with it. needs_consent: the trade is agreed, so this asks the counterparty.
+    partner: the id of the trade that it pairs with. changes: to your messages.
+    """
+
+    name: str
+    act: Act
+    needs_reason: bool
+    needs_consent: bool
+    partner: NotRequired[str]
+    changes: list[ChangedFigure]
+
+
 class Health(TypedDict):
     """The node's health status.
 
@@ -1010,6 +1209,16 @@ class Health(TypedDict):
 
     status: Literal["up"]
     reading: NotRequired[str]
+
+
+class IncludedAct(TypedDict):
+    """The action for one trade. trade, name: send both to take it. amounts: of the trade, by currency."""
+
+    trade: str
+    name: str
+    act: Act
+    amounts: dict[str, str]
+    changes: list[ChangedFigure]
 
 
 class Instrument(TypedDict):
@@ -1245,6 +1454,66 @@ class ProblemDetails(TypedDict):
     detail: str
     problems: list[Problem]
     instance: NotRequired[str]
+
+
+class QueueItem(TypedDict):
+    """One thing to do. key: stable while it lasts; the trade's id if the trade is open.
+
+    group: shared by items with the same explanation. title: what is wrong. step: what to do. note: more
+    about it, such as the accepted trades of its file. day: the trade date, or else the day on which it arose.
+    amount, currency: the trade's quantity times price. figure: the first mismatch. more_figures: how many
+    others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
+    reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
+    it off the queue. recurring: a change of the rules would end this difference. message, file: the
+    reference of a rejected message, and the name of the file that held it.
+    """
+
+    key: str
+    cause: QueueCause
+    group: str
+    title: Words
+    step: NotRequired[Words]
+    note: NotRequired[Words]
+    reference: str
+    day: str
+    deadline: str
+    overdue: bool
+    trade: NotRequired[QueuedTrade]
+    amount: NotRequired[str]
+    currency: NotRequired[str]
+    figure: NotRequired[FigurePair]
+    more_figures: int
+    message: NotRequired[str]
+    file: NotRequired[str]
+    proposal: NotRequired[QueuedProposal]
+    assignee: NotRequired[str]
+    assignee_firm: NotRequired[str]
+    reminded: NotRequired[str]
+    dismissible: NotRequired[str]
+    recurring: bool
+
+
+class QueuedProposal(TypedDict):
+    """A pending proposal. act: as in the API's actions, or "list" or "ssi". person: who made it."""
+
+    id: str
+    act: str
+    person: str
+    full_name: str
+
+
+class QueuedTrade(TypedDict):
+    """The trade of a queue item. market: empty without one. is_bond: the quantity is a face amount."""
+
+    id: str
+    security: Words
+    side: Side
+    quantity: NotRequired[str]
+    is_bond: bool
+    counterparty: str
+    counterparty_lei: str
+    market: str
+    settlement_date: str
 
 
 class RelationshipRules(TypedDict):
@@ -1876,7 +2145,7 @@ class Today(TypedDict):
     + waits; a near match counts once. one_sided: the part of needs_you that only the counterparty has sent.
     causes: the breaks, most urgent first: those that need the viewer, then one-sided ones, then those that
     wait. earlier: the number of open trades of earlier dates. complete_from: the first trade date that is
-    fully indexed; None if all are.
+    fully indexed; None if all are. other_days: the number of work queue items that belong to other days.
 
     No count includes the following. settlement: agreed trades that would fail, of this day and of earlier
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
@@ -1900,6 +2169,7 @@ class Today(TypedDict):
     headline: Words
     causes: list[OpenCause]
     earlier: int
+    other_days: int
     complete_from: NotRequired[str]
     settlement: list[OpenCause]
     rejected: list[OpenCause]
@@ -1964,7 +2234,8 @@ class TradeActs(TypedDict):
     """The actions that you can take on a trade now.
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
-    and the next one has to wait for it.
+    and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
+    request. further_acts: withdraw, dispute, retract and pair.
     """
 
     trade: str
@@ -1972,6 +2243,7 @@ class TradeActs(TypedDict):
     under_way: bool
     acts: list[OfferedAct]
     figures: list[OwnFigure]
+    further_acts: list[FurtherAct]
 
 
 class TradeNote(TypedDict):
@@ -2078,6 +2350,24 @@ class Words(TypedDict):
 
     en: str
     ja: str
+
+
+class WorkQueue(TypedDict):
+    """Everything that needs an institution: by deadline, then currency code, then the largest amount first.
+
+    count, overdue, totals: of all items that match the filters; totals by currency, never converted. next:
+    the `offset` of the following items; None at the end. complete: false while old days are still being read.
+    """
+
+    institution: str
+    institution_lei: str
+    at: str
+    count: int
+    overdue: int
+    totals: dict[str, str]
+    items: list[QueueItem]
+    next: NotRequired[int]
+    complete: bool
 
 
 class WrittenNote(TypedDict):
@@ -2291,6 +2581,41 @@ class Client(Caller):
         )
         return found
 
+    def get_audit(
+        self,
+        *,
+        person: str | None = None,
+        trade: str | None = None,
+        first: str | None = None,
+        last: str | None = None,
+        before: int | None = None,
+        limit: int | None = None,
+    ) -> AuditPage:
+        """What your people did and approved, with the values before and after, the latest first.
+
+        person: Actions by or approved by this person only: a part of a name or login.
+        trade: Actions on this trade only: its id, or any reference.
+        first: Actions from this day on, in the network's time zone.
+        last: Actions up to and including this day.
+        before: The `next` of the page before.
+        limit: At most so many. Trades that were opened by one message stay together.
+        """
+        found: AuditPage = json.loads(
+            self._call(
+                "GET",
+                "/v1/audit",
+                {
+                    "person": person,
+                    "trade": trade,
+                    "first": first,
+                    "last": last,
+                    "before": before,
+                    "limit": limit,
+                },
+            )
+        )
+        return found
+
     def get_notes(self, name: str) -> TradeNotes:
         """What people of both sides have written about a trade, and who has it in hand.
 
@@ -2316,7 +2641,7 @@ class Client(Caller):
         return found
 
     def get_acts(self, name: str) -> TradeActs:
-        """What you can do about a trade now: accept, affirm, consent, refuse, or correct your figures.
+        """What you can do about a trade now: accept, consent, refuse, correct, cancel, reject or pair.
 
         name: A reference of the trade, or its id.
         """
@@ -2329,6 +2654,16 @@ class Client(Caller):
         name: A reference of the trade, or its id.
         """
         found: ActTaken = json.loads(self._call("POST", f"/v1/trades/{_in_path(name)}/acts", body=body))
+        return found
+
+    def review_acts(self, body: BulkReviewWanted) -> BulkReview:
+        """What one action would do to many trades, and why it leaves some out. Nothing is sent."""
+        found: BulkReview = json.loads(self._call("POST", "/v1/acts/review", body=body))
+        return found
+
+    def act_on_many(self, body: BulkActsWanted) -> BulkActsTaken:
+        """Take actions on many trades. Each counts only if its trade is still as you have seen it."""
+        found: BulkActsTaken = json.loads(self._call("POST", "/v1/acts", body=body))
         return found
 
     def get_trade(self, name: str) -> TradeShown:
@@ -2345,6 +2680,41 @@ class Client(Caller):
         trade_date: Trades of this date only, or the rules that hold for it.
         """
         found: Today = json.loads(self._call("GET", "/v1/today", {"trade_date": trade_date}))
+        return found
+
+    def get_queue(
+        self,
+        *,
+        counterparty: str | None = None,
+        market: str | None = None,
+        cause: str | None = None,
+        day: str | None = None,
+        offset: int | None = None,
+        limit: int | None = None,
+    ) -> WorkQueue:
+        """Everything that needs your institution, of all days, by deadline and amount.
+
+        counterparty: Trades with this institution only, by its LEI.
+        market: Items of this market only.
+        cause: Items with this cause only, or those of this `group`.
+        day: Items of this trade date only.
+        offset: How many items to skip.
+        limit: At most so many. Trades that were opened by one message stay together.
+        """
+        found: WorkQueue = json.loads(
+            self._call(
+                "GET",
+                "/v1/queue",
+                {
+                    "counterparty": counterparty,
+                    "market": market,
+                    "cause": cause,
+                    "day": day,
+                    "offset": offset,
+                    "limit": limit,
+                },
+            )
+        )
         return found
 
     def get_statistics_csv(

@@ -283,7 +283,7 @@ def test_what_was_refused_is_known_to_its_sender_alone():
     alone = {**ALONE, "spoke": frozenset({Role.BROKER})}
     sender, other = seen({**alone, "refusal": REFUSAL}, Role.INVESTOR), seen(alone, Role.BROKER)
     assert (sender.acts, sender.title.en) == (Acts.YOU, "Your message allocations.csv was not accepted.")
-    assert sender.text.en == "売買区分: not one of 買, 売."
+    assert sender.text.en == "Field 売買区分: not one of 買, 売."
     assert (other.acts, other.title.en) == (
         Acts.THEY,
         "Example Asset Management has sent nothing for 1 trade of yours.",

@@ -26,7 +26,10 @@ ANY_FORMAT = re.compile(
     r"|(?:Mon|Tues|Wednes|Thurs|Fri)day|（[月火水木金]）"
 )
 # Raw messages, commands and the example of a typed search are left out.
-SHOWN = "//body//text()[not(ancestor::pre or ancestor::code or ../@id='example')] | //@aria-label | //input[not(@type)]/@value"
+SHOWN = (
+    "//body//text()[not(ancestor::pre or ancestor::code or ../@id='example')]"
+    " | //@aria-label | //input[not(@type)]/@value"
+)
 
 
 async def test_every_view_has_one_date_format(tmp_path: Path):
