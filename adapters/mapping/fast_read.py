@@ -69,7 +69,8 @@ def _read_level(
                 for get_entry, of_entry in of_group.entries:
                     value = {**group.preset_values}
                     read.append(value)
-                    _read_level(group, of_entry, get_entry(native), value, options)
+                    entry = {**get_entry(native), PARENT: native} if group.reads_parent else get_entry(native)
+                    _read_level(group, of_entry, entry, value, options)
 
 
 def _read_group(group: GroupRule, native: Tree, canonical: Tree, options: RuleOptions) -> None:

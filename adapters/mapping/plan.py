@@ -90,12 +90,15 @@ def build_plan(level: RuleLevel, shape: Shape) -> ReadPlan:
 def _group_plan(group: GroupRule, shape: Shape) -> GroupPlan | None:
     """Build a group's plan; None if the group must find its entries at run time."""
     chains = [()] if group.at == HERE else _chains(group.at_path, shape)
-    if chains is None or group.reads_parent or (group.required and not chains):
+    if chains is None or (group.required and not chains):
         return None
     parts = [(chain, _at(chain, shape)) for chain in chains]
     if any(inside == ANY for _, inside in parts):
         return None
-    entries = ((_follower(chain), build_plan(group, inside)) for chain, inside in parts if _is_part(inside))
+    outer = ((PARENT, shape),) if group.reads_parent else ()
+    shapes = {inside for _, inside in parts if _is_part(inside)}
+    plans = {inside: build_plan(group, inside + outer) for inside in shapes}
+    entries = ((_follower(chain), plans[inside]) for chain, inside in parts if inside in plans)
     return GroupPlan(_open_tests(group.conditions, shape), tuple(entries))
 
 
@@ -107,7 +110,7 @@ def _chains(path: Path, shape: Shape) -> list[Chain] | None:
     """Return the key chains that `path` leads to; None if that depends on field values."""
     if not path:
         return [()]
-    if shape == ANY or path[0].name == PARENT:
+    if shape == ANY:
         return None
     if not _is_part(shape):
         return []

@@ -136,22 +136,24 @@ def parse_statement(query: str) -> StatementKeys | None:
     return StatementKeys(tables, None, series, "json_each(?" in query, "reference" in query, has_aliases)
 
 
-def list_lookup_keys(keys: StatementKeys, values: Sequence[Any] | Mapping[str, Any]) -> Iterator[str | int]:
-    """Yield the keys that a statement looks up: its text parameters, and the names of its numbers."""
-    listed = list(values.values()) if isinstance(values, dict) else list(values)
+def list_lookup_keys(keys: StatementKeys, values: Sequence[Any] | Mapping[str, Any]) -> list[str | int]:
+    """Return the keys that a statement looks up: its text parameters, and the names of its numbers."""
+    listed: Any = list(values.values()) if isinstance(values, dict) else values
+    found: list[str | int] = []
     for place in range(len(listed)) if keys.places is None else keys.places:
         for value in _unpack(listed[place]) if keys.has_lists else listed[place : place + 1]:
             if isinstance(value, str):
                 if 0 < len(value) <= TEXT_MAX:
-                    yield value
+                    found.append(value)
                     if keys.has_references:
-                        yield f"reference {value}"
+                        found.append(f"reference {value}")
                     if keys.has_aliases:
-                        yield f"reference {value[:SHORT_PREFIX]}"
+                        found.append(f"reference {value[:SHORT_PREFIX]}")
             elif isinstance(value, int) and place in keys.series:
-                yield keys.series[place].name_of(value)
+                found.append(keys.series[place].name_of(value))
             elif isinstance(value, bytes) and len(value) <= TEXT_MAX and keys.tables & {"said", "decided"}:
-                yield value.hex()
+                found.append(value.hex())
+    return found
 
 
 def list_asking_parties(keys: StatementKeys, values: Sequence[Any] | Mapping[str, Any]) -> list[str]:

@@ -67,7 +67,8 @@ class HistoryAccess:
                 self.finder.expire()
             return _execute(connection, query, values)
         if connection.is_writer:
-            self.recall(self.finder.find(keys, values))
+            if self.finder.has_archive() and (found := self.finder.find(keys, values)):
+                self.recall(found)
             return _execute(connection, query, values)
         # The query comes first: rows that had left by then are listed in the locator by now.
         cursor = _execute(connection, query, values)
