@@ -3,7 +3,6 @@
 import fcntl
 import os
 import shutil
-import sqlite3
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
@@ -11,7 +10,6 @@ from datetime import UTC, datetime
 from os.path import normpath
 from pathlib import Path, PurePosixPath
 
-import structlog
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from node.consortium.setup.data_folder import save_archive_folder
@@ -19,10 +17,10 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import chown_to_folder_owner
 from node.core.store.connections import connect
-from node.core.store.integrity import find_structure_damage
 from node.core.store.locator import LOCATOR_FILE
 from node.core.store.store import STORE_FILE, read_store
 from node.operations.backup.day_copies import copy_days_to_vault
+from node.operations.backup.locator_copies import back_up_locator
 from node.operations.backup.vault import (
     KEYS_KEPT,
     PIECE_BYTES,
@@ -35,12 +33,11 @@ from node.pipeline.clients.links import list_state_files
 from node.pipeline.clients.settings_files import files_named_in, named_files
 from node.pipeline.replica.replica import read_ledger_head
 
-COPY, LOCATOR_COPY, LOCK = "backup-copy.db", "backup-locator.db", "backup-lock"
+COPY, LOCK = "backup-copy.db", "backup-lock"
 SNAPSHOT_MARK = "backup-snapshot"  # touched after each snapshot, for the replication to a standby
 FOLDERS = ("clients", "keys", "mappings", "people")
 _STORE = PurePosixPath("data", STORE_FILE)
-
-log = structlog.get_logger(__name__)
+LOCATOR_PATH = f"data/{LOCATOR_FILE}"  # in a backup
 
 Progress = Callable[[int, int], None]
 """A callback that receives the bytes done and the total."""
@@ -108,7 +105,7 @@ def take_backup(
 def _take(
     settings: NodeSettings, folder: Path, vault: Vault, keep: int | None, progress: Progress, began: float
 ) -> BackupReport:
-    copy, locator = settings.data_folder / COPY, settings.data_folder / LOCATOR_COPY
+    copy = settings.data_folder / COPY
     try:
         at = _copied(settings, copy)
         if settings.standby is not None:
@@ -116,11 +113,13 @@ def _take(
             chown_to_folder_owner(settings.data_folder / SNAPSHOT_MARK)
         with closing(connect(copy, "ro")) as snapshot:
             days = copy_days_to_vault(snapshot, vault, settings.data_folder)
-        sources = {**dict(_files(settings, folder)), _STORE: copy, **_copy_locator(locator)}
-        files, done, new = _put_files(vault, sources, progress)
+            locator, grown = back_up_locator(snapshot, vault, settings.data_folder)
+        files, done, new = _put_files(vault, {**dict(_files(settings, folder)), _STORE: copy}, progress)
     finally:
-        for path in (copy, locator):
-            path.unlink(missing_ok=True)
+        copy.unlink(missing_ok=True)
+    if locator is not None:
+        files.append(BackupFile(path=LOCATOR_PATH, mode=0o600, pieces=locator.pieces))
+        done, new = done + locator.size, new + grown
     sequence, size, root = at
     now = datetime.now(UTC)
     made = BackupManifest(at=now, sp=settings.sp, sequence=sequence, size=size, root=root, files=tuple(files))
@@ -210,28 +209,6 @@ def _copied(settings: NodeSettings, copy: Path) -> tuple[int, int, str]:
         save_archive_folder(target, settings)
         at = read_ledger_head(target)
         return at.sequence, at.size, at.root
-
-
-def _copy_locator(copy: Path) -> dict[PurePosixPath, Path]:
-    """Copy the index of archived days, after the store, and return it by its path in the backup.
-
-    An index that is missing or damaged, or has no room, is left out: a restore then builds it from all days.
-    """
-    locator = copy.with_name(LOCATOR_FILE)
-    copy.unlink(missing_ok=True)
-    if not locator.exists() or shutil.disk_usage(copy.parent).free < 2 * _size(locator):
-        return {}
-    copy.touch(mode=0o600)
-    try:
-        with closing(connect(locator, "ro")) as source, closing(connect(copy, "rwc")) as target:
-            source.backup(target)
-            damage = next(find_structure_damage(target, "quick_check"), None)
-    except sqlite3.DatabaseError as error:
-        damage = str(error)
-    if damage is not None:
-        log.warning("the index of archived days is not backed up", reason=damage)
-        return {}
-    return {_STORE.with_name(LOCATOR_FILE): copy}
 
 
 def _files(settings: NodeSettings, folder: Path) -> Iterator[tuple[PurePosixPath, Path]]:

@@ -10,6 +10,8 @@ from contextlib import closing
 from datetime import date, timedelta
 from pathlib import Path, PurePosixPath
 
+import structlog
+
 from adapters.charsets import decode_text
 from adapters.durable_files import make_folder, sync_folder
 from node.consortium.network.loader import load_network
@@ -24,7 +26,7 @@ from node.core.store.connections import connect
 from node.core.store.file import STORE_FILE, StoreDamagedError
 from node.core.store.migrations import SCHEMA_VERSION
 from node.core.store.store import read_store
-from node.operations.backup.create import BackupManifest, Progress, read_manifest
+from node.operations.backup.create import LOCATOR_PATH, BackupManifest, Progress, read_manifest
 from node.operations.backup.day_copies import CopiedDays, restore_days
 from node.operations.backup.vault import Vault, VaultError
 from node.operations.recovery.backup_start import mark_backup_store, open_backup_store
@@ -32,6 +34,8 @@ from node.reporting.audit.audit import audit
 from node.reporting.audit.day_range import audit_days
 from node.reporting.audit.keys import no_keys
 from node.reporting.audit.report import AuditReport
+
+log = structlog.get_logger(__name__)
 
 
 class BackupRestoreReport(OutputModel):
@@ -172,10 +176,16 @@ def _write(vault: Vault, backup: BackupManifest, folder: Path, progress: Callabl
         path = folder / place
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         path.touch(mode=file.mode | 0o600)
-        with name_file_in_errors(path), path.open("wb") as out:
-            for piece in file.pieces:
-                out.write(vault.get(piece))
-            out.flush()
-            os.fsync(out.fileno())
-        path.chmod(file.mode)
+        try:
+            with name_file_in_errors(path), path.open("wb") as out:
+                for piece in file.pieces:
+                    out.write(vault.get(piece))
+                out.flush()
+                os.fsync(out.fileno())
+            path.chmod(file.mode)
+        except VaultError as error:
+            if file.path != LOCATOR_PATH:
+                raise
+            path.unlink()
+            log.warning("the index of archived days is built again from their files", reason=str(error))
         progress(number, len(backup.files))

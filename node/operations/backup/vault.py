@@ -117,6 +117,10 @@ class Vault:
             raise VaultError(f"{self._piece(name)} holds another piece: take it from another copy")
         return piece
 
+    def has_piece(self, name: str) -> bool:
+        """Return whether a chunk is stored, without reading it."""
+        return self._piece(name).exists()
+
     def put_manifest(self, backup: str, content: bytes) -> None:
         """Store a backup's manifest. The backup exists only from then on."""
         write_private(self._folder / BACKUPS / backup, self._boxes.closed(content, backup))

@@ -30,6 +30,7 @@ from node.daemon.usage_records import update_counts
 from node.operations.backup import background_work
 from node.operations.backup.create import take_backup
 from node.operations.backup.day_archiving import archive_next_day
+from node.operations.backup.locator_copies import LAG_SHARE
 from node.trials.bench.open_page import READER
 from node.trials.bench.page import fill_index
 from node.trials.bench.pipeline import RUN_SECONDS_MAX, BenchLink, pass_through
@@ -81,7 +82,10 @@ def create_node(folder: Path, after_days: int) -> Path:
 
 
 def age_node(node: Path, days: int, messages: int) -> None:
-    """Run a node through the `days` weekdays before today, and back it up before the last night."""
+    """Run a node through the `days` weekdays before today, and back it up before the last nights.
+
+    The first backup is so early that its copy of the locator is about half as old as a copy may get.
+    """
     asyncio.run(_age(node, days, messages))
 
 
@@ -101,7 +105,7 @@ async def _age(node: Path, days: int, messages: int) -> None:
                 await wait_for_keys(running.store, day)
                 await pass_day(running, day, messages, after=number * messages)
                 await asyncio.to_thread(fill_index, settings, network)
-                if following == today:
+                if number >= days - 1 - days // (2 * LAG_SHARE):
                     reader = new_encryption_key().private.public_key()
                     await asyncio.to_thread(take_backup, settings, node, node.with_name(VAULT), reader)
                 clock.set(datetime.combine(following, time_of_day(), zone))

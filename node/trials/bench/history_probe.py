@@ -30,6 +30,7 @@ from node.daemon.catch_up import catch_up
 from node.daemon.compose import DEFAULT_INTERVALS
 from node.daemon.usage_records import update_counts
 from node.operations.backup.create import take_backup
+from node.operations.backup.locator_copies import LAG_SHARE, RECORD_FILE
 from node.operations.backup.restore import restore_node_folder
 from node.operations.backup.vault import KEYS_KEPT, Vault
 from node.operations.monitoring.notices import AlarmNotice
@@ -39,7 +40,7 @@ from node.operations.recovery.backup_start import restore_node_store
 from node.reporting.inspection.heartbeat import delete_heartbeat, read_heartbeat
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.store_reader import open_reader
-from node.trials.bench.aged_node import VAULT, RunningNode, pass_day, run_bench_node, wait_for_keys
+from node.trials.bench.aged_node import ARCHIVE, VAULT, RunningNode, pass_day, run_bench_node, wait_for_keys
 from node.trials.bench.open_page import MEGABYTE, open_page
 from node.trials.bench.page import fill_index
 from node.trials.bench.pipeline import RUN_SECONDS_MAX
@@ -51,16 +52,32 @@ WARM_UP: Final = 8  # messages that are not timed: they load the mappings and ma
 def probe_node(node: Path, messages: int, after: int) -> dict[str, float]:
     """Measure an aged node. after: a number above that of all its trades."""
     settings, scratch = load_settings(node / NODE_FILE), node.with_name("scratch")
-    # Each run adds to the vault as it was before the last night.
-    vault = Path(shutil.copytree(node.with_name(VAULT), scratch / VAULT, copy_function=os.link))
+    vault = scratch / VAULT
     with rare_collections():
-        began = _processor_ms()
-        take_backup(settings, node, vault, None)
-        figures = {"backup": _processor_ms() - began}
+        figures = _time_backups(settings, node, vault)
         figures |= asyncio.run(_run_day(settings, messages, after))
         figures["restore"] = _restore(settings, vault, scratch / "restored")
     shutil.rmtree(scratch)
     return figures
+
+
+def _time_backups(settings: NodeSettings, node: Path, vault: Path) -> dict[str, float]:
+    """Time a backup that copies the locator, and tonight's. The nightly figure is the mean of a cycle."""
+    records = {path: path.read_bytes() for path in settings.data_folder.glob(f"{RECORD_FILE}-*")}
+    times = []
+    for must_copy in (True, False):
+        # Each backup adds to the vault as it was before the last night.
+        shutil.rmtree(vault, ignore_errors=True)
+        shutil.copytree(node.with_name(VAULT), vault, copy_function=os.link)
+        for path in records if must_copy else ():
+            path.unlink()
+        began = _processor_ms()
+        take_backup(settings, node, vault, None)
+        times.append(_processor_ms() - began)
+        for path, content in records.items():
+            path.write_bytes(content)
+    (longest, tonight), days = times, len(list(node.with_name(ARCHIVE).iterdir()))
+    return {"backup": tonight + (longest - tonight) * min(1, LAG_SHARE / days), "longest_backup": longest}
 
 
 def _processor_ms() -> float:

@@ -43,6 +43,7 @@ MEASURES: Final = {
     "backup": Measure("nightly backup", "ms", 1.5),
     "restore": Measure("restore from a backup", "ms", 1.5),
     "first_view": Measure("first view of the page", "ms", 1.5),
+    "longest_backup": Measure("a backup that copies the locator", "ms", None),
     "archive": Measure("archived days", "MB", None),
     "locator": Measure("locator of archived trades", "MB", None),
     "index": Measure("the page's index", "MB", None),
