@@ -26,11 +26,12 @@ from node.consortium.encryption.cipher import (
     encrypt_secret,
     new_secret,
 )
-from node.consortium.encryption.held_secrets import HeldSecrets
+from node.consortium.encryption.held_secrets import HeldSecrets, read_key_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
 from node.consortium.network_state.state import NetworkState
 from node.core.keys.keyring import KeyRing
-from node.core.ledger.entry import GrantEntry, KeyEntry, SealedEntry, decode_entry, encode_entry
+from node.core.ledger.entry import GrantEntry, KeyEntry, SealedEntry, encode_entry
+from node.core.store.archived_keys import LedgerKeys
 from node.core.store.store import fetch_all
 
 PartyPair: TypeAlias = tuple[str, str]
@@ -185,9 +186,9 @@ class DaySecrets:
         chain = self._chains.get(relationship)
         return self._held.list_for(relationship, chain.last if chain is not None else FIRST)
 
-    def for_institution(self, lei: str, since: date | None = None) -> list[DaySecret]:
-        """Return the day secrets of an institution's relationships, all or from a day on, ordered by day."""
-        held = self._held.list_all() if since is None else self._held.list_since(since)
+    def for_institution(self, lei: str, since: date = date.min, until: date = date.max) -> list[DaySecret]:
+        """Return the day secrets of an institution's relationships within some days, ordered by day."""
+        held = self._held.list_between(since, until)
         found = [one for one in held if lei in _relationship(one)]
         return sorted(found, key=lambda one: (one.day, one.key_id))
 
@@ -213,9 +214,8 @@ class DaySecrets:
 
     def opens_without_day_key(self, connection: sqlite3.Connection, key_id: bytes) -> bool:
         """Return whether a long-lived key decrypts a secret, as when no day key had been announced."""
-        row = connection.execute("SELECT entry FROM day_key WHERE key_id = ?", (key_id,)).fetchone()
-        entry = decode_entry(row[0])
-        assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
+        entry = read_key_entry(LedgerKeys(connection), key_id)
+        assert entry is not None, "the secret is held"
         keys = {lei: [own.encryption.private] for lei, own in self._ring.keys.institutions.items()}
         return self._opened(entry, keys) is not None
 
@@ -294,13 +294,18 @@ class DaySecrets:
 
     def latest(self, broker: str, investor: str, gone: Collection[bytes]) -> bytes | None:
         """Return the key id of the relationship's latest secret held here, ignoring those in `gone`."""
-        held = [one for one in self._held_for((broker, investor)) if one.key_id not in gone]
+        chain = self._chains.get((broker, investor))
+        last = self._held.get(chain.last) if chain is not None else None
+        if last is not None and last.key_id not in gone:
+            found = self._held.list_recent((broker, investor), last)
+        else:
+            found = self._held_for((broker, investor))
+        held = [one for one in found if one.key_id not in gone]
         return max(held, key=lambda one: (one.day, one.key_id)).key_id if held else None
 
-    def is_idle_since(self, broker: str, investor: str, day: date) -> bool:
-        """Return whether the relationship's latest known secret is from before `day`."""
-        chain = self._chains.get((broker, investor))
-        return chain is not None and chain.day < day
+    def list_idle_since(self, lei: str, day: date) -> list[PartyPair]:
+        """Return an institution's relationships whose latest known secret is from before `day`."""
+        return [both for both, chain in self._chains.items() if lei in both and chain.day < day]
 
     def _after_all(self, held: Sequence[DaySecret]) -> list[str]:
         """Return the destroyed days after the relationship's last secret, which may have had secrets too."""
@@ -371,6 +376,14 @@ def store_day_key(connection: sqlite3.Connection, entry: KeyEntry | GrantEntry, 
         "INSERT INTO day_key VALUES (?, ?, ?) ON CONFLICT (key_id) DO NOTHING",
         (entry.key_id, encode_entry(entry), position),
     )
+
+
+def empty_day_keys(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> None:
+    """Drop the entries of day secrets that an archived day holds."""
+    # Deleted and inserted again: an UPDATE would leave each short row alone on its page.
+    query = "DELETE FROM day_key WHERE key_id = ? RETURNING key_id, position"
+    rows = [row for key_id in key_ids for row in fetch_all(connection, query, key_id)]
+    connection.executemany("INSERT INTO day_key VALUES (?, x'', ?)", rows)
 
 
 def store_chain(connection: sqlite3.Connection, relationship: PartyPair, chain: SecretChain) -> None:

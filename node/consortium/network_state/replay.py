@@ -10,15 +10,18 @@ from node.consortium.network.act_descriptions import describe_act
 from node.consortium.network.loader import NetworkError
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import ActRejectedError, NetworkState
+from node.core.store.archived_keys import LedgerKeys
 from node.core.store.store import fetch_all, read_setting
 
-_ALL_KEYS = "SELECT sp, delegation, day, key FROM announced"
-# Each delegation's keys from a month before today, or before its last announced day if that is earlier.
+_ALL_KEYS = "SELECT sp, delegation, day, key, position FROM announced ORDER BY position"
+# Each delegation's keys from a month before today, or before its last announced day if that is earlier,
+# unless they are archived.
 _RECENT_KEYS = """WITH RECURSIVE each (id) AS (
         SELECT MIN(delegation) FROM announced
         UNION ALL SELECT (SELECT MIN(delegation) FROM announced WHERE delegation > id) FROM each
         WHERE id IS NOT NULL)
-    SELECT sp, delegation, day, key FROM each CROSS JOIN announced ON delegation = id
+    SELECT sp, delegation, day, key, position FROM each CROSS JOIN announced ON delegation = id
+    AND length(key) > 0
     AND day >= date(min(?, (SELECT MAX(day) FROM announced WHERE delegation = id)), '-31 days')"""
 
 
@@ -47,11 +50,15 @@ def load_announced_keys(
 ) -> None:
     """Load the announced day keys into a network state that already has the store's acts.
 
-    all_days: also those of days long past, which only a grant of old secrets needs.
+    all_days: also those of days long past, which only a grant of old secrets needs. Raises
+    ArchivedDayError then.
     """
     today = datetime.datetime.now(datetime.UTC).date().isoformat()
     rows = fetch_all(connection, _ALL_KEYS) if all_days else fetch_all(connection, _RECENT_KEYS, today)
-    for sp, delegation, day, key in rows:
+    ledger = LedgerKeys(connection)
+    for sp, delegation, day, stored, position in rows:
+        key = stored or ledger.read_announced(position, day)
+        assert key, "a key was emptied only after it had been read from the ledger"
         with suppress(ActRejectedError):  # its delegation has since ended
             register.announce(sp, delegation, datetime.date.fromisoformat(day), key)
 

@@ -7,6 +7,7 @@ schema.sql, migrations                   the tables, and upgrades from earlier r
 replicated_rows                         copies of the rows that a standby cannot make from the ledger
 write_lock                              the lock that lets one process write at a time
 archived_days                           archived days in separate files, read as part of the store
+archived_keys                           old day secrets and announced keys, read from those files
 history                                 closed trades in those files, used as if still in the store
 bundles, bundle_*, locator              their rows, files, totals and keys, and the index that finds them
 slice_counts                            the counts of `yakujo status`, kept up to date in slices

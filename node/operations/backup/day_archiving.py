@@ -48,6 +48,7 @@ from node.core.store.locator import LOCATOR_FILE, Locator
 from node.core.store.store import STORE_FILE, Store, fetch_all, read_store
 from node.operations.backup.background_work import ThrottledRunner
 from node.operations.backup.closed_trades import move_bundles, read_next_bundles, write_closed_trades
+from node.operations.backup.old_keys import empty_old_keys
 
 DRAFT = "old-day.db"  # in the data folder: the file being built
 ROWS_AT_ONCE = 500  # rows emptied per transaction
@@ -114,6 +115,7 @@ async def archive_next_day(
     trades = 0
     while bundles := await gently.run(partial(_read_bundles, path, day.day)):
         trades += await store.write(partial(move_bundles, day=day.day, bundles=bundles))
+    await empty_old_keys(store, path, day.day, gently)
     await store.write(partial(_finish, day=day.day))
     log.info("an old day is sealed", day=day.day, file=day.file, bytes=day.size, moved=emptied, trades=trades)
     return date.fromisoformat(day.day)

@@ -99,10 +99,10 @@ def build_grants(
 
     Raises SetupError if this node does not act for it; SecretsUnreadableError.
     """
+    days = (first or datetime.date.min, last or datetime.date.max)
     return [
         grant_secret(secret, grantee(secret.day))
-        for secret in _secrets(view, ring, lei).for_institution(lei)
-        if (first is None or first <= secret.day) and (last is None or secret.day <= last)
+        for secret in _secrets(view, ring, lei).for_institution(lei, *days)
     ]
 
 

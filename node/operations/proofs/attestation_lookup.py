@@ -10,6 +10,7 @@ from node.consortium.encryption.cipher import (
     decrypt_grant,
     decrypt_secret,
 )
+from node.consortium.encryption.held_secrets import read_key_entry
 from node.consortium.network_state.state import NetworkState
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.block import parse_archived_block
@@ -17,10 +18,10 @@ from node.core.ledger.entry import (
     EntryInvalidError,
     EntryKind,
     GrantEntry,
-    KeyEntry,
     SealedEntry,
     decode_entry,
 )
+from node.core.store.archived_keys import LedgerKeys
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.attestation import read_attestation
 
@@ -62,16 +63,14 @@ def stored_secret(
     connection: sqlite3.Connection, network: bytes, ring: KeyRing, key_id: bytes
 ) -> DaySecret | None:
     """Return the day secret for a key id; None if it is not stored or these keys cannot decrypt it."""
-    for (raw,) in fetch_all(connection, "SELECT entry FROM day_key WHERE key_id = ?", key_id):
-        entry = decode_entry(raw)
-        assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"
-        keys = ring.keys.decryption_keys(entry.day)
-        if isinstance(entry, GrantEntry):
-            opened = decrypt_grant(entry, network, keys)
-        else:
-            opened = decrypt_secret(entry, network, keys)
-        return opened.secret if opened is not None else None
-    return None
+    if (entry := read_key_entry(LedgerKeys(connection), key_id)) is None:
+        return None
+    keys = ring.keys.decryption_keys(entry.day)
+    if isinstance(entry, GrantEntry):
+        opened = decrypt_grant(entry, network, keys)
+    else:
+        opened = decrypt_secret(entry, network, keys)
+    return opened.secret if opened is not None else None
 
 
 def _attests(

@@ -55,11 +55,10 @@ class DayShredder:
         self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
     ) -> None:
         """Destroy this node's data for an institution's day. contract: the version at the order."""
-        of_the_day = [one for one in self._secrets.for_institution(lei) if one.day == day]
+        of_the_day = self._secrets.for_institution(lei, day, day)
         recall_for_destruction(connection, [one.key_id for one in of_the_day])
         leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
-        sides = {(one.broker, one.investor) for one in self._secrets.for_institution(lei)}
-        idle = [both for both in sides if self._secrets.is_idle_since(*both, day)]
+        idle = self._secrets.list_idle_since(lei, day)
         self._queue_standing_state(connection, of_the_day, idle, leaned)
         waiting = list_deferred_shreds(connection)  # later orders, applied in their turn
         gone = [one for one in of_the_day if self._is_for_nobody_here(one, waiting)]

@@ -324,7 +324,7 @@ class EntryApplier:
                 if handlers.deferral.is_waiting:
                     self.apply_deferred(connection)
             case DayKeysEntry():
-                handlers.governance.store_day_keys(connection, place.sp, entry)
+                handlers.governance.store_day_keys(connection, place.sp, place.position, entry)
             case RetireEntry():
                 self._retire(connection, place.sp, entry.key_id)
 

@@ -93,15 +93,17 @@ class GovernanceHandler:
         if not self._deferral.hold_shred(connection, position, lei, day):
             self._shredding.take(connection, lei, day, contract)
 
-    def store_day_keys(self, connection: sqlite3.Connection, sp: str, entry: DayKeysEntry) -> None:
+    def store_day_keys(
+        self, connection: sqlite3.Connection, sp: str, position: int, entry: DayKeysEntry
+    ) -> None:
         """Store the public keys that a provider announces for an institution's coming days."""
         try:
             for number, key in enumerate(entry.keys):
                 day = entry.first_day + datetime.timedelta(days=number)
                 self._register.announce(sp, entry.delegation, day, key)
                 connection.execute(
-                    "INSERT OR REPLACE INTO announced (sp, delegation, day, key) VALUES (?, ?, ?, ?)",
-                    (sp, entry.delegation, day.isoformat(), key),
+                    "INSERT OR REPLACE INTO announced VALUES (?, ?, ?, ?, ?)",
+                    (sp, entry.delegation, day.isoformat(), key, position),
                 )
         except (ActRejectedError, OverflowError) as error:
             _lines.warning("announced keys passed over", sp=sp, fault=str(error))
@@ -127,3 +129,9 @@ class GovernanceHandler:
         for institution in self._register.at(position).institutions:
             if any(d.sp == sp for d in institution.delegations):
                 self._secrets.retire_institution(connection, institution.lei)
+
+
+def empty_announced_keys(connection: sqlite3.Connection, rows: list[tuple[bytes, str, int]]) -> None:
+    """Drop the bytes of announced keys that an archived day holds. rows: delegation, day and position."""
+    query = "UPDATE announced SET key = x'' WHERE delegation = ? AND day = ? AND position = ?"
+    connection.executemany(query, rows)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import SettingsError
 from node.core.base import cbor
-from node.core.store import archive_table
+from node.core.store import archive_table, archived_keys
 from node.core.store.connections import connect
 from node.core.store.file import CACHE_KIB, SCHEMA, as_store_error
 from node.core.store.store import STORE_FILE, Job, Result, Store, fetch_all, read_setting, read_store
@@ -101,6 +101,7 @@ def open_audited_store(path: Path, network: Network) -> Iterator[AuditedStore]:
         raise SettingsError(f"{path} is no file: give the path of a node's yakujo.db, or of a copy")
     with closing(read_store(path)) as connection:
         connection.row_factory = None
+        archived_keys.define_functions(connection)
         # Altered text may be invalid UTF-8, but must still be compared.
         connection.text_factory = lambda raw: raw.decode("utf-8", "surrogateescape")
         try:
@@ -138,4 +139,5 @@ def open_scratch_store() -> Iterator[ScratchStore]:
             for pragma in ("journal_mode = OFF", "synchronous = OFF", f"cache_size = -{CACHE_KIB}"):
                 connection.execute(f"PRAGMA {pragma}")
             connection.executescript(SCHEMA.read_text(encoding="utf-8"))
+            archived_keys.define_functions(connection)
             yield ScratchStore(path, connection)

@@ -10,6 +10,8 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from node.core.store.archived_keys import ANNOUNCED_SQL, DAY_KEY_SQL
+
 
 @dataclass(frozen=True, slots=True)
 class TableComparison:
@@ -67,7 +69,13 @@ PUBLIC = (
     ),
     TableComparison("checkpoint", "the checkpoint of {sp}", "checkpoints", within=_BELOW),
     TableComparison("act", "the act of {sp}", "acts", instead=_FAULT, within=_BELOW),
-    TableComparison("announced", "a key announced by {sp} for {day}", "announced keys"),
+    TableComparison(
+        "announced",
+        "a key announced by {sp} for {day}",
+        "announced keys",
+        leave_out=frozenset({"position"}),
+        instead={"key": ANNOUNCED_SQL},
+    ),
     TableComparison(
         "setting",
         "the store's {name}",
@@ -80,7 +88,7 @@ PUBLIC = (
 # not follow from the ledger.
 LEARNED = (
     TableComparison("chain", "the chain of secrets of {broker} and {investor}", "chains of secrets"),
-    TableComparison("day_key", "a day secret", "day secrets", within=_BELOW),
+    TableComparison("day_key", "a day secret", "day secrets", instead={"entry": DAY_KEY_SQL}, within=_BELOW),
     TableComparison("document", "a document", "documents", within=_BELOW),
     TableComparison(
         "standing_change", "a change of standing details", "changes of standing details", within=_BELOW

@@ -61,3 +61,33 @@ def test_the_short_cut_reads_what_care_reads_of_any_message() -> None:
                 )
                 short_cuts += not quick.problems
     assert short_cuts > 300
+
+
+def test_accounts_read_the_fields_of_their_block_alike_on_both_paths() -> None:
+    """Accrued interest, net money and settlement amounts stand in an account, in its block, or in both."""
+    chance, short_cuts = random.Random(11), 0
+    values = {"159": "5", "742": "6", "154": "7", "119": "8", "120": "USD", "155": "1.5", "156": "M"}
+    outer = values | {"892": "2", "893": "N", "136": [{"137": "9", "139": "9"}]}
+
+    def some(fields: dict[str, Any]) -> dict[str, Any]:
+        return {tag: value for tag, value in fields.items() if chance.random() < 0.3}
+
+    for name in ("fix44/AS", "fix44/J"):
+        samples = (
+            codec(name).decode(native_bytes(file)) for file in sorted(SAMPLES.glob(f"{name}/*/message.*"))
+        )
+        for decoded in (one for sample in samples for one in sample if one.fields.get("78")):
+            for _ in range(8):
+                first = {
+                    tag: value for tag, value in decoded.fields["78"][0].items() if tag not in some(outer)
+                }
+                accounts = [first | some(values) for _ in range(chance.choice((1, 1, 2, 21)))]
+                other = replace(decoded, fields={**decoded.fields, **some(outer), "78": accounts})
+                quick, careful = (
+                    read_parts(mapping(name), [other], GIVEN, EVERYTHING, traced=traced)
+                    for traced in (False, True)
+                )
+                assert quick.document == careful.document, other.fields
+                assert len(quick.problems) == len(careful.problems), other.fields
+                short_cuts += not quick.problems
+    assert short_cuts > 30
