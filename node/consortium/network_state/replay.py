@@ -51,14 +51,14 @@ def load_announced_keys(
     """Load the announced day keys into a network state that already has the store's acts.
 
     all_days: also those of days long past, which only a grant of old secrets needs. Raises
-    ArchivedDayError then.
+    StoreError then.
     """
     today = datetime.datetime.now(datetime.UTC).date().isoformat()
     rows = fetch_all(connection, _ALL_KEYS) if all_days else fetch_all(connection, _RECENT_KEYS, today)
     ledger = LedgerKeys(connection)
     for sp, delegation, day, stored, position in rows:
-        key = stored or ledger.read_announced(position, day)
-        assert key, "a key was emptied only after it had been read from the ledger"
+        if not (key := stored or ledger.read_announced(position, day)):
+            raise ledger.misplaced(position)
         with suppress(ActRejectedError):  # its delegation has since ended
             register.announce(sp, delegation, datetime.date.fromisoformat(day), key)
 

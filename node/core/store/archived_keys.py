@@ -9,11 +9,13 @@ from collections.abc import Callable
 from contextlib import closing
 from datetime import date
 from functools import partial
+from pathlib import Path
 
 from node.core.base import cbor
-from node.core.ledger.entry import DayKeysEntry, EntryInvalidError, decode_entry
+from node.core.ledger.entry import DayKeysEntry, Entry, EntryInvalidError, KeyEntry, decode_entry
 from node.core.store.archived_days import BLOCKS, ArchivedDayError, ArchivedDayReader
 from node.core.store.connections import record_udf_error
+from node.core.store.file import StoreDamagedError
 from node.core.store.store import fetch_all
 
 DAY_KEY_SQL = "iif(length(entry), entry, ledger_entry(position))"
@@ -31,16 +33,20 @@ class LedgerKeys:
         self._entries: list[bytes] = []  # of the block that was read last
 
     def find_secret(self, key_id: bytes) -> bytes | None:
-        """Return the encoded entry of a stored day secret; None if the store has no such secret."""
-        rows = fetch_all(self._connection, "SELECT entry, position FROM day_key WHERE key_id = ?", key_id)
-        return next((entry or self.read_entry(position) for entry, position in rows), None)
+        """Return a stored day secret's encoded entry; None if there is none. Raises StoreDamagedError."""
+        query = "SELECT entry, position FROM day_key WHERE key_id = ?"
+        for stored, position in fetch_all(self._connection, query, key_id):
+            if stored:
+                return bytes(stored)
+            entry = self._decode(position)
+            if not isinstance(entry, KeyEntry) or entry.key_id != key_id:
+                raise self.misplaced(position)
+            return self.read_entry(position)
+        return None
 
     def read_announced(self, position: int, day: str) -> bytes:
         """Return the key that the entry at a position announces for a day; empty if it announces none."""
-        try:
-            entry = decode_entry(self.read_entry(position))
-        except EntryInvalidError:
-            return b""
+        entry = self._decode(position)
         if not isinstance(entry, DayKeysEntry):
             return b""
         number = (date.fromisoformat(day) - entry.first_day).days
@@ -57,6 +63,17 @@ class LedgerKeys:
                 self._first, self._entries = first, cbor.decode_byte_strings(content)[1:]
         number = position - self._first
         return self._entries[number] if 0 <= number < len(self._entries) else b""
+
+    def misplaced(self, position: int) -> StoreDamagedError:
+        """Return the error for a row whose position does not lead to its key."""
+        path = Path(fetch_all(self._connection, "PRAGMA database_list")[0][2])
+        return StoreDamagedError(path, f"a key that it lists at position {position} is not in the ledger")
+
+    def _decode(self, position: int) -> Entry | None:
+        try:
+            return decode_entry(self.read_entry(position))
+        except EntryInvalidError:
+            return None
 
 
 def define_functions(connection: sqlite3.Connection) -> None:

@@ -1,7 +1,7 @@
 """The locator: one index from names to bundles for all archived days, in a file beside the store.
 
-It is derived from the days' files, and is never backed up. A file's names are added before any of its rows
-leave the live store, so a name that the locator lacks is in no current bundle.
+It is derived from the days' files; a backup's copy only saves time. A file's names are added before any of
+its rows leave the live store, so a name that the locator lacks is in no current bundle.
 """
 
 import sqlite3

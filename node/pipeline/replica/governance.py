@@ -23,6 +23,7 @@ from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.base.log_throttle import ThrottledLog
 from node.core.ledger.entry import DayKeysEntry
 from node.core.store.alarms import clear_alarm, raise_alarm
+from node.core.store.store import fetch_all
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.replica.day_shredder import DayShredder
@@ -133,5 +134,8 @@ class GovernanceHandler:
 
 def empty_announced_keys(connection: sqlite3.Connection, rows: list[tuple[bytes, str, int]]) -> None:
     """Drop the bytes of announced keys that an archived day holds. rows: delegation, day and position."""
-    query = "UPDATE announced SET key = x'' WHERE delegation = ? AND day = ? AND position = ?"
-    connection.executemany(query, rows)
+    # Deleted and inserted again: an UPDATE would leave the pages nearly empty.
+    query = """DELETE FROM announced WHERE delegation = ? AND day = ? AND position = ?
+        RETURNING sp, delegation, day, position"""
+    deleted = [row for one in rows for row in fetch_all(connection, query, *one)]
+    connection.executemany("INSERT INTO announced VALUES (?, ?, ?, x'', ?)", deleted)

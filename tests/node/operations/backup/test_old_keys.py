@@ -16,13 +16,17 @@ from store_reader import seen
 from test_shredding import OLD, restarted, say, shred, traded
 
 from node.consortium.encryption.cipher import decrypt_grant
+from node.consortium.encryption.held_secrets import read_key_entry
 from node.core.keys.keyring import KeyRing
 from node.core.store.archived_days import ArchivedDayError
+from node.core.store.archived_keys import LedgerKeys
 from node.core.store.connections import connect
+from node.core.store.file import StoreDamagedError
 from node.core.store.store import STORE_FILE
 from node.operations.governance.key_grants import build_grants, find_sp_keys
 from node.reporting.audit.audit import audit
 from node.reporting.audit.keys import AuditKeys
+from node.reporting.inspection.trades import find_trade_ids
 
 DAYS = [OLD + timedelta(days=20 * number) for number in range(4)]  # each needs another announcement
 OUTCOMES = "SELECT id, outcome FROM outcome ORDER BY id"
@@ -84,6 +88,11 @@ async def test_old_keys_leave_the_store_and_are_still_read(archiver: Archiver):
     findings = " ".join(await audit_findings(node))
     assert "day secret" in findings
     assert f"for {DAYS[1]}" in findings
+    with seen(node) as view:
+        with pytest.raises(StoreDamagedError, match="position 0 is not in the ledger"):
+            find_sp_keys(view, INVESTOR, "sp2")
+        with pytest.raises(StoreDamagedError, match="is not in the ledger"):
+            read_key_entry(LedgerKeys(view.connection), before[0].key_id)
 
 
 async def test_new_trades_need_no_file_and_a_grant_names_a_missing_one(scene: Scene, archiver: Archiver):
@@ -104,7 +113,12 @@ async def test_new_trades_need_no_file_and_a_grant_names_a_missing_one(scene: Sc
 async def test_a_day_whose_secret_is_archived_is_destroyed(scene: Scene, archiver: Archiver):
     await archiver.archive()
     await restarted(scene.sp2)
+    kept = read_keys(scene.sp2)[1:]
     await say(scene, scene.sp2, shred(INVESTOR))
+    await restarted(scene.sp2)
+    assert read_keys(scene.sp2) == kept
+    with seen(scene.sp2) as view:
+        assert [len(find_trade_ids(view, f"BROKERS-{number}")) for number in range(4)] == [0, 1, 1, 1]
     days = scene.sp2.rows("SELECT day FROM day_key JOIN known_key USING (key_id) ORDER BY day")
     assert days == [(str(day),) for day in DAYS[1:]]
     assert scene.sp2.alarms() == {}
