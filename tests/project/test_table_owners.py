@@ -81,6 +81,7 @@ READERS = {
     "node/pipeline/publishing/outbox.py": "the same",
     "node/operations/backup/day_archiving.py": "chooses the rows that move into a sealed day's file",
     "node/operations/backup/closed_trades.py": "the same",
+    "node/operations/backup/old_keys.py": "keeps the day secrets of live submissions",
     "node/core/store/bundle_files.py": "checks that a day has not been destroyed",
     "node/core/store/history.py": "finds the archived trades that destroying a day needs",
     "node/core/store/slice_counts.py": "counts the live rows for `yakujo status`",
