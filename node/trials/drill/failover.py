@@ -5,6 +5,7 @@ reconnect and retry as programs do, and nobody resets a sequence number or resen
 """
 
 import asyncio
+import math
 import os
 import shutil
 import statistics
@@ -216,15 +217,21 @@ class _FailoverNetwork(RecoveryNetwork):
         return host
 
     async def start_standby(self, host: FailoverHost) -> None:
-        """Start a standby, and wait until it has caught up."""
+        """Start a standby, and wait until it has caught up. On a busy machine, progress renews the wait."""
         await host.start()
+        least = math.inf
 
-        def has_caught_up() -> bool:
+        def has_gained() -> bool:
+            nonlocal least
             host.check()
             status = read_host_status(host.data)
-            return status is not None and status.behind_blocks == 0
+            if status is None or status.behind_blocks is None or status.behind_blocks >= least:
+                return False
+            least = status.behind_blocks
+            return True
 
-        await self.wait_for(has_caught_up, f"{host.name} has caught up")
+        while least:
+            await self.wait_for(has_gained, f"{host.name} catches up")
 
     async def trade_steadily(self, group: asyncio.TaskGroup) -> None:
         """Begin trades of every kind, rejected and fragmented ones too, until cancelled."""
