@@ -49,7 +49,7 @@ class DaySecretLookup(Protocol):
         """Return the day secret with this key id, or None."""
         ...
 
-    def for_institution(self, lei: str, since: datetime.date | None = None) -> list[DaySecret]:
+    def for_institution(self, lei: str, since: datetime.date) -> list[DaySecret]:
         """Return the day secrets of an institution, all or from a day on."""
         ...
 
