@@ -50,7 +50,7 @@ class DaySecretLookup(Protocol):
         ...
 
     def for_institution(self, lei: str, since: datetime.date) -> list[DaySecret]:
-        """Return the day secrets of an institution, all or from a day on."""
+        """Return the day secrets of an institution, from a day on."""
         ...
 
 
