@@ -34,13 +34,13 @@ def name_figures(trade: PeriodTrade) -> Iterator[str]:
     """Yield the name of each figure in which a trade counts."""
     yield TRADES
     yield trade.standing
-    if trade.count.to_match is not None:
+    if trade.statistics.to_match is not None:
         yield TIMED
-        yield DURATIONS[bisect_right(_LIMITS, trade.count.to_match)]
-    if trade.count.causes is not None:
+        yield DURATIONS[bisect_right(_LIMITS, trade.statistics.to_match)]
+    if trade.statistics.causes is not None:
         yield BREAKS
-        roots = [one for one in trade.count.causes if one.kind != Kind.FOLLOWS]
-        yield from map(name_cause, roots or trade.count.causes or [NO_CAUSE])
+        roots = [one for one in trade.statistics.causes if one.kind != Kind.FOLLOWS]
+        yield from map(name_cause, roots or trade.statistics.causes or [NO_CAUSE])
     if trade.fail is not None:
         yield FAILS
         yield trade.fail
@@ -77,8 +77,8 @@ class PeriodFigures:
             self.counts[name] += 1
             if name.startswith(CAUSE_PREFIX) or name == trade.fail:
                 add_amount(self.amounts.setdefault(name, {}), trade)
-        if trade.count.to_match is not None:
-            self._times.append(trade.count.to_match)
+        if trade.statistics.to_match is not None:
+            self._times.append(trade.statistics.to_match)
 
     @property
     def due(self) -> int:

@@ -75,7 +75,7 @@ class PeriodTrade(NamedTuple):
     """A trade of a report: its row in the index, its statistics, and how it stands."""
 
     row: PeriodRow
-    count: TradeCount
+    statistics: TradeCount
     standing: Standing
     fail: Fail | None
 

@@ -177,9 +177,9 @@ class HalfTables:
                 finality, until = last
                 if half in lost:
                     status, finality = TradeStatus.UNKNOWN, DecisionFinality.FINAL  # noqa: PLW2901 - overridden
-                now, counted = TradeStatus(status or TradeStatus.UNMATCHED), (funds or 0, matched or 0)
-                rest = (broker, investor, DecisionFinality(finality), until)
-                yield half, TradeEndState(group, now, how or "", agreed_at, *counted, *rest)
+                state = (group, TradeStatus(status or TradeStatus.UNMATCHED), how or "", agreed_at)
+                rest = (funds or 0, matched or 0, broker, investor, DecisionFinality(finality), until)
+                yield half, TradeEndState._make((*state, *rest))
 
     def mismatches(self) -> Iterator[tuple[int, FundName, str, bool]]:
         """Yield group, fund and field of each unresolved mismatch, and whether its trade exists."""

@@ -45,8 +45,8 @@ def compare_messages(
     affirmed = [one for one in messages if isinstance(one, Affirmation) and one.affirmed]
     if affirmed:
         held = _values(_read_seen(view, action)[0])
-        for message in affirmed:
-            adopted = _values(_named(view, _other(message, own), message.answers, message), message)
+        for one in affirmed:
+            adopted = _values(_named(view, _other(one, own), one.answers, one), one)
             funds = {fund for fund, _ in adopted if fund}
             before = _figures(held, funds) | before
             after |= _figures(adopted, funds)

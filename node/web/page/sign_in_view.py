@@ -4,6 +4,7 @@ import secrets
 from collections.abc import Mapping
 from dataclasses import replace
 from http import HTTPStatus
+from typing import Any
 
 import structlog
 
@@ -219,7 +220,7 @@ class SignInPages:
         *,
         status: int = HTTPStatus.OK,
         headers: Mapping[str, str] | None = None,
-        **values: object,
+        **values: Any,
     ) -> HttpResponse:
         """Render a public form. A browser without a cookie gets one, for the CSRF token."""
         cookie, cookies = self._guard.session_cookie(call.headers), tuple[str, ...]()

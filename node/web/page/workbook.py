@@ -106,7 +106,8 @@ class _SheetWriter:
         return self._styled(_UNWRITABLE.sub(lambda found: f"_x{ord(found[0]):04X}_", text), "@", "s")
 
     def _styled(self, value: str | date, number_format: str, data_type: str = "") -> Any:
-        cell = WriteOnlyCell(self._sheet, value)
+        cell = WriteOnlyCell(self._sheet)
+        cell.value = value
         cell.number_format = number_format
         if data_type:
             cell.data_type = data_type  # else text that begins with = would be a formula

@@ -56,7 +56,7 @@ def test_random_corrections_and_cancellations(tmp_path: Path, monkeypatch, contr
             talk.speak()
         trades = counted(talk.days, counter)
         assert_same(sum_figures(trades), talk.days)
-        causes = Counter(cause for one in trades for cause in one.count.causes or ())
+        causes = Counter(cause for one in trades for cause in one.statistics.causes or ())
         assert causes == {
             (one.field, one.kind, one.parts_at): one.trades for one in talk.days.report().causes
         }
