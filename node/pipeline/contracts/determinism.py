@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "26659ff6d3f0ce20f83718116bb5a9cf2cb89312713c2e9976bd1ec0171e428c"
+JUDGED = "cc10fc045370f6d94e19c14bc8d349cb3d22050e62d4b014345fa21eb96ce959"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

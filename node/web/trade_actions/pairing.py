@@ -65,6 +65,6 @@ def _with_their_figures(standing: PartyTradeState) -> list[Group]:
 
 def _with_whole_block(message: Message) -> Message:
     """Give the only fund of an allocation the block's quantity."""
-    if not isinstance(message, AllocationInstruction) or len(message.allocations) > 1:
+    if not isinstance(message, AllocationInstruction) or len(message.allocations) != 1:
         return message
     return replace(message, allocations=(replace(message.allocations[0], quantity=message.block.quantity),))
