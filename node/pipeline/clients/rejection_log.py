@@ -66,11 +66,12 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
 
 def find_rejections(
     connection: sqlite3.Connection, references: Iterable[str], clients: Iterable[str]
-) -> list[tuple[int, str, str]]:
-    """Return time, reference and text of the rejections of some clients' messages with these references."""
-    query = """SELECT at, reference, text FROM refused
+) -> list[tuple[int, str, tuple[Problem, ...]]]:
+    """Return time, reference and problems of some clients' rejected messages with these references."""
+    query = """SELECT at, reference, problems, codes FROM refused
         WHERE reference IN (SELECT value FROM json_each(?)) AND client IN (SELECT value FROM json_each(?))"""
-    return fetch_all(connection, query, json.dumps(list(references)), json.dumps(list(clients)))
+    rows = fetch_all(connection, query, json.dumps(list(references)), json.dumps(list(clients)))
+    return [(at, reference, load_problems(*problems)) for at, reference, *problems in rows]
 
 
 def latest_rejection(connection: sqlite3.Connection, client: str, reference: str) -> tuple[Problem, ...]:

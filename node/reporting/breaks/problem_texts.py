@@ -56,9 +56,10 @@ def describe_problem(problem: Problem, *, with_line: bool = True) -> Words:
     subject = describe_field(problem if with_line else problem.model_copy(update={"line": None, "value": ""}))
     text, in_japanese = problem.text.removesuffix("."), translate_problem(problem)
     text = re.sub(rf"^{re.escape(problem.field)} (\(\w+\) )?", "", text) if _has_field(problem) else text
+    text += "" if text.endswith("…") else "."
     if not subject.en:
-        return Words(en=f"{text[:1].upper()}{text[1:]}.", ja=in_japanese)
-    return Words(en=f"{subject.en}: {text}.", ja=f"{subject.ja}: {in_japanese}")
+        return Words(en=f"{text[:1].upper()}{text[1:]}", ja=in_japanese)
+    return Words(en=f"{subject.en}: {text}", ja=f"{subject.ja}: {in_japanese}")
 
 
 def describe_field(problem: Problem) -> Words:

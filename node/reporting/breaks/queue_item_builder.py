@@ -7,6 +7,7 @@ from typing import Any, Final
 from canonical.amounts import plain
 from canonical.calculation.arithmetic import gross_of
 from canonical.currencies import MINOR_UNITS
+from canonical.result import TradeStatus
 from canonical.rules.rounding import Mode
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
@@ -34,7 +35,7 @@ class QueueItemBuilder:
     ) -> QueueItem:
         """Build an item about a trade. was_agreed: its deadline is its settlement date."""
         clock = self._clock(trade.isin, trade.trade_date)
-        if was_agreed or not trade.is_open:
+        if was_agreed or not trade.is_open or trade.status is TradeStatus.CHANGE_REQUESTED:
             deadline = clock.moment(trade.settlement_date, END_OF_DAY).astimezone(UTC)
         else:
             deadline = self._matching_deadline(trade, clock)

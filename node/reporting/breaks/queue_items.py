@@ -30,6 +30,7 @@ from node.reporting.trade_index.store_snapshot import StoreMarks, StoreSnapshot
 from node.reporting.trade_index.trades import IndexedTrade
 
 PROBLEMS_MAX: Final = 2  # of one rejected message
+NO_NAME: Final = "–"  # in place of a reference that could not be read
 _CAUSES_BY_KIND: Final[Mapping[str, QueueCause]] = {
     Kind.REFUSED: QueueCause.REJECTED,
     Kind.REJECTED: QueueCause.REFUSED,
@@ -68,12 +69,12 @@ def list_break_items(
             if kind is QueueCause.REJECTED and (refusal := refusals[name]) is not None:
                 fields |= _describe_rejection(refusal, files)
                 placed.add(refusal.key)
-            yield builder.for_trade(indexed[name], kind, was_agreed=kind is QueueCause.CONSENT, **fields)
+            yield builder.for_trade(indexed[name], kind, **fields)
     for one in rejected.messages:
         if one.key not in placed:
             fields = _describe_rejection(one, files) | {
                 "key": one.key,
-                "reference": one.reference or one.called,
+                "reference": one.reference or one.file_name or NO_NAME,
             }
             yield builder.without_trade(one.at, QueueCause.REJECTED, **fields)
 
@@ -107,13 +108,21 @@ def _describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) -
     why = join_words("join_sentences", map(describe_problem, problems))
     return {
         "group": QueueCause.REJECTED.value,
-        "title": words("queue_rejected", reference=refusal.called, problems=why),
+        "title": _name_rejection(refusal, why),
         "step": suggest_resending(refusal),
         "note": file,
         "message": refusal.reference or None,
         "file": refusal.file_name or None,
         "dismissible": refusal.key,
     }
+
+
+def _name_rejection(refusal: RejectionSummary, why: Words) -> Words:
+    if refusal.reference:
+        return words("queue_rejected", reference=refusal.called, problems=why)
+    if refusal.file_name and refusal.file is None:
+        return words("queue_rejected_file", file=refusal.file_name, problems=why)
+    return words("queue_rejected_unnamed", problems=why)
 
 
 class SettlementItems:

@@ -15,6 +15,7 @@ from canonical.problems import Problem
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.store import decrypted_table
 from node.core.store.store import fetch_all
+from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.rejection_log import load_problems
 from node.pipeline.history.message_state import MessageState, format_origin
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
@@ -28,6 +29,7 @@ LOOKED_AT_MAX = 200  # rejected messages that are linked to trades, the latest f
 KEPT_MAX = 5_000  # rejections that stay cached
 NUMBER_CHARACTERS_MIN = 4  # shorter order numbers would match by chance
 ACCEPTED_NAMED_MAX = 10  # references of a file's accepted trades
+FILE_ROWS_MAX = 2_000  # an unreadable file with more rows is not recognised when it is sent again
 
 _LATEST = """
     SELECT id FROM refused WHERE at >= ? AND client IN (SELECT value FROM json_each(?))
@@ -40,13 +42,14 @@ _MESSAGES = (
 )
 _REJECTED_SOURCES = "SELECT source FROM refused WHERE at >= ? AND client = ?"
 _WORDS = re.compile(rb"[0-9A-Za-z_.-]+")
+_DIGIT = re.compile(rb"[0-9]")
 
 
 class ScannedRejection(NamedTuple):
     """A rejected message, split into tokens for finding its trade. words: all of its tokens.
 
     amounts: its formatted numbers, converted to plain decimals. beside: the sources of the accepted messages
-    that arrived with it.
+    that arrived with it. rows: the tokens of each row with a digit, if a whole file was rejected unread.
     """
 
     refusal: RejectionSummary
@@ -55,6 +58,7 @@ class ScannedRejection(NamedTuple):
     words: frozenset[bytes]
     amounts: frozenset[bytes]
     beside: frozenset[str]
+    rows: tuple[frozenset[bytes], ...] = ()
 
 
 class _Arrival(NamedTuple):
@@ -151,14 +155,17 @@ def _scan(
 ) -> ScannedRejection:
     """Name a rejection by its file if all of that was rejected, and extract its words and amounts."""
     file = format_origin(arrival.origin) if format_origin(arrival.origin) != arrival.origin else ""
-    called = (reference or file) if arrival.file is not None else (file or reference)
+    known = reference if reference != NO_REFERENCE else ""
+    called = (known or file) if arrival.file is not None else (file or reference)
     refusal = RejectionSummary(
-        called, from_microseconds(at), problems, build_rejection_key(name), reference, arrival.file, file
+        called, from_microseconds(at), problems, build_rejection_key(name), known, arrival.file, file
     )
     own = _own_rows(arrival.rows, reference.encode())
     words = frozenset(word for row in own for word in _WORDS.findall(row))
     amounts = frozenset(amount for row in own for amount in extract_amounts(row))
-    return ScannedRejection(refusal, reference, at, words, amounts, arrival.accepted)
+    is_whole = not known and not arrival.accepted and len(arrival.rows) <= FILE_ROWS_MAX
+    rows = tuple(frozenset(_WORDS.findall(row)) for row in arrival.rows if is_whole and _DIGIT.search(row))
+    return ScannedRejection(refusal, known, at, words, amounts, arrival.accepted, rows)
 
 
 def _own_rows(rows: Sequence[bytes], reference: bytes) -> Sequence[bytes]:

@@ -4,7 +4,7 @@ Until the counterparty sends its side, no trade shows that such a message is mis
 """
 
 import hashlib
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
 from typing import Final
@@ -39,22 +39,32 @@ def group_rejections(
 
 def describe_files(unresolved: Iterable[RejectionSummary]) -> dict[int, Words]:
     """Say which trades of each partly accepted file were accepted and which are missing, by its arrival."""
-    files, missing = dict[int, PartlyAcceptedFile](), dict[int, set[str]]()
+    files = dict[PartlyAcceptedFile, list[RejectionSummary]]()
     for one in unresolved:
         if one.file is not None:
-            files[one.file.arrival] = one.file
-            missing.setdefault(one.file.arrival, set()).add(one.reference or "?")
+            files.setdefault(one.file, []).append(one)
     return {
-        arrival: words(
-            "file_partly_accepted" if file.named else "file_partly_accepted_unnamed",
-            file=file.name,
-            count=file.accepted,
-            total=file.total,
-            accepted=_list_names(file.named, file.accepted),
-            missing=_list_names(sorted(missing[arrival])[:MISSING_NAMED_MAX], len(missing[arrival])),
-        )
-        for arrival, file in files.items()
+        file.arrival: join_words("join_sentences", _describe_file(file, rejected))
+        for file, rejected in files.items()
     }
+
+
+def _describe_file(file: PartlyAcceptedFile, rejected: Sequence[RejectionSummary]) -> Iterator[Words]:
+    """Yield the sentences about a file. A reused reference is not called missing: a trade has it."""
+    yield words(
+        "file_partly_accepted" if file.named else "file_partly_accepted_unnamed",
+        file=file.name,
+        count=file.accepted,
+        total=file.total,
+        accepted=_list_names(file.named, file.accepted),
+    )
+    reused = {
+        one.reference for one in rejected if any(each.rule is Rule.REUSED_REFERENCE for each in one.problems)
+    }
+    missing = {one.reference or "?" for one in rejected} - reused
+    for code, names in (("file_missing", missing), ("file_reused", reused)):
+        if names:
+            yield words(code, names=_list_names(sorted(names)[:MISSING_NAMED_MAX], len(names)))
 
 
 def suggest_resending(refusal: RejectionSummary) -> Words:

@@ -18,6 +18,7 @@ from canonical.problems import Rule
 from node.core.store import decrypted_table
 from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
+from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade import RejectionSummary
 from node.reporting.breaks.rejections import (
@@ -57,11 +58,15 @@ class UnresolvedRejections(NamedTuple):
 
 
 class _Waiting(BaseModel):
-    """An unresolved rejection. position: where on the ledger the search for its resubmission continues."""
+    """An unresolved rejection. position: where on the ledger the search for its resubmission continues.
+
+    resent: the rows of an unreadable file that were sent again so far.
+    """
 
     client: str
     reference: str
     position: int
+    resent: list[int] = []
 
 
 class _Checkpoint(BaseModel):
@@ -123,7 +128,7 @@ def _add_new(view: StoreReader, state: _Checkpoint, size: int) -> None:
             if Rule.UNKNOWN_REFERENCE in rules:
                 state.answers[name] = client
         elif rules - {Rule.DUPLICATE}:
-            if reference:
+            if reference not in ("", NO_REFERENCE):
                 state.waiting.pop(latest.get((client, reference), ""), None)
                 latest[client, reference] = name
             position = bisect_right(range(size), at, key=times.at)
@@ -151,11 +156,15 @@ def _resolve_some(
     due = finder.load(view, [name for name, one in state.waiting.items() if one.position < end])
     references = {one.reference for one in state.waiting.values()}
     for name, rejection in due.items():
-        since = state.waiting[name].position
-        if later.has_identifier(rejection, since) or later.take_trade(rejection, since, references):
+        waiting = state.waiting[name]
+        since, waiting.position = waiting.position, end
+        waiting.resent = sorted({*waiting.resent, *later.find_rows(rejection, since)})
+        if (
+            0 < len(rejection.rows) == len(waiting.resent)
+            or later.has_identifier(rejection, since)
+            or later.take_trade(rejection, since, references)
+        ):
             del state.waiting[name]
-        else:
-            state.waiting[name].position = end
     return end < size
 
 
@@ -184,6 +193,12 @@ class _LaterMessages:
         same = [*self._references.get(rejection.reference, ())]
         same += (position for word in rejection.words for position in self._numbers.get(word, ()))
         return any(self._follows(position, rejection, since) for position in same)
+
+    def find_rows(self, rejection: ScannedRejection, since: int) -> Iterator[int]:
+        """Yield the rows of a rejected file that have the reference or order number of a later message."""
+        for row, words in enumerate(rejection.rows):
+            if any(position >= since for word in words for position in self._numbers.get(word, ())):
+                yield row
 
     def take_trade(self, rejection: ScannedRejection, since: int, references: set[str]) -> bool:
         """Return whether a message under another reference has the rejected trade.

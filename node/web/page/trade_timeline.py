@@ -10,6 +10,7 @@ from itertools import chain, groupby, islice
 from zoneinfo import ZoneInfo
 
 from canonical.message import Kind
+from canonical.problems import Problem
 from canonical.result import Rejection, TradeStatus
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.page_settings import Act
@@ -18,6 +19,9 @@ from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.clients.rejection_log import find_rejections
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.history.message_state import format_origin
+from node.reporting.breaks.bilingual_text import join_words
+from node.reporting.breaks.models import Words
+from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trace_models import TracedMessage
@@ -25,6 +29,7 @@ from node.reporting.inspection.trade_trace import list_trade_messages
 from node.web.audit_trail.sent import Authors, find_authors
 
 RAW_MAX = 20  # messages shown with their raw bytes
+PROBLEMS_MAX = 5  # shown of one rejected message
 _NAMED_ACTS = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR)
 
 
@@ -58,7 +63,7 @@ class TimelineEvent:
     status: TradeStatus | None = None
     matched: int = 0
     funds: int = 0
-    refused: str = ""
+    refused: Words | None = None
     approver: str = ""
     is_colleague: bool = False
     act: str = ""
@@ -152,8 +157,7 @@ def _submission_events(
     is_own = said.canonical.sender == rights.institution
     if isinstance(said.entry, Rejection):
         if is_own:
-            text = " ".join(problem.text for problem in said.entry.problems)
-            yield TimelineEvent(at, position, refused=text, raw=_raws(said, own))
+            yield TimelineEvent(at, position, refused=_explain(said.entry.problems), raw=_raws(said, own))
         return
     messages = said.canonical.messages
     yield TimelineEvent(
@@ -197,5 +201,9 @@ def _results(view: StoreReader, trade: str) -> Iterator[TimelineEvent]:
 
 def _refused(view: StoreReader, references: Iterable[str], own: Sequence[str]) -> Iterator[TimelineEvent]:
     """Yield the user's side's rejected messages that used one of the trade's references."""
-    for at, reference, text in find_rejections(view.connection, references, own):
-        yield TimelineEvent(from_microseconds(at), references=(reference,), refused=text)
+    for at, reference, problems in find_rejections(view.connection, references, own):
+        yield TimelineEvent(from_microseconds(at), references=(reference,), refused=_explain(problems))
+
+
+def _explain(problems: Sequence[Problem]) -> Words:
+    return join_words("join_sentences", map(describe_problem, problems[:PROBLEMS_MAX]))

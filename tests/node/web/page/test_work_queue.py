@@ -13,12 +13,12 @@ import pytest
 import pytest_asyncio
 from acting_pages import acting_page
 from memory_ledger import MemoryLedger
-from messages import block, file, report
+from messages import block, file, fix, report
 from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import Browser, Page
 from page_users import person
-from page_views import AT
+from page_views import AT, viewing
 from random_days import PlannedTrade, Story, plan_days, send_days
 from scene import Node, Scene, in_folder, running
 
@@ -167,6 +167,52 @@ async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
         [left] = queue_of(scene.sp2, INVESTOR).items
         assert left.note is not None
         assert left.note.en.endswith("Still missing: A2.")
+
+
+async def test_a_reused_reference_is_not_called_missing(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        await scene.sp2.arrives("investor", file(block("A1")), from_file("first.csv"))
+        await scene.settled()
+        rows = block("A1", commission="1"), block("A2", fund="NO"), block("A3", security="6758")
+        await scene.sp2.arrives("investor", file(*rows), from_file("day.csv"))
+        await scene.settled()
+        notes = {one.note.en for one in queue_of(scene.sp2, INVESTOR).items if one.note}
+    assert notes == {
+        "1 of the 3 trades in day.csv was accepted: A3. Still missing: A2."
+        " Not accepted, because an earlier message has the reference: A1."
+    }
+
+
+async def test_each_unreadable_file_stays_until_all_its_trades_are_sent_again(tmp_path: Path):
+    unknown_column = file(block("A100"), block("A101")).replace("数量".encode("cp932"), b"What")
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        for name, raw in (("scan.csv", b"%PDF-1.4"), ("day.csv", unknown_column), ("", b"a,b\r\n1,2\r\n")):
+            await scene.sp2.arrives("investor", raw, name and from_file(name))
+            await scene.settled()
+        titles = {one.reference: one.title.en for one in queue_of(scene.sp2, INVESTOR).items}
+        assert titles.keys() == {"scan.csv", "day.csv", "–"}
+        assert titles["scan.csv"].startswith("Your file scan.csv was not accepted. The file is a PDF")
+        assert titles["–"].startswith("A message of yours without a readable reference was not accepted.")
+        assert "…." not in titles["–"]
+        for name, left in (("A100", ["day.csv", "scan.csv", "–"]), ("A101", ["scan.csv", "–"])):
+            await scene.sp2.arrives("investor", file(block(name)))
+            await scene.settled()
+            assert references(queue_of(scene.sp2, INVESTOR)) == left
+
+
+async def test_a_trades_timeline_names_the_field_of_a_rejection(tmp_path: Path):
+    fields = [part.partition("=")[::2] for part in report("B1").decode().split("\x01")[2:-2]]
+    no_quantity = fix(*((tag, "0" if tag == "53" else value) for tag, value in fields))
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        for raw in (no_quantity, report("B1")):
+            await scene.sp1.arrives("broker", raw)
+            await scene.settled()
+        async with viewing(scene.sp1) as seen:
+            english, japanese = [
+                unescape(await seen.text("/trades/B1", person("sato", BROKER), one)) for one in ("en", "ja")
+            ]
+    assert 'Quantity (tag 53) is "0": must be more than zero' in english
+    assert "数量（タグ53）「0」" in japanese
 
 
 async def test_no_cap_hides_a_rejection_and_history_is_read_once(
