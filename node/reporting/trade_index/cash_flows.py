@@ -1,12 +1,12 @@
 """Compute each fund's cash flow from a trade, as each side sees it.
 
 An agreed trade has one amount, repeated for each side that has instructed or settled it. For an open trade, a
-side's own figure counts, or else the counterparty's.
+side's own figure counts, or else the counterparty's, unless the side's own funds already fill its block.
 """
 
 import json
 import sqlite3
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -43,14 +43,16 @@ class HalfFunds(NamedTuple):
     """The funds that one side of a trade states.
 
     nets: in the currency that is paid. converted: for the funds that settle in another currency than the
-    trade's, their nets in the trade's.
+    trade's, their nets in the trade's. is_full: its funds add up to its block, so it has no others.
     """
 
     role: Role
+    side: Side
     nets: Nets
     converted: Nets
     references: list[str]  # the side's own references of single funds
     heard: frozenset[str] | None = None  # the accounts whose nets the other side may know; None: all
+    is_full: bool = False
 
     @property
     def disclosed(self) -> Nets:
@@ -73,15 +75,20 @@ class CashFlow(NamedTuple):
     amount: str | None
 
 
-def read_funds(store: sqlite3.Connection, halves: Iterable[HalfOutline]) -> dict[str, HalfFunds]:
+def read_funds(store: sqlite3.Connection, halves: Sequence[HalfOutline]) -> dict[str, HalfFunds]:
     """Read the funds of many halves at once, by the id of the half."""
-    found = {half.id: HalfFunds(half.role, {}, {}, []) for half in halves}
+    found = {half.id: HalfFunds(half.role, half.terms.side, {}, {}, []) for half in halves}
+    quantities = {half.id: dict[str, Decimal]() for half in halves}
     for name, kind, text in fetch_all(store, _RECORDS, json.dumps(list(found))):
         record = from_json(text)
         if kind == "Lines":
             _add_lines(found[name], record["names"], record["rows"])
+            _add_quantities(quantities[name], record["names"], record["rows"])
         elif kind == "Heard":
             found[name] = found[name]._replace(heard=frozenset(record.get("accounts", ())))
+    for half in halves:
+        if half.block and total(quantities[half.id].values()) >= Decimal(half.block["quantity"]):
+            found[half.id] = found[half.id]._replace(is_full=True)
     return found
 
 
@@ -100,22 +107,28 @@ def compute_flows(
             investor |= {
                 key: broker[key] for key in converted if not _is_in(investor.get(key), broker.get(key))
             }
-        agreed = list(_read_by(AGREED, investor, broker, trade))
+        agreed = list(_read_by(AGREED, investor, broker, trade.side, trade))
         return [*agreed, *_carried_out(agreed, told)]
     known = {half.role: half.disclosed for half in halves}
-    if known == stated:
-        return [
-            *_read_by(Role.BROKER.value, broker, investor, trade),
-            *_read_by(Role.INVESTOR.value, investor, broker, trade),
-        ]
-    found = []
-    for reader, own, other in (
-        (Role.BROKER.value, broker, known.get(Role.INVESTOR, {})),
-        (Role.INVESTOR.value, investor, known.get(Role.BROKER, {})),
-    ):
-        found += [*_read_by(f"{reader} open", own, other, trade)]
-        found += [*_read_by(f"{reader} theirs", other, own, trade)]
+    by_role, found = {half.role: half for half in halves}, list[CashFlow]()
+    for reader, other in ((Role.BROKER, Role.INVESTOR), (Role.INVESTOR, Role.BROKER)):
+        own, theirs = stated.get(reader, {}), known.get(other, {})
+        if known == stated:
+            found += _read_open(reader.value, by_role.get(reader), (own, theirs), trade)
+        else:
+            found += _read_open(f"{reader.value} open", by_role.get(reader), (own, theirs), trade)
+            found += _read_open(f"{reader.value} theirs", by_role.get(other), (theirs, own), trade)
     return found
+
+
+def _read_open(
+    standing: str, half: HalfFunds | None, nets: tuple[Nets, Nets], trade: TradeSummary
+) -> Iterator[CashFlow]:
+    """Yield an open trade's flows as one side has it. nets: that side's, and those that fill its gaps."""
+    own, other = nets
+    if half is not None and half.is_full:
+        other = {account: other[account] for account in own if account in other}
+    return _read_by(standing, own, other, half.side if half is not None else trade.side, trade)
 
 
 def _is_in(own: dict[str, str] | None, other: dict[str, str] | None) -> bool:
@@ -131,8 +144,8 @@ def _carried_out(agreed: list[CashFlow], told: InstructionStatuses) -> Iterator[
             yield from (flow._replace(standing=f"{role} {standing}") for flow in own)
 
 
-def _read_by(standing: str, own: Nets, other: Nets, trade: TradeSummary) -> Iterator[CashFlow]:
-    pays = trade.side is Side.BUY
+def _read_by(standing: str, own: Nets, other: Nets, side: Side, trade: TradeSummary) -> Iterator[CashFlow]:
+    pays = side is Side.BUY
     for account in own | other:
         ours, theirs = own.get(account, {}), other.get(account, {})
         if nets := ours or theirs:
@@ -162,6 +175,16 @@ def _add_lines(funds: HalfFunds, names: list[str], rows: list[str]) -> None:
             net, _, unit = figures[places[0]].partition(" ")
             nets = funds.converted if account in funds.converted else funds.nets
             _add(nets[account], unit or figures[places[1]], net)
+
+
+def _add_quantities(quantities: dict[str, Decimal], names: list[str], rows: list[str]) -> None:
+    """Add the funds' quantities of one Lines record. An allocation and its figures state a fund twice."""
+    stated = dict[str, Decimal]()
+    for row in rows if names[:1] == ["quantity"] else ():
+        account, _, quantity, *_ = row.split("\n", 3)
+        if quantity != _ABSENT:
+            stated[account] = total([stated.get(account, Decimal(0)), Decimal(quantity)])
+    quantities |= {account: max(one, quantities.get(account, one)) for account, one in stated.items()}
 
 
 def _add_converted(funds: HalfFunds, account: str, values: dict[str, str]) -> None:

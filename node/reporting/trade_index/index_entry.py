@@ -46,7 +46,7 @@ class IndexEntry(NamedTuple):
 def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> Iterator[IndexEntry]:
     """Yield the index entry of each trade, in the same order."""
     times = LedgerTimeCache(store)
-    funds = read_funds(store, (half for trade in trades for half in trade.halves))
+    funds = read_funds(store, [half for trade in trades for half in trade.halves])
     instructed = filter_instructed(store, (trade.summary for trade in trades))
     unlike = filter_differing_details(store, (trade.summary.id for trade in trades))
     for summary, halves in trades:
