@@ -18,6 +18,7 @@ from node.web.trade_actions.approval import list_proposals
 from node.web.trade_actions.available_actions import AvailableActions, find_available_actions
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, list_touched
 from node.web.trade_actions.preview import TradeAmount
+from node.web.trade_actions.restatement import figures_by_account
 
 TRADES_MAX: Final = 500
 
@@ -145,6 +146,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
     if action in (BulkAction.CONSENT, BulkAction.REFUSE):
         return Exclusion.NOT_ASKED
     accepts, disputes = action is BulkAction.ACCEPT, action is BulkAction.DISPUTE
+    has_figures = bool(figures_by_account(standing.heard, standing.matched))
     reasons = {
         Exclusion.CHANGE_PENDING: bool(standing.asked or standing.requested),
         Exclusion.NOT_SENT: action is BulkAction.WITHDRAW and not standing.has_sent,
@@ -154,7 +156,7 @@ def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableAction
         Exclusion.NO_PARTNER: action is BulkAction.PAIR and not standing.partners,
         Exclusion.WITHHELD: accepts and standing.waits,
         Exclusion.STILL_DIFFERS: accepts and now.falls_short,
-        Exclusion.NO_FIGURES: accepts and not standing.partners,
+        Exclusion.NO_FIGURES: accepts and not standing.partners and not has_figures,
     }
     return next((why for why, holds in reasons.items() if holds), Exclusion.NOT_POSSIBLE)
 

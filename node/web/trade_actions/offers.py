@@ -8,7 +8,7 @@ import hashlib
 import string
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -158,6 +158,8 @@ def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     ours = figures_by_account(
         (message for together in standing.said for message in together), standing.matched
     )
+    if _fill_unequal_blocks(standing, ours, theirs):
+        standing = replace(standing, block_differs=True)
     groups, act = tuple(_taking(standing, ours, theirs)), Act.ACCEPT if ours else Act.AFFIRM
     if standing.role is Role.BROKER and not ours:
         act = Act.CONFIRM
@@ -175,6 +177,20 @@ def build_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
             stating[-1].terms if is_whole else None,
             standing.is_bond,
         ),
+    )
+
+
+def _fill_unequal_blocks(standing: PartyTradeState, ours: Parts, theirs: Parts) -> bool:
+    """Return whether the same funds fill each side's block, and the blocks' quantities differ.
+
+    The matching does not report that for a block of one fund, which more funds may follow.
+    """
+    blocks = last_block(one for together in standing.said for one in together), last_block(standing.heard)
+    sums = [total(_quantities(parts).values()) for parts in (ours, theirs)]
+    return (
+        ours.keys() == theirs.keys()
+        and sums[0] != sums[1]
+        and sums == [one and one.quantity for one in blocks]
     )
 
 
