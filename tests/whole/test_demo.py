@@ -80,7 +80,9 @@ def test_the_firms_see_the_day_that_was_played(tmp_path: Path):
             for address in (clerk, manager):
                 assert "Today" in asyncio.run(signed_in(address))
             assert "Hanako Tanaka" in asyncio.run(signed_in(lead)), "her correction waits for approval"
-            assert "Ken Sato" in asyncio.run(signed_in(compliance, "/audit")), "he has approved another"
+            audit = asyncio.run(signed_in(compliance, "/audit"))
+            assert "Ken Sato" in audit, "he has approved another"
+            assert "Jan 1970" not in audit
             demo.send_signal(signal.SIGINT)
             assert demo.wait(timeout=SECONDS_MAX) == 0
         finally:

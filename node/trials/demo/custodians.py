@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import replace
-from datetime import date
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from itertools import chain
 from pathlib import Path
@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.consortium.network.loader import load_network
+from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_client
 from node.consortium.setup.settings import ClientSettings, load_settings
@@ -38,6 +39,8 @@ LOOK_SECONDS: Final = 0.1
 PATIENCE_SECONDS: Final = 60.0
 DEPOSITORY: Final = "JJSDJPJT"
 SINCE: Final = date(2025, 1, 6)
+PROPOSED_AT: Final = to_microseconds(datetime(2024, 12, 27, 1, 30, tzinfo=UTC))
+APPROVED_AT: Final = to_microseconds(datetime(2024, 12, 27, 2, 15, tzinfo=UTC))
 _STANDARDS: Final[Mapping[bool, dict[str, Any]]] = {
     True: {
         "format": "swift_mt",
@@ -151,11 +154,15 @@ def _ssi_entries(
     if all_markets:
         details += tuple(one for usual in details for one in list_market_ssis(firm, usual))
     proposed = build_ssi_entry(
-        register, firm.lei, SsiProposal(person="tanaka", full_name="Hanako Tanaka", at=0, details=details)
+        register,
+        firm.lei,
+        SsiProposal(person="tanaka", full_name="Hanako Tanaka", at=PROPOSED_AT, details=details),
     )
     yield proposed
     about = proposed.document_id.hex()
-    answered = SsiDecision(person="sato", full_name="Ken Sato", at=1, about=about, approves=True, number=1)
+    answered = SsiDecision(
+        person="sato", full_name="Ken Sato", at=APPROVED_AT, about=about, approves=True, number=1
+    )
     yield build_ssi_entry(register, firm.lei, answered)
 
 
