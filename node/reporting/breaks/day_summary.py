@@ -85,7 +85,7 @@ def summarize_day(
             causes=found,
             earlier=len(index.open_before(institution, asked, EARLIER_MAX)),
             complete_from=filled.complete_from,
-            settlement=_settlement(view, index, reader, institution, asked, rows_max),
+            settlement=_settlement(view, index, reader, institution, (asked, now), rows_max),
             rejected=_rejected(view, institution, unresolved, (asked, latest), trades),
             delayed=list_delays(view, institution, asked, rows_max),
         )
@@ -190,10 +190,16 @@ def _rejected(
 
 
 def _settlement(
-    view: StoreReader, index: TradeIndex, reader: BreakViewer, institution: str, day: date, rows_max: int
+    view: StoreReader,
+    index: TradeIndex,
+    reader: BreakViewer,
+    institution: str,
+    days: tuple[date, date],
+    rows_max: int,
 ) -> tuple[OpenCause, ...]:
+    day, today = days
     found = list_settlement_fails(
-        view, index.list_failing(institution, day), reader, institution, rows_max, day
+        view, index.list_failing(institution, day), reader, institution, rows_max, day, today=today
     )
     return (*found, *list_unknown_answers(view, institution, day))
 

@@ -46,10 +46,13 @@ def list_settlement_fails(
     institution: str,
     rows_max: int,
     day: date = date.min,
+    *,
+    today: date = date.min,
 ) -> tuple[OpenCause, ...]:
     """Group the settlement problems of trades into breaks: the viewer's own first, then the largest.
 
     day: the day viewed. For trades due before it, only problems that custodians still report are listed.
+    today: an earlier settlement date is called overdue.
     """
     found: dict[tuple[str, str], list[SettlementIssue]] = {}
     for trade in trades:
@@ -59,7 +62,8 @@ def list_settlement_fails(
             found.setdefault((other, one.said.title.en), []).append(one)
     securities = SecurityNames(view.register.now)
     causes = (
-        _cause(reader, other, several, securities, rows_max, day) for (other, _), several in found.items()
+        _cause(reader, other, several, securities, rows_max, max(day, today))
+        for (other, _), several in found.items()
     )
     return tuple(sorted(causes, key=lambda cause: (cause.acts is Acts.THEY, -cause.count, cause.key)))
 

@@ -1,7 +1,7 @@
 """What has settled does not settle a second time, and people hear where it is not what is agreed."""
 
 from collections.abc import AsyncIterator
-from datetime import date
+from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -115,16 +115,15 @@ async def test_people_hear_of_what_has_not_settled_on_its_day(scene: Scene):
     await scene.sp2.arrives("custodian", late)
     await scene.settled()
 
-    def told(day: int) -> list[str]:
+    def told(day: int, today: int = 0) -> list[str]:
+        at = datetime(2026, 11, 1, 3, tzinfo=UTC) + timedelta(days=(today or day) - 1)
         with TradeIndex(scene.sp2.folder) as index, viewed(scene.sp2) as view:
-            found = summarize_day(
-                view, index, INVESTOR, date(2026, 11, day), from_microseconds(machine_clock())
-            ).settlement
+            found = summarize_day(view, index, INVESTOR, date(2026, 11, day), at).settlement
         return [f"{one.title.en} {one.text.en}" for one in found]
 
     said = "Your custodian cannot settle it yet."
     assert told(25) == [f"{said} It settles on 2026-11-25."]
-    assert told(26) == [f"{said} It should have settled on 2026-11-25."]
+    assert told(26) == told(25, today=26) == [f"{said} It should have settled on 2026-11-25."]
     await scene.sp2.arrives("custodian", confirmation(reference, 20_000, 56_972_601))
     await scene.settled()
     assert told(26) == []
