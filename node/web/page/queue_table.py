@@ -110,7 +110,10 @@ class QueueRow:
 
 @dataclass(frozen=True, slots=True)
 class QueueAdvice:
-    """The advice for a group of items. key: its value of the filter `cause`. first: its most urgent item."""
+    """The advice for a group of items. key: its value of the filter `cause`. first: its most urgent item.
+
+    accept_day: the trade date of a group of breaks that can be accepted together; None if it has several.
+    """
 
     key: str
     count: int
@@ -118,6 +121,7 @@ class QueueAdvice:
     step: Words | None
     first: QueueItem
     is_recurring: bool = False
+    accept_day: date | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,7 +239,9 @@ def _list_advice(items: Sequence[QueueItem]) -> Iterator[QueueAdvice]:
     for key in own:
         first = groups[key][0]
         step = _general_advice(first.cause) if first.figure is not None else first.step
-        yield QueueAdvice(key, len(groups[key]), first.title, step, first, first.recurring)
+        is_one_day = first.figure is not None and all(one.day == first.day for one in groups[key])
+        accept_day = first.day if is_one_day else None
+        yield QueueAdvice(key, len(groups[key]), first.title, step, first, first.recurring, accept_day)
     rest = defaultdict[QueueCause, list[QueueItem]](list)
     for item in (one for one in items if one.group not in own):
         rest[item.cause].append(item)
@@ -265,6 +271,8 @@ def _has_own_advice(key: str, items: Sequence[QueueItem]) -> bool:
     first = items[0]
     if first.cause is QueueCause.SETTLEMENT:
         return True
+    if any(one.title != first.title for one in items):  # each currency has its own explanation
+        return False
     return first.figure is not None and key != first.cause and (len(items) > 1 or first.recurring)
 
 

@@ -13,6 +13,7 @@ from jinja2 import DictLoader, Environment, StrictUndefined
 
 from adapters.links.http.call import HttpResponse
 from adapters.messages import LANGUAGES, TEXTS
+from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import FUND_AMOUNTS
 from node.consortium.network.network_file import Institution
 from node.reporting.breaks.models import Words
@@ -57,10 +58,16 @@ class Translator:
                 return self.day(value)
         return value
 
-    def money(self, amount: str, currency: str | None) -> str:
+    def money(self, amount: Decimal | str, currency: str | None) -> str:
         """Format an amount with its currency."""
         name = f"money_{currency}" if f"money_{currency}" in self.texts else "money"
-        return self.texts[name].format(amount=group_digits(amount), currency=currency or "")
+        return self.texts[name].format(amount=self.amount(amount, currency), currency=currency or "")
+
+    def amount(self, amount: Decimal | str, currency: str | None) -> str:
+        """Format an amount with at least the decimals of its currency. It is never rounded."""
+        number = Decimal(amount)
+        decimals = max(MINOR_UNITS.get(currency or "", 0), len(f"{number:f}".partition(".")[2].rstrip("0")))
+        return f"{number:,.{decimals}f}".replace("-", "−")
 
     def place(self, zone: str) -> str:
         """Return the city name of a time zone."""

@@ -8,7 +8,6 @@ from decimal import ROUND_HALF_UP, Decimal
 from functools import cache
 from typing import NamedTuple
 
-from canonical.currencies import MINOR_UNITS
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.stats.period_figures import (
     BREAKS,
@@ -115,8 +114,7 @@ class ReportWording:
 
     def money(self, amount: Decimal, currency: str) -> str:
         """Format a sum with at least the decimals of its currency."""
-        decimals = max(MINOR_UNITS.get(currency, 0), len(f"{amount:f}".partition(".")[2].rstrip("0")))
-        return self.say.money(f"{amount:.{decimals}f}", currency)
+        return self.say.money(amount, currency)
 
     def duration(self, seconds: Decimal) -> str:
         """Format a duration in its two largest units: "3 min 20 s"."""

@@ -89,7 +89,7 @@ async def test_cash_and_the_custodian_get_the_currency_that_is_paid(scene: Scene
         cash = plain(await seen.text("/cash?day=2026-11-24"))
         assert "34,767,850" in cash
         assert "USD" not in cash
-        assert "231,400 USD" in plain(await seen.text("/trades"))
+        assert "231,400.00 USD" in plain(await seen.text("/trades"))
         assert told(scene.sp2, "custodian", AMOUNTS) == [
             "SETT//UNIT/1000,",
             "SETT//JPY34767850,",

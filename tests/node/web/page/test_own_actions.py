@@ -72,6 +72,25 @@ async def test_cancelling_one_side_of_a_break_leaves_the_other_alone(
     assert counterparty.status(f"{other}{number}") == "CANC"
 
 
+async def test_a_proposed_consent_keeps_its_deadline_and_is_not_offered_for_accepting(
+    scene: Scene, desks: dict[str, Desk]
+):
+    firm, agreed, differing = desks[INVESTOR], await trade(scene), await trade(scene, investor="50000")
+    await desks[BROKER].press(f"B{agreed}", "Ask to cancel this trade")
+    with firm.requiring("cancel"):
+        assert await firm.press(f"A{agreed}", "Consent to cancel") == "proposed"
+    with firm.requiring("accept"):
+        assert await firm.press(f"A{differing}", "Accept these figures") == "proposed"
+    await firm.page.look()
+    text = (await firm.clerk.get("/?cause=approval")).text
+    due = dict(
+        map(reversed, re.findall(r'<time datetime="([\d-]+)T[^\n]*\n<td class="ref" title="(\w+)"', text))
+    )
+    assert (due[f"A{agreed}"], due[f"A{differing}"]) == ("2026-11-25", "2026-11-20")
+    assert "/accept?" not in text
+    assert await firm.press(f"A{agreed}", "Refuse") == "done"
+
+
 async def test_cancelling_an_agreed_trade_asks_for_consent_and_can_be_taken_back(
     scene: Scene, desks: dict[str, Desk]
 ):
