@@ -73,7 +73,10 @@ class Tally:
             self.counts["disputed"] += 1
             return
         self.counts["not_final"] += standing.finality is DecisionFinality.OPEN
-        self.counts[f"agreed_{standing.how}" if status in AGREED else _STATUS[status]] += 1
+        if status in AGREED:  # a request for a change can outlive the destroyed result that agreed the trade
+            self.counts[f"agreed_{standing.how}" if standing.how else "unknown"] += 1
+        else:
+            self.counts[_STATUS[status]] += 1
         self.counts["change_waiting"] += status is TradeStatus.CHANGE_REQUESTED
         self.counts["funds_matched"] += standing.matched
 

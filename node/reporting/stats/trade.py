@@ -51,10 +51,11 @@ class TradeStats:
     """The statistics of one trade, accumulated from its results.
 
     role: the side of its earlier half, if known. last: the position of its last result. agreed_at: the
-    position since which it has stayed agreed. how: the way it was agreed. ends: mismatch counts by fund (or
-    BLOCK) and field. open: the fields now mismatched. funds: how each is matched; None if it is not. counts:
-    of changes, keyed as in node.reporting.stats.report. amended: positions of replacements after the match.
-    contracts: the matching versions of its results. has_differed: it was mismatched or disqualified once.
+    position since which it has stayed agreed. how: the way it was agreed; empty if that result is destroyed.
+    ends: mismatch counts by fund (or BLOCK) and field. open: the fields now mismatched. funds: how each is
+    matched; None if it is not. counts: of changes, keyed as in node.reporting.stats.report. amended:
+    positions of replacements after the match. contracts: the matching versions of its results. has_differed:
+    it was mismatched or disqualified once.
     """
 
     role: Role | None = None
@@ -93,7 +94,7 @@ class TradeStats:
             self.causes |= dict.fromkeys(list_mismatch_causes(told))
         if status not in AGREED:
             self.agreed_at = None
-        elif self.status not in AGREED:
+        elif self.agreed_at is None and self.how:
             self.agreed_at = position
         self.last, self.told, self.status = position, told, status
 

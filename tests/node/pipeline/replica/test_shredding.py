@@ -11,6 +11,7 @@ from forged_blocks import act, applied, entries, forged, public_state, queue, sa
 from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
+from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR, RIVAL, client, identity_of, keys_of
 from releases import finality, kinds
 from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running, until
@@ -26,6 +27,7 @@ from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.day_shredder import DayShredder
 from node.reporting.inspection.trades import list_trades
+from node.reporting.stats.report_builder import StatsQuery, build_report
 from node.web.uploads.preview import Upload
 from node.web.uploads.storage import load_upload, save_upload
 
@@ -293,6 +295,21 @@ async def test_what_was_destroyed_on_purpose_is_not_called_lost(scene: Scene):
         salvaged = restore_store(scene.sp2.folder).salvaged
         assert salvaged is not None
         assert [table.lost_rows for table in salvaged.tables if table.lost_rows] == [1]
+
+
+async def test_statistics_count_a_change_request_whose_trade_was_agreed_on_a_destroyed_day(scene: Scene):
+    async with running(scene):
+        await traded(scene, 0)
+        for node in scene.nodes.values():
+            node.today = OLD + timedelta(days=1)
+        await scene.settled()
+        await scene.sp1.arrives("broker", broker_cancellation("ASKS", "BROKERS-0"))
+        await scene.settled()
+        await say(scene, scene.sp2, shred(INVESTOR))
+    with seen(scene.sp2) as view:
+        total = build_report(view.connection, view.network, StatsQuery()).total
+    assert (total.trades, total.unknown, total.on_time, total.late) == (1, 1, 0, 0)
+    assert (total.cancellations_asked, total.change_waiting) == (1, 1)
 
 
 async def test_what_leans_on_a_destroyed_day_stands_at_a_restored_node_as_before(scene: Scene):
