@@ -24,6 +24,7 @@ from node.cli.options import (
     print_json,
 )
 from node.cli.progress_bar import progress_bar
+from node.cli.scrub import format_count
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE
@@ -83,10 +84,7 @@ def audit(
     The output names what could not be checked. Exit code 0: no errors. 1: errors were found. 2: the audit
     could not run.
     """
-    if without_keys and keys is not None:
-        raise SettingsError("--keys and --without-keys cannot be used together")
-    if (first or last) and keys is not None:
-        raise SettingsError("--keys replays the matching, which needs all days: leave out --from and --to")
+    _check_options(keys, first, last, without_keys=without_keys)
     settings = load_node_settings(folder) if (folder / NODE_FILE).exists() else None
     network = _network(folder, settings)
     path = archive or (settings.data_folder if settings is not None else folder) / STORE_FILE
@@ -112,6 +110,18 @@ def audit(
     raise typer.Exit(FOUND if found.found else 0)
 
 
+def _check_options(
+    keys: Path | None, first: datetime | None, last: datetime | None, *, without_keys: bool
+) -> None:
+    """Raise SettingsError if the options contradict each other."""
+    if without_keys and keys is not None:
+        raise SettingsError("--keys and --without-keys cannot be used together")
+    if (first or last) and keys is not None:
+        raise SettingsError("--keys replays the matching, which needs all days: leave out --from and --to")
+    if first and last and first > last:
+        raise SettingsError("--from is after --to: swap them")
+
+
 def _network(folder: Path, settings: NodeSettings | None) -> Network:
     """Load the network from a node's settings, or from the network file in a plain folder."""
     if settings is not None:
@@ -134,10 +144,11 @@ def _print(console: Console, network: Network, found: AuditReport) -> None:
         console.print(f"! {_place(one)}{one.text}", style="bold red", soft_wrap=True)
     if found.found > len(found.findings):
         console.print(f"! and {found.found - len(found.findings):,} more", style="bold red")
-    end = f"{found.found:,} findings" if found.found else "nothing found"
+    end = format_count(found.found, "finding") if found.found else "nothing found"
     count = found.size if found.first_sequence == 1 else sum(found.entries.values())
     console.print(
-        f"{count:,} entries in {found.seconds:,.1f} s, {found.entries_per_second:,} entries/s: {end}",
+        f"{format_count(count, 'entry', 'entries')} in {found.seconds:,.1f} s,"
+        f" {found.entries_per_second:,} entries/s: {end}",
         soft_wrap=True,
     )
 

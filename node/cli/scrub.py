@@ -4,6 +4,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Annotated
 
@@ -51,9 +52,12 @@ def _scrubbed(folder: Path, progress: Callable[[int, int], None], *, gentle: boo
     settings = load_node_settings(folder)
     network, path = load_network(settings.network_file), settings.data_folder / STORE_FILE
     with closing(read_store(path)) as connection:
-        open_block, follow = build_verifier(network, connection)
+        verifier_at = partial(build_verifier, network, connection)
+        open_block, follow = verifier_at(0)
         rest = _rest if gentle else _work_on
-        return scrubbed(connection, open_block, follow=follow, progress=progress, rest=rest)
+        return scrubbed(
+            connection, open_block, follow=follow, progress=progress, rest=rest, verifier_at=verifier_at
+        )
 
 
 def _rest(seconds: float) -> None:

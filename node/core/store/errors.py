@@ -24,8 +24,8 @@ def missing_day_file(day: str, path: Path, error: Exception) -> ArchivedDayError
     """Return the error for a day's file that cannot be opened."""
     reason = getattr(error, "strerror", None) or str(error)
     return ArchivedDayError(
-        f"the messages and ledger blocks of {day} lie in {path}, which cannot be read ({reason}):"
-        " bring it back, or mount its folder",
+        f"the archived day {day} is in {path}, which cannot be read ({reason}):"
+        " mount its folder, or bring it back with `yakujo backup restore-days`",
         day,
     )
 

@@ -128,8 +128,11 @@ async def scrub_in_background(
         with closing(read_store(path)) as connection:
             reading.append(connection)
             open_block, follow = reader(connection)
-            rotation = in_turn and ScrubRotation(in_turn[0], partial(in_turn[1], connection))
-            return scrub(connection, open_block, follow=follow, rest=rest, rotation=rotation)
+            rotation = in_turn and ScrubRotation(in_turn[0])
+            later = in_turn and partial(in_turn[1], connection)
+            return scrub(
+                connection, open_block, follow=follow, rest=rest, rotation=rotation, verifier_at=later
+            )
 
     working = asyncio.get_running_loop().run_in_executor(None, work)
     try:

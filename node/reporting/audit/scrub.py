@@ -35,6 +35,8 @@ OpenBlock = Callable[[bytes], Block]
 """Decoder of a block; raises BlockInvalidError. Called in ledger order, so it can track membership."""
 Follow = Callable[[int, int, Block], Iterable[str]]
 """Extra check of each valid block: takes its sequence, first position and content; returns errors."""
+VerifierAt = Callable[[int], tuple[OpenBlock, Follow]]
+"""Returns the callbacks for the blocks from a ledger position on."""
 Rest = Callable[[float], None]
 """Callback between reads, given the last read's duration in seconds. It may raise to stop the scrub."""
 
@@ -77,13 +79,9 @@ class BlockSpan(NamedTuple):
 
 
 class ScrubRotation(NamedTuple):
-    """Limits a scrub to the archived days whose turn it is. previous: the last such scrub's report.
-
-    verifier_at: returns the callbacks for the blocks from a ledger position on.
-    """
+    """Limits a scrub to the archived days whose turn it is. previous: the last such scrub's report."""
 
     previous: ScrubReport | None
-    verifier_at: Callable[[int], tuple[OpenBlock, Follow]]
 
 
 def follow_nothing(sequence: int, first: int, block: Block) -> Iterable[str]:  # noqa: ARG001 - callback signature
@@ -99,8 +97,13 @@ def scrub(
     progress: Callable[[int, int], None] = lambda _, __: None,
     rest: Rest = lambda _: None,
     rotation: ScrubRotation | None = None,
+    verifier_at: VerifierAt | None = None,
 ) -> ScrubReport:
-    """Reread and verify a store. progress: gets the current and last sequence. `rest` may raise to abort."""
+    """Reread and verify a store. progress: gets the current and last sequence. `rest` may raise to abort.
+
+    verifier_at: lets it skip days that are unreadable or not in turn. Without it, skipping a day leaves only
+    the digests of the live store's blocks to check.
+    """
     began, start = datetime.now(UTC), time.monotonic()
     run = _Scrub(connection, open_block, follow, rest)
     with closing(ArchivedDayReader(connection)) as reader:
@@ -108,12 +111,12 @@ def scrub(
         read = days if rotation is None else _pick_days(days, rotation.previous)
         run.sealed_days(reader, days, {day.day for day in read})
     intact = {day.day for day in read} - {one.old_day for one in run.findings}
-    if run.found:
-        run.blocks_in_store()
-    elif rotation is None or len(read) == len(days):
+    if len(intact) == len(days):
         run.blocks_of_archive(0, progress)
+    elif verifier_at is None:
+        run.blocks_in_store()
     else:
-        run.blocks_in_turn(days, {day.day for day in read}, rotation)
+        run.blocks_in_turn(days, intact, verifier_at)
     run.rest_of_store()
     for text in find_locator_faults(connection, intact, run.pause, is_sample=rotation is not None):
         run.find(None, text)
@@ -197,15 +200,15 @@ class _Scrub:
             if text := reader.fault(day, self.pause) if day.day in read else reader.quick_fault(day):
                 self.find(None, text, day.day)
 
-    def blocks_in_turn(self, days: list[ArchivedDay], read: set[str], rotation: ScrubRotation) -> None:
+    def blocks_in_turn(self, days: list[ArchivedDay], read: set[str], verifier_at: VerifierAt) -> None:
         """Check the blocks of the days in `read`, and those that are not archived."""
         after = 0
         for day in days:
             if day.day in read:
-                self.open_block, self.follow = rotation.verifier_at(size_after(self.connection, after))
+                self.open_block, self.follow = verifier_at(size_after(self.connection, after))
                 self.blocks_of_span(BlockSpan(after, day.upto[BLOCK_TABLE]), lambda _, __: None)
             after = day.upto[BLOCK_TABLE]
-        self.open_block, self.follow = rotation.verifier_at(size_after(self.connection, after))
+        self.open_block, self.follow = verifier_at(size_after(self.connection, after))
         self.blocks_of_archive(after, lambda _, __: None)
 
     def blocks_of_archive(self, after: int, progress: Callable[[int, int], None]) -> None:

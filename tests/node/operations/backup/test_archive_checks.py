@@ -39,7 +39,7 @@ async def archiver(tmp_path: Path) -> Archiver:
 def scrub_findings(node: Node, *, nightly: bool = False) -> list[str]:
     with seen(node) as view:
         open_block, follow = build_verifier(node.network, view.connection)
-        rotation = ScrubRotation(None, lambda _: (open_block, follow)) if nightly else None
+        rotation = ScrubRotation(None) if nightly else None
         return [
             one.text for one in scrub(view.connection, open_block, follow=follow, rotation=rotation).findings
         ]

@@ -120,7 +120,9 @@ def nightly_scrub(member: StoppedNode, previous: ScrubReport | None) -> ScrubRep
     with closing(read_store(member.store)) as connection:
         verifier_at = partial(build_verifier, member.network, connection)
         open_block, follow = verifier_at(0)
-        return scrub(connection, open_block, follow=follow, rotation=ScrubRotation(previous, verifier_at))
+        return scrub(
+            connection, open_block, follow=follow, rotation=ScrubRotation(previous), verifier_at=verifier_at
+        )
 
 
 def test_the_nightly_scrub_rotates_and_names_a_bad_day(member: StoppedNode):
@@ -134,6 +136,17 @@ def test_the_nightly_scrub_rotates_and_names_a_bad_day(member: StoppedNode):
     assert [one.old_day for one in nightly_scrub(member, second).findings] == ["1970-01-04", "1970-01-09"]
 
 
+def test_a_scrub_checks_the_other_days_while_one_is_lost(member: StoppedNode):
+    """Each day has two blocks."""
+    before = json.loads(yakujo("scrub", member.folder, "--json").stdout)
+    day_file(member.folder, 2).unlink()
+    found = json.loads(yakujo("scrub", member.folder, "--json").stdout)
+    assert [one["old_day"] for one in found["findings"]] == ["1970-01-02"]
+    assert "yakujo backup restore-days" in found["findings"][0]["text"]
+    assert found["blocks"] == before["blocks"] - 2
+    assert nightly_scrub(member, None).blocks == 2 * 6 + 4
+
+
 def test_an_audit_of_some_days_needs_only_their_files(member: StoppedNode):
     day_file(member.folder, 2).unlink()
     done = yakujo("audit", member.folder, "--from", "1970-01-03", "--to", "1970-01-11", "--json")
@@ -143,6 +156,8 @@ def test_an_audit_of_some_days_needs_only_their_files(member: StoppedNode):
     with pytest.raises(ArchivedDayError, match=r"1970-01-02\.sealed"):
         audit_days(member.store, member.network, None, date(1970, 1, 2))
     assert "no ledger block of those days" in yakujo("audit", member.folder, "--from", "1971-01-01").stderr
+    swapped = yakujo("audit", member.folder, "--from", "1970-01-05", "--to", "1970-01-03")
+    assert (swapped.returncode, "--from is after --to" in swapped.stderr) == (2, True)
 
 
 async def test_an_audit_of_some_days_compares_the_tree_with_what_members_signed(tmp_path: Path):
