@@ -11,7 +11,7 @@ import sqlite3
 import zlib
 from bisect import bisect_left
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -19,7 +19,7 @@ from node.core.base.box_cipher import BoxCipher, BoxError
 from node.core.base.private_file import make_private_folder, write_private
 from node.core.store.bundle_files import FOLDER as FOLDER  # noqa: PLC0414 - exported
 from node.core.store.bundle_files import find_archive_folder
-from node.core.store.connections import connect_immutable, record_udf_error
+from node.core.store.connections import connect_immutable, record_udf_error, unwrap_udf_errors
 from node.core.store.errors import ArchivedDayError as ArchivedDayError  # noqa: PLC0414 - exported
 from node.core.store.errors import damaged_day_file, missing_day_file
 from node.core.store.file import connect_for_reading
@@ -170,6 +170,20 @@ def report_unreadable_day(data_folder: Path, day: str) -> None:
     with suppress(OSError):  # the nightly scrub still finds the damage
         make_private_folder(data_folder / _UNREADABLE)
         write_private(data_folder / _UNREADABLE / day, b"")
+
+
+@contextmanager
+def skip_if_unreadable(connection: sqlite3.Connection) -> Iterator[None]:
+    """End the block if it needs an unreadable day's file, and report the day, which raises an alarm.
+
+    Only for details that a view can do without, never for finding a trade.
+    """
+    try:
+        with unwrap_udf_errors():
+            yield
+    except ArchivedDayError as error:
+        store = Path(connection.execute("PRAGMA database_list").fetchone()[2])
+        report_unreadable_day(store.parent, error.day)
 
 
 def take_unreadable_days(data_folder: Path) -> list[str]:

@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security
 from node.core.store import decrypted_table
+from node.core.store.archived_days import skip_if_unreadable
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.models import Words
 from node.reporting.inspection.entry_times import read_entry_time
@@ -42,8 +43,9 @@ class TimingTracker:
         for back in range(1, DAYS_BACK + 1):
             place = institution, other, day - timedelta(days=back)
             if place not in self._past:
-                self._past[place] = _last(view, index, *place)
-            if (word := self._past[place]) is not None and len(past) < DAYS:
+                with skip_if_unreadable(view.connection):
+                    self._past[place] = _last(view, index, *place)
+            if (word := self._past.get(place)) is not None and len(past) < DAYS:
                 past.append(word.clock.moment(day, word.at).astimezone(zone))
         usual = sorted(past)[len(past) // 2].time() if len(past) >= DAYS_MIN else None
         last = _last(view, index, institution, other, day)

@@ -2,6 +2,7 @@
 
 Ledger time stands still while nobody publishes (docs/why/ledger.md), so the next entry gets a stale time.
 Deadlines must not rely on one author's clock, but users want to see when a message was sent.
+While the file of an entry's archived day is unreadable, ledger time stands in: open trades stay visible.
 """
 
 import sqlite3
@@ -9,12 +10,11 @@ from datetime import datetime
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.ledger.block_header import claimed_time
+from node.core.store.archived_days import skip_if_unreadable
 
 _HEADER_BYTES_MAX = 512
-_BLOCK = f"""
-    SELECT first, entries, time, substr(block, 1, {_HEADER_BYTES_MAX}) FROM archive
-    WHERE first <= ? ORDER BY first DESC LIMIT 1
-"""  # noqa: S608 - constants
+_BLOCK = "SELECT sequence, first, entries, time FROM archive WHERE first <= ? ORDER BY first DESC LIMIT 1"
+_HEADER = f"SELECT substr(block, 1, {_HEADER_BYTES_MAX}) FROM archive WHERE sequence = ?"  # noqa: S608 - a constant
 _REACHED = "SELECT time FROM archive WHERE first > ? AND time > ? ORDER BY first LIMIT 1"
 
 
@@ -36,8 +36,11 @@ class EntryTimes:
         row = self._connection.execute(_BLOCK, (position,)).fetchone()
         if row is None:
             return 0, 0, 0
-        first, entries, time, header = row
-        claimed = claimed_time(header) if header else time  # archived days' blocks are elsewhere
+        sequence, first, entries, time = row
+        header = b""
+        with skip_if_unreadable(self._connection):
+            (header,) = self._connection.execute(_HEADER, (sequence,)).fetchone()
+        claimed = claimed_time(header) if header else time
         if claimed > time:
             later = self._connection.execute(_REACHED, (first, time)).fetchone()
             time = min(claimed, later[0]) if later is not None else claimed

@@ -30,6 +30,7 @@ from node.reporting.inspection.store_reader import KnownRules, StoreReader
 Answer = TypeVar("Answer")
 StoreQuery = Callable[[StoreReader], Answer]
 STEPS_BETWEEN_LOOKS = 20_000  # SQLite VM instructions: about a millisecond
+UNREADABLE_DAY = "Yakujo-Unreadable-Day"  # a response header: the archived day whose file is needed
 _LESS_URGENT = 5
 
 log = structlog.get_logger(__name__)
@@ -59,7 +60,7 @@ def run_query(
         except ArchivedDayError as error:
             report_unreadable_day(settings.data_folder, error.day)
             text = f"the file of an old day cannot be read ({error.day}): tell the service provider"
-            raise http_error(503, text) from error
+            raise http_error(503, text, headers={UNREADABLE_DAY: error.day}) from error
         except sqlite3.OperationalError as error:
             if error.sqlite_errorcode != sqlite3.SQLITE_INTERRUPT:
                 raise

@@ -16,6 +16,7 @@ from typing import Any
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from adapters.links.http.streams import EVENT_STREAM, HEARTBEAT, HEARTBEAT_SECONDS, encode_event
 from adapters.messages import LANGUAGES
+from node.web.api.query_worker import UNREADABLE_DAY
 from node.web.page import (
     accept_view,
     actions_view,
@@ -123,6 +124,7 @@ class PageSite:
             headers=reply.headers,
             why=_WHY.get(reply.status, "other"),
             detail=told.get("detail", ""),
+            unreadable_day=reply.headers.get(UNREADABLE_DAY, ""),
         )
 
     def _served(self, view: PageView) -> Callable[[HttpRequest], Awaitable[HttpResponse]]:
