@@ -349,8 +349,9 @@ async def sent_list(scene: Scene, browser: Browser, name: str, commission: str) 
     return told.partition("sent=")[2]
 
 
-async def waiting_list(browser: Browser, name: str) -> str:
+async def waiting_list(page: Page, browser: Browser, name: str) -> str:
     """Where a list is approved that Today names."""
+    await page.look()
     text = (await browser.get("/")).text
     return re.findall(rf'href="(/lists/[^"]+)"><bdi>{name}.csv', text)[0]
 
@@ -363,13 +364,14 @@ async def test_a_list_with_a_correction_is_approved_as_a_whole(scene: Scene, pag
         for _ in range(2):  # as after a lost connection
             assert await sent_list(scene, author, "A6", "56910") == "proposed"
         assert "50,000" in (await colleague.get("/trades/A6")).text
-        place = await waiting_list(colleague, "A6")
+        place = await waiting_list(pages["sp2"], colleague, "A6")
         assert (await author.get(place)).status == 403
         assert "56,910" in (await colleague.get(place)).text
         for _ in range(2):
             assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=done")
         await scene.settled()
         assert "56,910" in (await colleague.get("/trades/A6-2")).text
+        await pages["sp2"].look()
         assert place not in (await colleague.get("/")).text
         assert "answered this list already" in (await colleague.get(place)).text
     query = "SELECT COUNT(*) FROM raw WHERE origin LIKE 'list:%:A6.csv'"
@@ -400,11 +402,11 @@ async def test_a_list_that_was_turned_down_or_overtaken_is_not_sent(scene: Scene
     assert await sent_list(scene, author, "A7", "50000") == "done"
     with corrections_need_approval(scene):
         assert await sent_list(scene, author, "A7", "56910") == "proposed"
-        place = await waiting_list(colleague, "A7")
+        place = await waiting_list(pages["sp2"], colleague, "A7")
         assert (await colleague.post(f"{place}/answer")).to.endswith("answered=done")
         assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=changed")
         assert await sent_list(scene, author, "A7", "56910") == "proposed"  # once more
-        place = await waiting_list(colleague, "A7")
+        place = await waiting_list(pages["sp2"], colleague, "A7")
     assert await sent_list(scene, author, "A7", "40000") == "done"
     assert "cannot be approved any more" in (await colleague.get(place)).text
     assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=changed")
@@ -427,7 +429,7 @@ async def test_a_list_goes_out_that_was_approved_just_before_the_node_ended(
     assert tools is not None
     with corrections_need_approval(scene):
         assert await sent_list(scene, author, "A5", "56910") == "proposed"
-        place = await waiting_list(colleague, "A5")
+        place = await waiting_list(pages["sp2"], colleague, "A5")
         desk._tools = replace(tools, receive=lost)
         try:
             assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=done")
