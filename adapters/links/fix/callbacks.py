@@ -84,36 +84,6 @@ class SequenceResetPolicy:
             self.restarts, self.expected = False, int(told[1])
 
 
-class EarlyResendRequests:
-    """The client's ResendRequests that came behind a gap, as they do when both sides have one.
-
-    quickfix answers them at once, but does not count them later, so the session would wait for ever.
-    """
-
-    def __init__(self) -> None:
-        self._numbers: set[int] = set()
-        self._logon = 0
-
-    def __bool__(self) -> bool:
-        return bool(self._numbers)
-
-    def on_admin_message(self, kind: str, number: int, expected: int) -> None:
-        """Note a Logon or an early ResendRequest."""
-        if kind == "A":
-            self._numbers, self._logon = set(), number
-        elif kind == "2" and number > expected:
-            self._numbers.add(number)
-
-    def skip(self, expected: int, *, is_queued: bool) -> int:
-        """Return the number to expect instead. is_queued: the engine is about to count the expected one."""
-        if is_queued and expected != self._logon:
-            return expected
-        while expected + is_queued in self._numbers:
-            self._numbers.remove(expected + is_queued)
-            expected += 1
-        return expected
-
-
 class FixSessionState:
     """The engine process's state for one FIX session: messages received, stored and sent.
 
@@ -140,7 +110,6 @@ class FixSessionState:
         self._power_cut = PowerCutRecovery(state_dir, settings.name)
         self._power_cut.skip_numbers()
         self._given_up = 0
-        self.early_requests = EarlyResendRequests()
         self.counting = SequenceResetPolicy(restarts="logon" in settings.reset_on)
 
     def on_shutdown(self) -> None:

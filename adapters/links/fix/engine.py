@@ -315,7 +315,6 @@ class QuickfixCallbacks(fix.Application):  # type: ignore[misc]  # the base is u
         book, live = self._books[arg1.toString()], fix.Session.lookupSession(arg1)
         kind = arg0.getHeader().getField(35)
         number, expected = int(arg0.getHeader().getField(34)), int(live.getExpectedTargetNum())
-        book.early_requests.on_admin_message(kind, number, expected)
         if kind == "0" and arg0.isSetField(112):
             book.answered(arg0.getField(112))
         elif kind == "5":
@@ -388,7 +387,6 @@ class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
         if self._book is not None:
             self._bridge.on_incoming(self._book, to_raw_bytes(arg0))
             self._logs_on(self._book, to_raw_bytes(arg0))
-            _skip_early_requests(self._book, is_queued=False)
 
     @exit_on_error
     def onOutgoing(self, arg0: str) -> None:
@@ -401,8 +399,6 @@ class EngineLog(fix.Log):  # type: ignore[misc]  # the base is untyped
             return
         if arg0.startswith("Invalid message"):
             self._unreadable(self._book)
-        elif arg0.startswith("Processing QUEUED message"):
-            _skip_early_requests(self._book, is_queued=True)
         self._bridge.on_event(self._book, arg0)
 
 
@@ -429,19 +425,6 @@ class EngineLogFactory(fix.LogFactory):  # type: ignore[misc]  # the base is unt
     @exit_on_error
     def destroy(self, arg0: Any) -> None:
         """Do nothing: the process exits before quickfix destroys a log."""
-
-
-def _skip_early_requests(book: FixSessionState, *, is_queued: bool) -> None:
-    if book.early_requests:
-        words = book.settings
-        name = fix.SessionID(words.begin_string, words.sender_comp_id, words.target_comp_id)
-        live = fix.Session.lookupSession(name)
-        expected = int(live.getExpectedTargetNum())
-        if (
-            live.isLoggedOn()
-            and (number := book.early_requests.skip(expected, is_queued=is_queued)) > expected
-        ):
-            live.setNextTargetMsgSeqNum(number)
 
 
 def _in_thread(work: Callable[..., None], *arguments: Any) -> None:

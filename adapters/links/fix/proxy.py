@@ -58,7 +58,7 @@ from adapters.links.fix.logon_diagnosis import (
 )
 from adapters.links.fix.rejected_logons import LogonRejectedError, RejectedFixLogonLog
 from adapters.links.fix.relay import FixStreamSplitter, MessageTooLongError, Rewrite, relay_messages
-from adapters.links.fix.resend_requests import ResendRequestLimiter
+from adapters.links.fix.resend_requests import ResendRequestLimiter, build_placeholder
 from adapters.links.fix.sequence_gaps import LostMessageLog
 from adapters.links.fix.settings import FixSession
 from adapters.links.fix.streams import CHUNK, ByteStream, TcpStream, TlsError, TlsStream
@@ -292,7 +292,8 @@ class FixProxy:
                 self._refuse(connection, refusal.reason)
                 answer = refusal.answer
             await connection.stream.write(to_client.feed(answer))  # more may have come with it
-            await engine.write(to_engine.feed(more))  # quickfix leaves unread what comes with a logon
+            placeholder = build_placeholder(logon.plain) if refusal is None else b""
+            await engine.write(placeholder + to_engine.feed(more))  # quickfix ignores what comes with a logon
             await relay_messages(connection.stream, engine, to_engine, to_client)
         finally:
             engine.close()
@@ -320,14 +321,14 @@ class FixProxy:
                 self.left_out.record(session.client, left_out)
             if session.role == "acceptor" and (reason := diagnose_sequence_logout(message, session)):
                 self._refuse(connection, reason)
-            return wrap_message(message, data)
+            return wrap_message(message, data) + build_placeholder(message)
 
         is_acceptor = session.role == "acceptor"
         logon = partial(logon_for_engine, password=self.engine_password) if is_acceptor else strip_credentials
 
         def logged_on(message: bytes) -> bytes:
             requests.on_logon(message)
-            return logon(message)
+            return logon(message) + build_placeholder(message)
 
         def said(message: bytes) -> bytes:
             return requests.narrow(written(message))

@@ -1,4 +1,4 @@
-"""Narrows the engine's ResendRequestLimiter to the messages that are really missing.
+"""Narrows the engine's ResendRequests to the messages that are really missing, and helps it to close a gap.
 
 quickfix requests everything from the first missing number on (16=0), including messages received after the
 gap. A client that persists nothing gap-fills them all, so those would be dropped without its knowledge. The
@@ -9,16 +9,17 @@ import re
 
 from adapters.fix_checksum import checksum
 from adapters.links.fix.envelope import is_well_framed
-from adapters.links.fix.field_scanner import HEAD_BYTES_MAX, sequence_number, tag_value
+from adapters.links.fix.field_scanner import HEAD_BYTES_MAX, message_type, sequence_number, tag_value
 from adapters.links.fix.sequence_gaps import GapTracker, Numbers
 
 _REQUEST = b"\x0135=2\x01"
 _TO_THE_END = re.compile(rb"\x0116=0+(?=\x01)")
+_HEADER_FIELD = re.compile(rb"\x01(34|49|52|56)=([^\x01]+)")
 _LENGTH = re.compile(rb"\x019=\d+\x01")
 
 
 class ResendRequestLimiter:
-    """Tracks sequence gaps on one FIX connection, and limits our ResendRequestLimiter to them."""
+    """Tracks sequence gaps on one FIX connection, and limits our ResendRequests to them."""
 
     def __init__(self, logon: bytes = b"") -> None:
         self.on_logon(logon)
@@ -57,3 +58,21 @@ class ResendRequestLimiter:
         body = _TO_THE_END.sub(b"\x0116=%d" % (behind[0] - 1), b"35=" + body[: body.rfind(b"\x0110=") + 1], 1)
         whole = _LENGTH.sub(b"\x019=%d\x01" % len(body), head + b"\x01", 1) + body
         return whole + b"10=%03d\x01" % checksum(whole)
+
+
+def build_placeholder(message: bytes) -> bytes:
+    """Return a Heartbeat for the engine with the number of a client's Logon or ResendRequest; else nothing.
+
+    quickfix acts on these two at once, even behind a gap. Once the gap is filled, it does not count the
+    ResendRequest, and counts the Logon without noting that the gap is closed, so it never asks for the next
+    one. It queues and counts the Heartbeat like any message. Without a gap it ignores it as a duplicate.
+    """
+    if message_type(message) not in (b"A", b"2") or not is_well_framed(message):
+        return b""
+    header = dict(reversed(_HEADER_FIELD.findall(message)))
+    if header.keys() != {b"34", b"49", b"52", b"56"} or sequence_number(message) in (None, 0, 1):
+        return b""
+    fields = {b"35": b"0", **header, b"43": b"Y", b"122": header[b"52"]}
+    body = b"".join(b"%s=%s\x01" % field for field in fields.items())
+    whole = message.partition(b"\x01")[0] + b"\x019=%d\x01" % len(body) + body
+    return whole + b"10=%03d\x01" % checksum(whole)

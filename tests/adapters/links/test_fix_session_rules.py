@@ -29,7 +29,7 @@ class Port:
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def port(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Port]:
-    number, inbox, names = free_port(), Inbox(), [f"C{count}" for count in range(24)]
+    number, inbox, names = free_port(), Inbox(), [f"C{count}" for count in range(25)]
     sessions = [session(name, "acceptor", number) for name in names]
     async with running(sessions, tmp_path_factory.mktemp("sp"), inbox) as link:
         yield Port(link, number, inbox, iter(names))
@@ -162,6 +162,20 @@ async def test_both_sides_have_a_gap(client: Client) -> None:
     client.says("B")
     await client.hears("2")
     client.says("A", *AGAIN, number=1)
+    await until(lambda: client.stored() == ["A", "B"])
+
+
+async def test_a_gap_right_behind_the_logon(client: Client) -> None:
+    """After failed logons, an engine stores a message without sending it while its Logon is unanswered."""
+    client.framed("0"), client.framed("0")
+    await client.log_on()
+    client.framed("8", (17, "UNSENT"))
+    client.write(client.framed("2", (7, "1"), (16, "0")))
+    await client.hears("2")
+    client.write(client.framed("4", *AGAIN, GAP_FILL, (36, "3"), number=1))
+    client.says("B", number=6)
+    assert value(await client.hears("2"), 7) == "4"
+    client.says("A", *AGAIN, number=4)
     await until(lambda: client.stored() == ["A", "B"])
 
 
