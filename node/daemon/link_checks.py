@@ -1,8 +1,10 @@
 """The part of `yakujo check` that connects to each client's peer and tries its OpenPGP keys."""
 
 import asyncio
+import os
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Final
 
 from adapters.link import CheckableLink, Link, LinkFinding
@@ -30,7 +32,24 @@ async def check_links(settings: NodeSettings) -> list[tuple[str, LinkFinding]]:
         return [(client.name, finding) for finding in found]
 
     checks = await asyncio.gather(*map(check, settings.clients), _check_keyrings(settings.clients))
-    return [one for found in checks for one in found]
+    return [*(one for found in checks for one in found), *_check_shared_folders(settings)]
+
+
+def _check_shared_folders(settings: NodeSettings) -> Iterator[tuple[str, LinkFinding]]:
+    """Warn of folder links on this host's own disk: after a takeover the other host would not see them."""
+    if settings.standby is None:
+        return
+    text = "its folders are on this host's disk: with [standby], put them on storage that both hosts share"
+    own = _find_device(settings.data_folder)
+    for client in settings.clients:
+        if client.link.kind == "folder" and own in map(_find_device, client.link.folders):
+            yield client.name, LinkFinding("warning", text)
+
+
+def _find_device(folder: Path) -> int:
+    """Return the device on which a folder lies, or would be made."""
+    path = Path(os.path.realpath(folder))
+    return next(one for one in (path, *path.parents) if os.access(one, os.F_OK)).stat().st_dev
 
 
 async def _check_peer(link: Link | None, client: str) -> Sequence[LinkFinding]:

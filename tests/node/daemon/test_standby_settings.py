@@ -16,6 +16,7 @@ from node.consortium.setup.settings import ApiSettings, NodeSettings, SettingsEr
 from node.consortium.setup.standby_settings import StandbySettings
 from node.core.keys.keyring import KeyRing
 from node.daemon.compose import run_node
+from node.daemon.link_checks import check_links
 from node.daemon.readiness import HostReadiness
 from node.pipeline.clients.settings_digests import digest_shared_settings
 from node.pipeline.publishing.lease import HostLease, LeaseTiming
@@ -94,3 +95,15 @@ async def test_a_host_is_ready_once_its_ports_listen(*, is_optional: bool):
             assert not readiness.is_ready()
     finally:
         running.cancel()
+
+
+async def test_check_warns_of_folders_that_the_other_host_cannot_see(tmp_path: Path):
+    async def check(folder: Path, **changes) -> list[str]:
+        folders = {f"{name}_folder": folder / name for name in ("in", "out", "error", "archive")}
+        settings = settings_with({"kind": "folder", "pattern": "*", "extension": "fix", **folders}, 1)
+        found = await check_links(settings.model_copy(update={"data_folder": tmp_path, **changes}))
+        return [f"{name}: {finding.verdict}" for name, finding in found if "both hosts" in finding.text]
+
+    assert await check(tmp_path) == ["broker: warning"]
+    assert await check(tmp_path, standby=None) == []
+    assert await check(Path("/dev/another-file-system")) == []
