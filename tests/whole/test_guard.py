@@ -20,6 +20,7 @@ from guard_scene import (
     watching,
 )
 from ledger_scene import first, ledger_on
+from structlog.testing import capture_logs
 
 from node.consortium.nats.server import EmbeddedServer
 from node.consortium.watchdog import own_server as guarding
@@ -171,8 +172,9 @@ async def test_a_lost_store_waits_until_the_others_hold_everything(
     guard = network.guard()
     async with EmbeddedServer(network.settings[1]):
         monkeypatch.setattr(start_check, "PEERS_SECONDS", 0.0)
-        with pytest.raises(LedgerUnavailableError, match="not connected: sp3"):
+        with capture_logs() as logs, pytest.raises(LedgerUnavailableError, match="not connected: sp3"):
             await guard.server.__aenter__()
+        assert [one["state"] for one in logs if one["log_level"] == "error"] == ["needs a person"]
         assert guard.state.word is ServerCondition.NEEDS_A_PERSON
         assert not network.store().exists()
         monkeypatch.undo()

@@ -111,7 +111,10 @@ class StartCheck:
             self._report.say(ServerCondition.NEEDS_A_PERSON, text)
             self.hopeless = LedgerDamagedError(text)
             raise self.hopeless
-        self._report.say(ServerCondition.FENCED, f"its copy of the ledger is damaged: {verdict.reason}")
+        if self._store.exists:
+            self._report.say(ServerCondition.FENCED, f"its copy of the ledger is damaged: {verdict.reason}")
+        else:  # as on every new host
+            self._report.say(ServerCondition.CHECKING, "it has no copy of the ledger, and asks the others")
 
     async def _find_damage(self) -> StoreDamage | None:
         """Return the damage to the store; None if it is fit, or as new as the node."""
