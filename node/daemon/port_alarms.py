@@ -28,7 +28,7 @@ async def watch_ports(current: Callable[[], NodeSettings], store: Store) -> None
         with suppress(StoreFullError):  # the next check reports it
             await store.write(partial(sync_alarms, about=_ABOUT, found=found))
         await asyncio.sleep(pause)
-        pause = LOOK_SECONDS
+        pause = SOON_SECONDS if found else LOOK_SECONDS
 
 
 def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
@@ -41,8 +41,9 @@ def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
 
 def _held(port: ListeningPort) -> str:
     """Return why the node cannot listen on a port; empty if it does or can."""
-    why = port.why_taken()
-    return why if why and port.port not in set(_own_ports()) else ""
+    if not port.why_taken() or port.port in set(_own_ports()):
+        return ""
+    return port.why_taken()  # the page's own process may have held it, and exited since
 
 
 def _own_ports() -> Iterator[int]:

@@ -86,8 +86,9 @@ class ConnectivityDetector:
             outages.append(self._began("no leader", probe, restart=bool(published)))
         if others and probe.away >= others:
             outages.append(self._began("alone", probe, restart=bool(published & others)))
-        stuck = self._began(("block", waiting), probe) if waiting is not None else None
-        if outages and (ISOLATED in active or _has_lasted(min(outages), probe, OUTAGE_SECONDS)):
+        was_isolated = ISOLATED in active  # that explains the block's wait so far
+        stuck = self._began(("block", waiting), probe, restart=was_isolated) if waiting is not None else None
+        if outages and (was_isolated or _has_lasted(min(outages), probe, OUTAGE_SECONDS)):
             since = min(outages).shown
             if names:
                 return {ISOLATED: CodedText("alarm_isolated", since=since, members=names)}

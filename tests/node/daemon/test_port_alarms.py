@@ -3,7 +3,11 @@
 import socket
 from pathlib import Path
 
+import pytest
 from running_node import Daemon, as_data, free_ports, until, yakujo
+
+from node.consortium.setup.settings import load_settings
+from node.daemon import port_alarms
 
 
 def _founded(folder: Path) -> int:
@@ -40,3 +44,11 @@ def test_a_page_for_others_without_a_certificate(tmp_path: Path):
         until(lambda: "the page cannot be served" in _findings(folder))
         assert "give certificate_file and key_file" in _findings(folder)
         assert "exception" not in node.logged()
+
+
+def test_a_page_that_is_just_stopping_is_no_other_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """As when a host loses its lease: the page's process exits while the node lists its own ports."""
+    port = _founded(tmp_path / "node")
+    with socket.create_server(("127.0.0.1", port)) as page:
+        monkeypatch.setattr(port_alarms, "_own_ports", lambda: page.close() or ())
+        assert port_alarms._unserved(load_settings(tmp_path / "node" / "node.toml")) == {}

@@ -88,3 +88,10 @@ def test_an_alarm_outlasts_a_restart_while_its_cause_does():
     node.during(42, away=("sp3",))
     node.detector = ConnectivityDetector("sp1")
     assert node.during(2, away=("sp3",)).keys() == {"member silent/sp3"}
+
+
+def test_a_block_that_waited_out_an_outage_is_not_reported_as_slow():
+    node = Observer()
+    assert list(node.during(20, away=("sp2", "sp3"), leader=False, waiting=1)) == ["isolated"]
+    assert node.during(4, waiting=1) == {}
+    assert list(node.during(8, waiting=1)) == ["publishing"]
