@@ -26,7 +26,7 @@ from node.pipeline.publishing.lease import HostLease
 from node.reporting.inspection.host_status import HostStatus, write_host_status
 
 ABSENT_SECONDS_MAX = 60.0
-PRIMARY_ABSENT_SECONDS_MAX = 10.0  # shorter, because the ledger lacks its replica
+URGENT_ABSENT_SECONDS_MAX = 10.0  # if the ledger lacks its replica, or no client is served
 _LOOKS_PER_POLL = 20
 _POLLS_PER_DIGEST = 5
 _NAMED_MAX = 10
@@ -139,9 +139,11 @@ class HostMonitor:
         is_active, other = self._standby is None, self._other
         if is_active and now - self._leased > self._lease.timing.renew:
             yield "lease", CodedText("alarm_lease_lapsed")
-        if status.has_lease and not self._own.primary and now - self._answered > PRIMARY_ABSENT_SECONDS_MAX:
+        is_missed = now - self._answered > URGENT_ABSENT_SECONDS_MAX
+        is_overdue = self._standby is not None and self._standby.is_renewal_overdue
+        if is_missed and status.has_lease and not self._own.primary:
             yield "absent", CodedText("alarm_primary_absent")
-        elif now - self._answered > ABSENT_SECONDS_MAX:
+        elif (is_missed and is_overdue) or now - self._answered > ABSENT_SECONDS_MAX:
             yield "absent", CodedText("alarm_standby_absent" if is_active else "alarm_active_host_absent")
         if status.behind_blocks is None and (status.behind_seconds or 0) > OUTAGE_SECONDS:
             yield "behind", CodedText("alarm_standby_cut_off")

@@ -63,6 +63,11 @@ class Standby:
         """The seconds since this host last knew that it had the whole ledger."""
         return self._timing.clock() - self._level
 
+    @property
+    def is_renewal_overdue(self) -> bool:
+        """Whether another host is active by the ledger, and has not renewed its lease in time."""
+        return self._active.name != self._settings.host and self._silence > self._timing.renew
+
     async def wait_until_active(self) -> None:
         """Return once the ledger names this host, and every lease of its predecessors has expired."""
         await self._replica.caught_up.wait()

@@ -35,6 +35,7 @@ from node.pipeline.contracts.matching_status import (
     list_version_warnings,
 )
 from node.pipeline.inbound.large_files import FileProgress, list_file_progress
+from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.audit.nightly import read_report
@@ -213,7 +214,7 @@ def read_node_status(
         passed_over=_count(connection, "archive WHERE fault IS NOT NULL"),
         alarms=alarms,
         expiring=expiring,
-        outbox=_count(connection, "outbox"),
+        outbox=0 if is_following(connection) else _count(connection, "outbox"),  # a standby publishes nothing
         in_flight=bool(list_block_rows(connection)),
         deliveries=queues,
         files=tuple(list_file_progress(connection)),

@@ -31,6 +31,8 @@ from node.operations.recovery.downgrade import downgrade
 from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.host_status import read_host_status
 from node.reporting.inspection.members import list_member_statuses
+from node.reporting.inspection.status import read_node_status
+from node.reporting.inspection.store_reader import StoreReader
 from node.trials.drill.custodian_files import check_custodian_files
 
 
@@ -237,3 +239,35 @@ async def test_a_host_without_its_lease_does_not_call_an_answer_unknown(tmp_path
         assert not asking.done()
         has_lease.set()
         assert await asking is None
+
+
+async def test_a_standby_soon_reports_that_the_active_host_is_dead(tmp_path: Path):
+    async with two_hosts(tmp_path) as hosts:
+        await enabled(hosts)
+        await hosts.a.stop()
+        await until(lambda: (found := read_host_status(hosts.b.folder)) and found.behind_blocks == 0)
+        assert "standby/hosts/absent" not in hosts.b.alarms()
+
+        def is_reported() -> bool:
+            hosts.clock.now = min(hosts.clock.now + 1, died + 30)
+            return "yakujo takeover" in hosts.b.alarms().get("standby/hosts/absent", "")
+
+        died = hosts.clock.now
+        await until(is_reported)
+        await hosts.a.start()
+        await until(lambda: "standby/hosts/absent" not in hosts.b.alarms())
+
+
+async def test_a_former_active_host_reports_no_waiting_entries(tmp_path: Path):
+    """Its unpublished lease renewal would fire the alert for a stuck outbox while it is a standby."""
+    async with two_hosts(tmp_path) as hosts:
+        a = hosts.a
+        await enabled(hosts)
+        a.ledger.cut()
+        await until(lambda: a.rows("SELECT 1 FROM outbox"))
+        assert (await hosts.b.take_over()).done
+        await hosts.let_lease_expire(hosts.b)
+        a.ledger.restore()
+        await until(lambda: a.is_standby)
+        with closing(sqlite3.connect(a.folder / STORE_FILE)) as store:
+            assert read_node_status(StoreReader(a.settings, a.network, store)).outbox == 0
