@@ -383,6 +383,11 @@ class LinkSettings(BaseModel):
         """The folders in which the link reads and writes the client's files."""
         return ()
 
+    @property
+    def shared_folders(self) -> tuple[Path, ...]:
+        """The folders that must be on storage which a member's two hosts share."""
+        return ()
+
     def replicated_files(self, client: str, state: Path) -> ReplicatedFiles | None:  # noqa: ARG002 - most have none
         """Return the client's files that a standby needs, if any. state: the link's state folder."""
         return None

@@ -42,7 +42,7 @@ def _check_shared_folders(settings: NodeSettings) -> Iterator[tuple[str, LinkFin
     text = "its folders are on this host's disk: with [standby], put them on storage that both hosts share"
     own = _find_device(settings.data_folder)
     for client in settings.clients:
-        if client.link.kind == "folder" and own in map(_find_device, client.link.folders):
+        if own in map(_find_device, client.link.shared_folders):
             yield client.name, LinkFinding("warning", text)
 
 

@@ -36,6 +36,12 @@ class FolderLinkSettings(FileTransferSettings):
         """The in, out, error and archive folders."""
         return (self.in_folder, self.out_folder, self.error_folder, self.archive_folder)
 
+    @property
+    @override
+    def shared_folders(self) -> tuple[Path, ...]:
+        """All four folders: the node copies none of them to a standby."""
+        return self.folders
+
 
 class FolderClient(FolderLinkSettings):
     """The folder link's settings, together with the client's name in the configuration."""
