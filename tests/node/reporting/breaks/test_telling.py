@@ -121,7 +121,7 @@ async def test_what_was_refused_is_shown_though_nobody_has_reported_the_trade(sc
     for name in ("A7", "A8"):
         await scene.sp2.arrives("investor", file(block(name, order=f"ORDER-{name}", fund="NOFUND")))
     await scene.settled()
-    assert rejected() == [("2 of your messages were not accepted.", "ファンドコード", 2)]
+    assert rejected() == [("2 of your messages were not accepted.", "Fund (field ファンドコード)", 2)]
     assert day_of(scene.sp1, BROKER).rejected == ()
     await scene.sp2.arrives("investor", file(block("A8", order="ORDER-A8", fund="OTHER")))
     await scene.settled()

@@ -201,8 +201,9 @@ async def test_the_funds_of_trades_to_accept_stand_below_each_other(shown: Shown
     let_in(shown.scene.sp2.folder, person("mori", INVESTOR, "act"))
     async with signed_in(shown.browser, shown.page, "mori") as tab:
         await shown.scene.sp1.arrives("broker", report("B4", order="T4"))  # as with T3, the manager is silent
-        await expect(tab.locator("h1")).to_contain_text("4 need you")
-        await tab.locator("a[href*='/accept?cause=one_sided']").click()
+        await expect(tab.locator("h1")).to_contain_text("4 items need you")
+        group = await tab.locator("tr[data-group^=one_sided]").first.get_attribute("data-group")
+        await tab.goto(f"/accept?cause={group}")
         funds = tab.locator("td[data-of=Fund] bdi")
         await expect(funds).to_have_text(["F1", "F2"] * 2)
         assert len({box["x"] for one in await funds.all() if (box := await one.bounding_box())}) == 1
