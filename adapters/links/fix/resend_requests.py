@@ -9,12 +9,17 @@ import re
 
 from adapters.fix_checksum import checksum
 from adapters.links.fix.envelope import is_well_framed
-from adapters.links.fix.field_scanner import HEAD_BYTES_MAX, message_type, sequence_number, tag_value
+from adapters.links.fix.field_scanner import (
+    HEAD_BYTES_MAX,
+    message_type,
+    sequence_number,
+    session_fields,
+    tag_value,
+)
 from adapters.links.fix.sequence_gaps import GapTracker, Numbers
 
 _REQUEST = b"\x0135=2\x01"
 _TO_THE_END = re.compile(rb"\x0116=0+(?=\x01)")
-_HEADER_FIELD = re.compile(rb"\x01(34|49|52|56)=([^\x01]+)")
 _LENGTH = re.compile(rb"\x019=\d+\x01")
 
 
@@ -69,9 +74,10 @@ def build_placeholder(message: bytes) -> bytes:
     """
     if message_type(message) not in (b"A", b"2") or not is_well_framed(message):
         return b""
-    header = dict(reversed(_HEADER_FIELD.findall(message)))
-    if header.keys() != {b"34", b"49", b"52", b"56"} or sequence_number(message) in (None, 0, 1):
+    header = dict(reversed([*session_fields(message)]))  # a client's dictionary may require sub-IDs
+    if b"52" not in header or sequence_number(message) in (None, 0, 1):
         return b""
+    del header[b"35"]
     fields = {b"35": b"0", **header, b"43": b"Y", b"122": header[b"52"]}
     body = b"".join(b"%s=%s\x01" % field for field in fields.items())
     whole = message.partition(b"\x01")[0] + b"\x019=%d\x01" % len(body) + body

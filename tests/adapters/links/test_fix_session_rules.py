@@ -11,6 +11,7 @@ import pytest_asyncio
 from fix_peers import BareClient, Inbox, fix_text, free_port, running, session, until, value
 
 from adapters.links.fix.link import FixLink
+from adapters.links.fix.resend_requests import build_placeholder
 from adapters.links.fix.sequence_gaps import GapTracker
 
 pytest.importorskip("quickfix")
@@ -29,7 +30,7 @@ class Port:
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def port(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Port]:
-    number, inbox, names = free_port(), Inbox(), [f"C{count}" for count in range(25)]
+    number, inbox, names = free_port(), Inbox(), [f"C{count}" for count in range(26)]
     sessions = [session(name, "acceptor", number) for name in names]
     async with running(sessions, tmp_path_factory.mktemp("sp"), inbox) as link:
         yield Port(link, number, inbox, iter(names))
@@ -291,3 +292,12 @@ async def test_a_gap_fill_whose_number_is_none_fills_nothing() -> None:
     missing.on_resend_request(range(2, 4))
     assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "9" * 5_000)), 2) == ()
     assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "4")), 2) == (range(2, 4),)
+
+
+async def test_a_placeholder_has_the_header_of_its_logon_and_no_password() -> None:
+    """A client's dictionary may require SenderSubID in every message."""
+    header = (49, "C"), (50, "DESK"), (56, "SP"), (34, "7"), (52, "20261122-00:00:00")
+    made = build_placeholder(fix_text((35, "A"), *header, (98, "0"), (108, "30"), (554, "secret")))
+    fields = made.decode().split("\x01")[2:-2]
+    assert fields[0] == "35=0"
+    assert sorted(fields[1:]) == sorted(f"{tag}={text}" for tag, text in (*header, *AGAIN))
