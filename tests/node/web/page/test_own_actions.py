@@ -323,6 +323,8 @@ async def test_the_way_back_to_the_queue_survives_an_action(scene: Scene, desks:
     path, offer = buttons["Cancel this trade"]
     for back, link in (("/?mine=1", "/?mine=1"), ("//elsewhere.example", "/")):
         told = await firm.clerk.post(path, offer=offer, back=back)
+        await scene.settled()
+        assert told.to.endswith("told=done")
         assert f'id="back" href="{link}" autofocus' in (await firm.clerk.get(told.to)).text
 
 
