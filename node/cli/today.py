@@ -62,8 +62,11 @@ def today(
 
     Trades with the same break are grouped. `yakujo why` explains a single one.
     """
-    settings = load_lenient_settings(folder)
-    with TradeIndex(settings.data_folder) as index, open_reader(settings) as view:
+    settings, language = load_lenient_settings(folder), terminal_language(japanese=japanese)
+    with (
+        TradeIndex(settings.data_folder) as index,
+        open_reader(settings, None if as_json else language) as view,
+    ):
         asked = day.date() if day is not None else None
         at, found = datetime.now(UTC), list[Today]()
         for lei in list_served_leis(view, institution):
@@ -74,7 +77,7 @@ def today(
     if as_json:
         print_json(found)
         return
-    console, language = make_narrow_console(), terminal_language(japanese=japanese)
+    console = make_narrow_console()
     if not found:
         console.print("this SP serves no institution")
     for number, (one, before) in enumerate(zip(found, earlier, strict=True)):

@@ -63,7 +63,8 @@ def why(
     `yakujo trace` shows its full history. Exit code 2: no institution of this SP has a trade with this
     reference.
     """
-    with open_reader(load_lenient_settings(folder)) as view:
+    language = terminal_language(japanese=japanese)
+    with open_reader(load_lenient_settings(folder), None if as_json else language) as view:
         name, at = escape_non_utf8(reference), datetime.now(UTC)
         institutions = list_served_leis(view, institution)
         asked = (explain_trade(view, lei, name, at) for lei in institutions)
@@ -76,7 +77,7 @@ def why(
     if rows:
         _print_rows(found)
         return
-    console, language = make_narrow_console(), terminal_language(japanese=japanese)
+    console = make_narrow_console()
     for number, one in enumerate(found):
         console.print("\n" if number else "", end="")
         _print(console, one, folder, language)

@@ -275,7 +275,7 @@ def _details(cause: OpenCause | None) -> Iterator[FigurePair]:
 def build_viewer(view: StoreReader, institution: str) -> BreakViewer:
     """Build an institution's viewer: its role, all institutions' names and its term for a correction."""
     known = view.register.now.by_lei
-    names = {lei: one.name for lei, one in known.items()}
+    names = {lei: view.name_of(lei) for lei in known}
     return BreakViewer(known[institution].role, names, find_correction_term(view, institution))
 
 

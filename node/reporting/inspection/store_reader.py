@@ -29,12 +29,14 @@ class StoreReader:
     """A read-only snapshot of a node's store. network: the network as founded.
 
     rules: the store keeps signed rules encrypted, so a reader without them cannot calculate or simulate.
+    language: of institutions' names that master data states in two; None keeps both.
     """
 
     settings: NodeSettings
     network: Network
     connection: sqlite3.Connection
     rules: KnownRules = field(default=dict)
+    language: str | None = None
 
     @cached_property
     def register(self) -> NetworkState:
@@ -61,7 +63,9 @@ class StoreReader:
     def name_of(self, lei: str | None) -> str:
         """Return an institution's name, or its LEI if it is unknown."""
         institution = self.register.now.by_lei.get(lei or "")
-        return institution.name if institution else (lei or "")
+        if institution is None:
+            return lei or ""
+        return institution.name_in(self.language) if self.language else institution.name
 
 
 def load_current_network(settings: NodeSettings) -> Network:
@@ -73,7 +77,7 @@ def load_current_network(settings: NodeSettings) -> Network:
 
 
 @contextmanager
-def open_reader(settings: NodeSettings) -> Iterator[StoreReader]:
+def open_reader(settings: NodeSettings, language: str | None = None) -> Iterator[StoreReader]:
     """Open a read-only snapshot of a node's store.
 
     Raises NetworkError, or StoreError if there is no store yet or a query needs an archived day whose file
@@ -83,6 +87,6 @@ def open_reader(settings: NodeSettings) -> Iterator[StoreReader]:
     with closing(read_store(settings.data_folder / STORE_FILE)) as connection:
         connection.execute("BEGIN")  # one snapshot for all queries
         try:
-            yield StoreReader(settings, network, connection)
+            yield StoreReader(settings, network, connection, language=language)
         except sqlite3.OperationalError as error:
             raise find_udf_error(error) or error from error

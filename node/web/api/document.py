@@ -188,7 +188,7 @@ OPERATIONS = (
         "What one action would do to many trades, and why it leaves some out. Nothing is sent.",
         {200: BulkReview},
         takes=BulkReviewWanted,
-        refuses=(408, 413, 415),
+        refuses=(404, 408, 413, 415),
     ),
     ApiOperation(
         "act_on_many",
@@ -197,7 +197,7 @@ OPERATIONS = (
         "Take actions on many trades. Each counts only if its trade is still as you have seen it.",
         {202: BulkActsTaken},
         takes=BulkActsWanted,
-        refuses=(408, 409, 413, 415),
+        refuses=(404, 408, 409, 413, 415),
     ),
     ApiOperation(
         "get_trade",
