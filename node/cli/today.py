@@ -99,7 +99,7 @@ def list_served_leis(view: StoreReader, name: str | None) -> list[str]:
     leis = sorted(view.register.served_by(view.settings.sp), key=lambda lei: known[lei].name)
     if name is None:
         return leis
-    chosen = [lei for lei in leis if name.casefold() in (lei.casefold(), known[lei].name.casefold())]
+    chosen = [lei for lei in leis if name.casefold() in map(str.casefold, (lei, *known[lei].names))]
     if not chosen:
         names = ", ".join(known[lei].name for lei in leis) or "none"
         raise SettingsError(f"this SP does not serve {name}: it serves {names}")
