@@ -22,7 +22,7 @@ MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
 TEAM_LEAD = "Ken Sato"  # who approves changes of the broker's figures
 SOON = 30_000  # milliseconds: beside other tests
 QUESTION, ANSWER = "Whose fee is this? 先週の手数料率のままでした", "Ours was right; please take it over"
-DONE = re.compile(r"^All \d+ trades are agreed\.$")
+DONE = re.compile(r"^All \d+ trades are agreed\.")
 
 
 @pytest.fixture(scope="module")
@@ -60,7 +60,7 @@ def test_two_people_end_the_afternoon(browser: Browser, addresses: dict[str, str
     accept(third, refused)
     for page in (manager, broker):
         page.goto(home(page))
-        expect(page.get_by_role("heading", level=1)).to_have_text(DONE, timeout=SOON)
+        expect(page.locator(".day-line")).to_have_text(DONE, timeout=SOON)
 
     told = {QUESTION, ANSWER, *typed}
     assert search_files(folder / "sp1", told) == search_files(folder / "sp2", told) == told

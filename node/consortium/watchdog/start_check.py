@@ -114,7 +114,8 @@ class StartCheck:
         if self._store.exists:
             self._report.say(ServerCondition.FENCED, f"its copy of the ledger is damaged: {verdict.reason}")
         else:  # as on every new host
-            self._report.say(ServerCondition.CHECKING, f"it has no copy of the ledger: {verdict.reason}")
+            log.info("this host has no copy of the ledger", reason=verdict.reason)
+            self._report.say(ServerCondition.CHECKING, "it has no copy of the ledger, and asks the others")
 
     async def _find_damage(self) -> StoreDamage | None:
         """Return the damage to the store; None if it is fit, or as new as the node."""
