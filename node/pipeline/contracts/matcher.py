@@ -156,20 +156,18 @@ class SubmissionMatcher:
         rules: RulesOn,
     ) -> tuple[Decision, Decision]:
         """Return an entry's decision as attested and as stored. views: of all records, and of cached ones."""
-        ids, sides, contract = (
-            self._records.ids,
-            (opened.secret.broker, opened.secret.investor),
-            opened.contract,
-        )
+        ids, sides = self._records.ids, (opened.secret.broker, opened.secret.investor)
         while True:  # again only if a new half's id was taken
             translation = ids.get_translation(connection, *sides)
-            view = translation.plain_view(views[0])
-            decision = contract.apply(view, entry, rules, contract.id)
-            if (stood := self.stood.get(entry.position)) is not None:
-                decision = _mended(view, decision, entry, contract, stood)
+            decision = self._decision(translation.plain_view(views[0]), entry, rules, opened.contract)
             new = list_new_ids(decision, views[1], *sides)
             if ids.claim(connection, [one for one in new if translation.to_stored(one.id) == one.id]):
                 return decision, translation.stored_decision(decision)
+
+    def _decision(self, view: View, entry: Entry, rules: RulesOn, contract: MatchingVersion) -> Decision:
+        decision = contract.apply(view, entry, rules, contract.id)
+        stood = self.stood.get(entry.position)
+        return decision if stood is None else _mended(view, decision, entry, contract, stood)
 
     def _decided(
         self,

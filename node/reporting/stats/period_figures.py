@@ -15,7 +15,7 @@ from typing import TypeVar
 from canonical.amounts import total
 from canonical.diagnosis.cause import Kind
 from node.reporting.stats.outcomes import Cause
-from node.reporting.stats.period_trades import PeriodTrade, Standing
+from node.reporting.stats.period_trades import PeriodTrade, TradeOutcome
 from node.reporting.stats.report import Span
 from node.reporting.stats.tally import on_time_ratio, summarize_durations
 
@@ -83,7 +83,7 @@ class PeriodFigures:
     @property
     def due(self) -> int:
         """The number of trades that were not cancelled."""
-        return self.counts[TRADES] - self.counts[Standing.CANCELLED]
+        return self.counts[TRADES] - self.counts[TradeOutcome.CANCELLED]
 
     @property
     def on_time_share(self) -> Decimal | None:

@@ -45,7 +45,7 @@ class TooManyFailsError(Exception):
     """A period has more than FAILS_MAX trades that may fail to settle."""
 
 
-class Standing(StrEnum):
+class TradeOutcome(StrEnum):
     """How a trade stands against the cut-off on its trade date."""
 
     ON_TIME = "on_time"
@@ -76,7 +76,7 @@ class PeriodTrade(NamedTuple):
 
     row: PeriodRow
     statistics: TradeCount
-    standing: Standing
+    standing: TradeOutcome
     fail: Fail | None
 
 
@@ -152,11 +152,11 @@ def _classify(
         if count is None:
             continue
         if count.agreed is None:
-            standing = Standing.CANCELLED if count.is_cancelled else Standing.OPEN
+            standing = TradeOutcome.CANCELLED if count.is_cancelled else TradeOutcome.OPEN
         elif count.agreed <= cutoffs.wait_for_progress(date.fromordinal(row.trade_date), row.isin):
-            standing = Standing.ON_TIME
+            standing = TradeOutcome.ON_TIME
         else:
-            standing = Standing.LATE
+            standing = TradeOutcome.LATE
         yield PeriodTrade(row, count, standing, fails.get(row.id))
 
 

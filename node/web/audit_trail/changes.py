@@ -20,8 +20,8 @@ from node.reporting.inspection.security_names import bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import resolve_trade_id
+from node.web.audit_trail.action_messages import find_accepted
 from node.web.audit_trail.models import AuditChange
-from node.web.audit_trail.sent import find_accepted
 from node.web.trade_actions.restatement import Calculated, Stating
 from node.web.uploads.approval import WHOLE_UPLOAD
 

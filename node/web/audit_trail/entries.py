@@ -19,6 +19,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.approval_gate import has_unread_messages
 from node.web.action_handlers.lapses import is_lapse_recorded
 from node.web.action_handlers.rule_changes import RULE_CHANGE
+from node.web.audit_trail.action_messages import DISMISSAL, find_decision, list_proposed, list_sent
 from node.web.audit_trail.changes import SETTLEMENT_PREFIXES, compare_messages, compare_ssis, compare_unsent
 from node.web.audit_trail.models import (
     AuditChange,
@@ -29,7 +30,6 @@ from node.web.audit_trail.models import (
     AuditStep,
 )
 from node.web.audit_trail.records import AuditRecord, SsiRecord, iter_records
-from node.web.audit_trail.sent import DISMISSAL, find_decision, list_proposed, list_sent
 from node.web.trade_actions.approval import DAYS_BACK, find_proposal
 from node.web.trade_actions.restatement import Group
 from node.web.uploads.approval import WHOLE_UPLOAD

@@ -23,8 +23,8 @@ from node.reporting.inspection.trades import find_parties, find_trade_ids
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
 from node.reporting.trade_index.text_folding import fold_text
+from node.web.audit_trail.action_messages import find_authors, list_halves, list_proposed
 from node.web.audit_trail.models import AuditSearch
-from node.web.audit_trail.sent import find_authors, list_halves, list_proposed
 from node.web.uploads.approval import WHOLE_UPLOAD
 
 TRADES_MAX: Final = 20  # that a part of a reference may match

@@ -16,7 +16,7 @@ from node.reporting.stats.period_figures import (
     parse_cause,
     sum_figures,
 )
-from node.reporting.stats.period_trades import PeriodTrade, Standing
+from node.reporting.stats.period_trades import PeriodTrade, TradeOutcome
 from node.reporting.trade_index.cash import DateRange
 from node.web.page.renderer import Translator, in_language
 
@@ -90,7 +90,7 @@ def _badness(row: CounterpartyRow, rank: str) -> tuple[Decimal | int, int, int, 
     """Sort the worst first. Ties go to more breaks, then to more trades that missed the cut-off."""
     counts, share = row.figures.counts, row.figures.on_time_share
     first = (1 if share is None else share) if rank == "rate" else -counts[rank]
-    return first, -counts[BREAKS], -counts[Standing.LATE] - counts[Standing.OPEN], row.name
+    return first, -counts[BREAKS], -counts[TradeOutcome.LATE] - counts[TradeOutcome.OPEN], row.name
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ class ReportWording:
 
     def rate(self, figures: PeriodFigures) -> str:
         """Format the same-day match rate."""
-        return self.share(figures.counts[Standing.ON_TIME], figures.due)
+        return self.share(figures.counts[TradeOutcome.ON_TIME], figures.due)
 
     def share(self, part: int, whole: int) -> str:
         """Format a share in percent. It is never rounded to 0% or 100%."""

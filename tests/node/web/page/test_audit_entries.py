@@ -17,8 +17,8 @@ from node.pipeline.trade_notes.user_action import UserActionKind
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.audit_records import build_user_action
 from node.web.api.trades import load_trade_details
+from node.web.audit_trail.action_messages import find_accepted
 from node.web.audit_trail.changes import compare_messages
-from node.web.audit_trail.sent import find_accepted
 from node.web.uploads.approval import WHOLE_UPLOAD
 
 sides = test_rule_changes.sides
