@@ -53,6 +53,7 @@ class StoreDamage:
 
     reason: str
     whole: bool
+    absent: bool = False  # the host has no store at all
 
 
 class StartCheck:
@@ -111,7 +112,7 @@ class StartCheck:
             self._report.say(ServerCondition.NEEDS_A_PERSON, text)
             self.hopeless = LedgerDamagedError(text)
             raise self.hopeless
-        if self._store.exists:
+        if not verdict.absent:
             self._report.say(ServerCondition.FENCED, f"its copy of the ledger is damaged: {verdict.reason}")
         else:  # as on every new host
             log.info("this host has no copy of the ledger", reason=verdict.reason)
@@ -122,7 +123,7 @@ class StartCheck:
         archived = self._archived()
         if not self._store.exists:
             lost = f"its directory is lost: there is no store, but this node has archived {archived} blocks"
-            return StoreDamage(lost, whole=True) if archived else None
+            return StoreDamage(lost, whole=True, absent=True) if archived else None
         self._report.say(ServerCondition.CHECKING, "its store is checked before it starts")
         is_enough = await self.verified.is_enough_for_start()
         found = await examine_store(self._settings, self._store, keep_index=is_enough)
