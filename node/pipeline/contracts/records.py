@@ -19,7 +19,7 @@ HELD_CHARACTERS_MAX = 16_384
 RESULTS_MAX = 1_000  # entries whose results are cached: nodes mostly confirm them within a second
 
 ONE_RECORD: Final = "SELECT class, value FROM state WHERE key = ?"
-NO_RECORD: Final = "SELECT 1 FROM state WHERE 0 AND key IN (SELECT value FROM json_each(?))"
+NO_RECORD: Final = "SELECT 1 FROM state WHERE key IN (SELECT value FROM json_each(?)) LIMIT 0"
 _PUT = (
     "INSERT INTO state VALUES (?, ?, ?)"
     " ON CONFLICT (key) DO UPDATE SET class = excluded.class, value = excluded.value"
