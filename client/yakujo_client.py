@@ -632,7 +632,7 @@ class BulkActsWanted(TypedDict):
 
 
 class BulkReview(TypedDict):
-    """What an action would do to many trades. Nothing has been sent."""
+    """The review of a bulk action: its effect on each trade. Nothing has been sent."""
 
     included: list[IncludedAct]
     excluded: list[ExcludedAct]

@@ -65,7 +65,7 @@ class TraceNotFoundError(YakujoError):
 def trace(view: StoreReader, asked: str) -> Trace:
     """Build the trace of a reference or id. Raises TraceNotFoundError if nothing matches."""
     asked = escape_non_utf8(asked)
-    _check_asked(view, asked)
+    _check_reference(view, asked)
     view.connection.create_function("names", 2, _names, deterministic=True)
     sources = dict.fromkeys(_named(view, asked))
     about = [name for source in sources for name in find_source_trades(view, source)]
@@ -113,7 +113,7 @@ def trace(view: StoreReader, asked: str) -> Trace:
     )
 
 
-def _check_asked(view: StoreReader, asked: str) -> None:
+def _check_reference(view: StoreReader, asked: str) -> None:
     if not asked.strip():
         raise TraceNotFoundError("give a reference, or the id of a trade or a delivery")
     if ambiguous := explain_ambiguous_id(view, asked):

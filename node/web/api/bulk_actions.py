@@ -66,7 +66,7 @@ class BulkTotal(OutputModel):
 
 
 class BulkReview(OutputModel):
-    """What an action would do to many trades. Nothing has been sent."""
+    """The review of a bulk action: its effect on each trade. Nothing has been sent."""
 
     included: tuple[IncludedAct, ...]
     excluded: tuple[ExcludedAct, ...]

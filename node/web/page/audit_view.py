@@ -70,7 +70,7 @@ def views(sources: PageData) -> tuple[PageView, ...]:
 
 
 async def _audit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult | HttpResponse:
-    asked = _asked(call)
+    asked = _read_search_fields(call)
     if asked != call.query:  # drop empty fields, so that the address is fit to share
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
     try:
@@ -99,7 +99,7 @@ def _show(
     return ViewResult("audit.html", values)
 
 
-def _asked(call: HttpRequest) -> dict[str, str]:
+def _read_search_fields(call: HttpRequest) -> dict[str, str]:
     return {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
 
 
@@ -176,7 +176,7 @@ def _line(change: AuditChange, say: Translator) -> ChangeLine:
 async def _export(
     sources: PageData, file: str, call: HttpRequest, reader: Viewer
 ) -> ViewResult | HttpResponse:
-    asked, say = _asked(call), get_translator(reader.language)
+    asked, say = _read_search_fields(call), get_translator(reader.language)
     try:
         search = replace(_parse(asked), limit=ENTRIES_MAX)
         first = await _load(sources, reader, search)
