@@ -66,7 +66,8 @@ MASKS = {
     r"─+": "─",
     r" {2,}": "  ",
     r"[ ]+$": "",
-    r"^scrub  (none yet|TIME: N blocks, no findings)$": "scrub  SOON",  # by the market's clock
+    # The first scrub starts by the market's clock.
+    r"^scrub  (none yet|TIME: (. blocks? checked|no blocks to check), no findings)$": "scrub  SOON",
     r"\bup to \d+": "up to N",
     r"^(entries to publish|(?:second )?block in flight)  \d+": r"\1  N",  # kept: depends on when it stopped
     r"^(\w+  )\d+  TIME  \d+  \d+": r"\1N  TIME  N  N",  # a member in `yakujo status`

@@ -61,11 +61,17 @@ def free_ports(count: int) -> int:
 
 
 def until(condition: Callable[[], object], seconds: float = PATIENCE_SECONDS) -> None:
-    """Return when the condition holds; fail where it never does."""
+    """Return when the condition holds; fail where it never does.
+
+    A costly condition, such as a command, is polled less often, which leaves the processor to the nodes.
+    """
     deadline = time.monotonic() + seconds
-    while not condition():
+    while True:
+        before = time.thread_time()
+        if condition():
+            return
         assert time.monotonic() < deadline, "it did not happen in time"
-        time.sleep(0.05)
+        time.sleep(min(0.05 + 4 * (time.thread_time() - before), 1))
 
 
 @dataclass

@@ -78,6 +78,11 @@ def add_person(host: Daemon) -> None:
     done("reload", host.folder)
 
 
+def read_people(host: Daemon) -> dict[str, str]:
+    """The standby also copies a file that is still being written, so its name alone proves nothing."""
+    return {path.name: path.read_text() for path in host.folder.glob("people/*.toml")}
+
+
 async def can_sign_in(port: int) -> bool:
     address = f"http://127.0.0.1:{port}"
     async with ClientSession() as session:
@@ -106,7 +111,7 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
             assert "restored" not in yakujo("status", b.folder).stdout
             assert "monitoring URL" not in b.logged()
             add_person(a)  # after the backup
-            until(lambda: (b.folder / "people" / "sato.toml").exists() and is_ready(ports["a"]))
+            until(lambda: read_people(b) == read_people(a) and is_ready(ports["a"]))
             assert not is_ready(ports["b"])
 
             frozen = (a.process.pid, int((a.folder / "data" / "nats" / "nats.pid").read_text()))

@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 from typer.main import get_command
-from typer.testing import CliRunner
 
 from node.cli import put_together
 
@@ -19,13 +18,13 @@ def named(command: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]
         yield from named(one, (*path, name))
 
 
-def test_no_line_of_a_help_text_is_wider_than_a_window(monkeypatch: pytest.MonkeyPatch):
+def test_no_line_of_a_help_text_is_wider_than_a_window(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+):
     monkeypatch.setenv("COLUMNS", str(WIDTH))
-    commands = put_together()
-    wide = {
-        line
-        for path in named(get_command(commands))
-        for line in CliRunner().invoke(commands, [*path, "--help"], terminal_width=WIDTH).output.splitlines()
-        if len(line) > WIDTH
-    }
-    assert not wide
+    command = get_command(put_together())  # once: building it takes longer than any help text
+    for path in named(command):
+        command.main([*path, "--help"], "yakujo", standalone_mode=False, terminal_width=WIDTH)
+        printed = capsys.readouterr().out
+        assert "Usage:" in printed
+        assert [line for line in printed.splitlines() if len(line) > WIDTH] == []
