@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, TypedDict, TypeVar
 
-from canonical.amounts import Charge, Fee, FeeKind, Fees, Money, Price, plain, total
+from canonical.amounts import Charge, Fee, Fees, Money, Price, difference, plain, total
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message, Role
@@ -107,6 +107,25 @@ def agreed_funds(
 _Said = Sequence[tuple[str, Message]]
 
 
+@dataclass(frozen=True, slots=True)
+class _Tolerated:
+    """A fund's differences within tolerance, each of one part. author: the side whose parts are added up."""
+
+    author: Role
+    parts: int
+    differences: Sequence[Difference]
+
+    def apply(self, name: str, stated: Money | None) -> Decimal | None:
+        """Return the sum of an amount over all parts with the figures that hold; None if unchanged."""
+        found = [one for one in self.differences if one.field == name]
+        if found and self.parts == 1:
+            return _amount(found[0].holds)
+        if not found or stated is None:
+            return None
+        changes = (difference(_amount(one.holds), _amount(getattr(one, self.author.value))) for one in found)
+        return total((stated.amount, *changes))
+
+
 def _agreed(
     result: Result, states: Sequence[FundState], said: _Said, before: Sequence[Message]
 ) -> AgreedFund:
@@ -114,9 +133,11 @@ def _agreed(
     account = states[0].account
     sources = tuple(source for state in states for source in state.sources)
     resting = [message for raw, message in said if _is_meant(raw, message, sources)]
-    parts = _figures(result, account, resting)
-    differences = [one for state in states for one in state.differences]
-    figures = _held(_summed(parts), differences)
+    author, parts = _figures(result, account, resting)
+    tolerated = _Tolerated(
+        author, len(parts), [one for state in states for one in state.differences if one.within and one.holds]
+    )
+    figures = _held(_summed(parts), tolerated)
     stated = (*parts, *(part for message in resting for part in _parts(message, account)))
     currencies = tuple(dict.fromkeys(filter(None, map(other_currency, stated))))
     currency = _first(one for one in currencies if one != figures["net"].currency)
@@ -125,7 +146,7 @@ def _agreed(
         account=account,
         terms=_terms(result.terms, resting),
         settlement_currency=currency,
-        settlement_amount=_converted(parts, differences) if len(currencies) == 1 else None,
+        settlement_amount=_converted(parts, tolerated) if len(currencies) == 1 else None,
         place=_first(one.place for one in statements.values()),
         sides={role: own for role in Role if (own := getattr(statements[role], role.value)) is not None},
         statements=statements,
@@ -162,20 +183,22 @@ def _terms(agreed: Terms, resting: Sequence[Message]) -> Terms:
     )
 
 
-def _figures(result: Result, account: FundAccount, resting: Sequence[Message]) -> tuple[FundFigures, ...]:
-    """Return a fund's parts from the confirmation, else the investor's or the shared calculation."""
+def _figures(
+    result: Result, account: FundAccount, resting: Sequence[Message]
+) -> tuple[Role, tuple[FundFigures, ...]]:
+    """Return a side and its parts of a fund. Without either's, the calculation stands for the broker."""
     key = account_key(account)
 
     def of(funds: Iterable[FundFigures]) -> tuple[FundFigures, ...]:
         return tuple(fund for fund in funds if account_key(fund.account) == key)
 
-    for kind in (Confirmation, InvestorCalculation):
+    for role, kind in ((Role.BROKER, Confirmation), (Role.INVESTOR, InvestorCalculation)):
         found = of(fund for message in resting if isinstance(message, kind) for fund in message.funds)
         if found:
-            return found
+            return role, found
     found = of(result.calculation.funds) if result.calculation is not None else ()
     assert found, "whoever agrees on a fund agrees on figures"
-    return found
+    return Role.BROKER, found
 
 
 def _summed(parts: Sequence[FundFigures]) -> dict[str, Any]:
@@ -207,7 +230,7 @@ def _summed(parts: Sequence[FundFigures]) -> dict[str, Any]:
     }
 
 
-def _converted(parts: Sequence[FundFigures], differences: Sequence[Difference]) -> SettlementAmount | None:
+def _converted(parts: Sequence[FundFigures], tolerated: _Tolerated) -> SettlementAmount | None:
     """Return the stated settlement amount of all parts. It is never calculated from a rate.
 
     The rate is kept only if it is that of every part, and of the amount that applies.
@@ -215,13 +238,11 @@ def _converted(parts: Sequence[FundFigures], differences: Sequence[Difference]) 
     amounts = [part.settlement_amount for part in parts if part.settlement_amount is not None]
     if len(amounts) < len(parts):
         return None
-    stated = total(one.net.amount for one in amounts)
-    held = _first(
-        _amount(one.holds) for one in differences if one.field == _CONVERTED and one.within and one.holds
-    )
+    stated, currency = total(one.net.amount for one in amounts), amounts[0].net.currency
+    held = tolerated.apply(_CONVERTED, Money(amount=stated, currency=currency))
     has_rate = held in (None, stated) and len({one.rate for one in amounts}) == 1
     return SettlementAmount(
-        net=Money(amount=stated if held is None else held, currency=amounts[0].net.currency),
+        net=Money(amount=stated if held is None else held, currency=currency),
         rate=amounts[0].rate if has_rate else None,
     )
 
@@ -230,22 +251,13 @@ _AMOUNTS = ("gross", "commission", "consumption_tax", "accrued")
 _CONVERTED = "settlement_amount"
 
 
-def _held(figures: dict[str, Any], differences: Iterable[Difference]) -> dict[str, Any]:
-    """Replace the figures that differ within tolerance by those that apply."""
-    currency = figures["net"].currency
-    found = dict(figures)
-    for one in differences:
-        if not (one.within and one.holds):
-            continue
-        if one.field in _AMOUNTS:
-            found[one.field] = _charge(_amount(one.holds), currency)
-        elif one.field == "net":
-            found["net"] = Money(amount=_amount(one.holds), currency=currency)
-        elif one.field == "fees":
-            told = (part.split(" ") for part in one.holds.split(", ") if part)
-            found["fees"] = tuple(
-                Fee(kind=FeeKind(kind), charge=Charge(amount=Decimal(amount), currency=currency))
-                for kind, amount, *_ in told
+def _held(figures: dict[str, Any], tolerated: _Tolerated) -> dict[str, Any]:
+    """Replace the amounts that differ within tolerance by those that apply. Fees have no tolerance."""
+    currency, found = figures["net"].currency, dict(figures)
+    for name in (*_AMOUNTS, "net"):
+        if (amount := tolerated.apply(name, figures[name])) is not None:
+            found[name] = (
+                Money(amount=amount, currency=currency) if name == "net" else _charge(amount, currency)
             )
     return found
 
