@@ -100,7 +100,7 @@ class Desk:
         """Return why a trade is open."""
         with closing(self.node.reading()) as connection:
             view = StoreReader(self.node.settings, self.node.network, connection)
-            listed = read_indexed_trade(connection, self.trade(name).trade)
+            listed = read_indexed_trade(connection, self.trade(name).trade, self.lei)
             trade = read_open_trade(view, self.lei, listed, datetime.now(UTC))
             return list_breaks([trade], build_viewer(view, self.lei))
 

@@ -209,7 +209,7 @@ def explain_trade(
 ) -> TradeExplanation | None:
     """Explain why the latest trade with a reference or id is open; None if the institution has none."""
     names = find_trade_ids(view, reference, institution)
-    known = (read_indexed_trade(view.connection, name) for name in names)
+    known = (read_indexed_trade(view.connection, name, institution) for name in names)
     found = [one for one in known if one is not None and institution in (one.broker, one.investor)]
     if not found:
         return None

@@ -55,7 +55,7 @@ def _changed_by_hand(view: StoreReader, institution: str, first_day: date) -> It
         if item.institution != institution or item.position is None:
             continue
         if has_changed_since(view.connection, item.trade, item.position):
-            trade = read_indexed_trade(view.connection, item.trade)
+            trade = read_indexed_trade(view.connection, item.trade, institution)
             if trade is not None and trade.settlement_date >= first_day:
                 yield item
 
@@ -87,7 +87,7 @@ def _cause(
 
 def _rows(view: StoreReader, institution: str, trades: Sequence[str]) -> Iterator[OpenRow]:
     for name in trades:
-        if (trade := read_indexed_trade(view.connection, name)) is not None:
+        if (trade := read_indexed_trade(view.connection, name, institution)) is not None:
             own = trade.broker_references if trade.broker == institution else trade.investor_references
             yield OpenRow(
                 trade=trade.id,

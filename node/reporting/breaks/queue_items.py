@@ -175,7 +175,7 @@ def _list_manual_changes(builder: QueueItemBuilder) -> Iterator[QueueItem]:
     view = builder.view
     for cause in list_delays(view, builder.institution, date(2000, 1, 1), sys.maxsize):
         for row in cause.rows if cause.acts is Acts.YOU else ():
-            if (trade := read_indexed_trade(view.connection, row.trade)) is not None:
+            if (trade := read_indexed_trade(view.connection, row.trade, builder.institution)) is not None:
                 key = build_item_key("manual", trade.id, str(trade.changed))
                 texts = {"title": cause.title, "step": cause.step, "note": cause.text}
                 yield builder.for_trade(

@@ -175,7 +175,7 @@ def _find_fails(
     if len(suspects) > FAILS_MAX:
         raise TooManyFailsError
     for name in suspects:
-        trade = read_indexed_trade(store.connection, name)
+        trade = read_indexed_trade(store.connection, name, institution)
         if trade is None:
             continue
         reader = BreakViewer(Role.BROKER if trade.broker == institution else Role.INVESTOR, {})

@@ -6,6 +6,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
+from typing import Any
 
 from adapters.errors import YakujoError
 from canonical.amounts import difference, plain, total
@@ -109,13 +110,13 @@ class CashWriter:
         self._index = index
         self._changes: dict[_Place, _Sums] = {}
 
-    def add(self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]]) -> None:
-        """Add a trade's cash flows to the totals. settles: the settlement date as an ordinal."""
-        self._change(settles, relationship, flows, is_added=True)
+    def add(self, relationship: int, flows: Iterable[Sequence[Any]]) -> None:
+        """Add a trade's cash flows to the totals."""
+        self._change(relationship, flows, is_added=True)
 
-    def take(self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]]) -> None:
+    def take(self, relationship: int, flows: Iterable[Sequence[Any]]) -> None:
         """Subtract a trade's cash flows from the totals."""
-        self._change(settles, relationship, flows, is_added=False)
+        self._change(relationship, flows, is_added=False)
 
     def write(self) -> None:
         """Write the buffered changes. Call it in the transaction that writes the trades."""
@@ -131,12 +132,10 @@ class CashWriter:
                 self._index.execute(f"DELETE FROM cash WHERE {_OF}", place)  # noqa: S608 - constants
         self._changes.clear()
 
-    def _change(
-        self, settles: int, relationship: int, flows: Iterable[Sequence[str | None]], *, is_added: bool
-    ) -> None:
+    def _change(self, relationship: int, flows: Iterable[Sequence[Any]], *, is_added: bool) -> None:
         joined, one = (total, 1) if is_added else (_less, -1)
-        for standing, account, currency, amount in flows:
-            place = (settles, relationship, str(account), str(currency), str(standing))
+        for standing, account, currency, amount, settles in flows:
+            place = (settles, relationship, account, currency, standing)
             paid, received, trades, unstated = self._changes.get(place, _NOTHING)
             if amount is None:
                 unstated += one

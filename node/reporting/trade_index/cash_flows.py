@@ -1,12 +1,13 @@
 """Compute each fund's cash flow from a trade, as each side sees it.
 
 An agreed trade has one amount, repeated for each side that has instructed or settled it. For an open trade, a
-side's own figure counts, or else the counterparty's, unless the side's own funds already fill its block.
+side's own figure counts, or else the counterparty's, unless the side's own funds already fill its block. Date
+and direction are always those of the side whose view it is.
 """
 
 import json
 import sqlite3
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -21,6 +22,7 @@ from canonical.trade import Side
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
 from node.reporting.inspection.half_outline import HalfOutline
+from node.reporting.inspection.own_terms import ARE_AGREED
 from node.reporting.inspection.trade_summary import TradeSummary
 from node.reporting.trade_index.settlement_status import InstructionStatuses
 
@@ -28,7 +30,6 @@ Nets = dict[str, dict[str, str]]  # by account, then by currency; none where onl
 _UNSTATED = ""  # in Nets: the currency is known, and the amount in it is not
 
 AGREED = "agreed"
-ARE_AGREED = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
 _ARE_OVER = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 _PAID, _PAID_IN = "settlement_amount", "settlement_currency"
 _ABSENT = "\x00"  # in a row of the matching's Lines record
@@ -47,7 +48,6 @@ class HalfFunds(NamedTuple):
     """
 
     role: Role
-    side: Side
     nets: Nets
     converted: Nets
     references: list[str]  # the side's own references of single funds
@@ -57,8 +57,11 @@ class HalfFunds(NamedTuple):
     @property
     def disclosed(self) -> Nets:
         """The net amounts, without those that the counterparty may not know."""
-        heard = self.heard
-        return {key: net if heard is None or key in heard else {} for key, net in self.nets.items()}
+        return {key: net if self.discloses(key) else {} for key, net in self.nets.items()}
+
+    def discloses(self, account: str) -> bool:
+        """Return whether the counterparty may know a fund's amounts."""
+        return self.heard is None or account in self.heard
 
 
 class CashFlow(NamedTuple):
@@ -66,18 +69,19 @@ class CashFlow(NamedTuple):
 
     standing: the total that it belongs to. This is "agreed", or the role of the side whose figures it uses.
     If some figures are undisclosed, it is the viewer's role plus "open" (own figures) or "theirs". An agreed
-    amount is repeated with a role plus "instructed" or "settled".
+    amount is repeated with a role plus "instructed" or "settled". settles: the settlement date as an ordinal.
     """
 
     standing: str
     account: str
     currency: str
     amount: str | None
+    settles: int
 
 
 def read_funds(store: sqlite3.Connection, halves: Sequence[HalfOutline]) -> dict[str, HalfFunds]:
     """Read the funds of many halves at once, by the id of the half."""
-    found = {half.id: HalfFunds(half.role, half.terms.side, {}, {}, []) for half in halves}
+    found = {half.id: HalfFunds(half.role, {}, {}, []) for half in halves}
     quantities = {half.id: dict[str, Decimal]() for half in halves}
     for name, kind, text in fetch_all(store, _RECORDS, json.dumps(list(found))):
         record = from_json(text)
@@ -93,31 +97,33 @@ def read_funds(store: sqlite3.Connection, halves: Sequence[HalfOutline]) -> dict
 
 
 def compute_flows(
-    store: sqlite3.Connection, trade: TradeSummary, halves: Sequence[HalfFunds], told: InstructionStatuses
+    store: sqlite3.Connection,
+    views: Mapping[Role, TradeSummary],
+    halves: Sequence[HalfFunds],
+    told: InstructionStatuses,
 ) -> list[CashFlow]:
-    """Compute a trade's cash flows per fund. told: the status of its settlement instructions."""
+    """Compute a trade's flows per fund. views: the trade for each side. told: its instructions' status."""
+    trade = views[Role.BROKER]
     if trade.status in _ARE_OVER:
         return []
     stated = {half.role: half.nets for half in halves}
     broker, investor = stated.get(Role.BROKER, {}), stated.get(Role.INVESTOR, {})
     if trade.status in ARE_AGREED:
-        if broker and investor and broker != investor:
-            converted = {account for half in halves for account in half.converted}
-            investor = _held(store, trade.id, investor, converted)
-            investor |= {
-                key: broker[key] for key in converted if not _is_in(investor.get(key), broker.get(key))
-            }
-        agreed = list(_read_by(AGREED, investor, broker, trade.side, trade))
+        role = Role.BROKER if broker else Role.INVESTOR  # whose amounts settlement instructions have
+        nets = stated.get(role, {})
+        if investor and broker != investor:
+            nets = _held(store, trade.id, role, nets, {key for half in halves for key in half.converted})
+        agreed = list(_read_by(AGREED, nets, investor, trade))
         return [*agreed, *_carried_out(agreed, told)]
     known = {half.role: half.disclosed for half in halves}
     by_role, found = {half.role: half for half in halves}, list[CashFlow]()
     for reader, other in ((Role.BROKER, Role.INVESTOR), (Role.INVESTOR, Role.BROKER)):
         own, theirs = stated.get(reader, {}), known.get(other, {})
         if known == stated:
-            found += _read_open(reader.value, by_role.get(reader), (own, theirs), trade)
+            found += _read_open(reader.value, by_role.get(reader), (own, theirs), views[reader])
         else:
-            found += _read_open(f"{reader.value} open", by_role.get(reader), (own, theirs), trade)
-            found += _read_open(f"{reader.value} theirs", by_role.get(other), (theirs, own), trade)
+            found += _read_open(f"{reader.value} open", by_role.get(reader), (own, theirs), views[reader])
+            found += _read_open(f"{reader.value} theirs", by_role.get(other), (theirs, own), views[other])
     return found
 
 
@@ -128,12 +134,7 @@ def _read_open(
     own, other = nets
     if half is not None and half.is_full:
         other = {account: other[account] for account in own if account in other}
-    return _read_by(standing, own, other, half.side if half is not None else trade.side, trade)
-
-
-def _is_in(own: dict[str, str] | None, other: dict[str, str] | None) -> bool:
-    """Return whether a fund's own nets are in the currencies of the other side's, if that has any."""
-    return not other or (own or {}).keys() == other.keys()
+    return _read_by(standing, own, other, trade)
 
 
 def _carried_out(agreed: list[CashFlow], told: InstructionStatuses) -> Iterator[CashFlow]:
@@ -144,16 +145,17 @@ def _carried_out(agreed: list[CashFlow], told: InstructionStatuses) -> Iterator[
             yield from (flow._replace(standing=f"{role} {standing}") for flow in own)
 
 
-def _read_by(standing: str, own: Nets, other: Nets, side: Side, trade: TradeSummary) -> Iterator[CashFlow]:
-    pays = side is Side.BUY
+def _read_by(standing: str, own: Nets, other: Nets, trade: TradeSummary) -> Iterator[CashFlow]:
+    pays, settles = trade.side is Side.BUY, trade.settlement_date.toordinal()
     for account in own | other:
         ours, theirs = own.get(account, {}), other.get(account, {})
         if nets := ours or theirs:
             for unit, stated in nets.items():
                 net = stated or theirs.get(unit)
-                yield CashFlow(standing, account, unit, (_negated(net) if pays else net) if net else None)
+                amount = (_negated(net) if pays else net) if net else None
+                yield CashFlow(standing, account, unit, amount, settles)
         else:
-            yield CashFlow(standing, account, trade.currency or "", None)
+            yield CashFlow(standing, account, trade.currency or "", None, settles)
 
 
 def _negated(number: str) -> str:
@@ -203,9 +205,9 @@ def _add(nets: dict[str, str], unit: str, net: str) -> None:
     nets[unit] = plain(total([Decimal(before), Decimal(net)])) if before and net else before or net
 
 
-def _held(store: sqlite3.Connection, trade: str, investor: Nets, converted: set[str]) -> Nets:
-    """Return the net amounts that prevail where the sides match within tolerance."""
-    result, found = find_current_result(store, trade), dict(investor)
+def _held(store: sqlite3.Connection, trade: str, role: Role, own: Nets, converted: set[str]) -> Nets:
+    """Return the net amounts that prevail where the sides match within tolerance. own: those of `role`."""
+    result, found = find_current_result(store, trade), dict(own)
     for fund in result.funds if result is not None else ():
         account = account_key(fund.account)
         for one in fund.differences:
@@ -213,6 +215,7 @@ def _held(store: sqlite3.Connection, trade: str, investor: Nets, converted: set[
             is_paid = one.field == (_PAID if account in converted else "net")
             if is_paid and one.holds and len(nets) == 1 and all(nets.values()):
                 ((unit, net),) = nets.items()
-                holds, stated = (Decimal(text.partition(" ")[0]) for text in (one.holds, one.investor))
+                texts = one.holds, one.broker if role is Role.BROKER else one.investor
+                holds, stated = (Decimal(text.partition(" ")[0]) for text in texts)
                 found[account] = {unit: plain(total([Decimal(net), difference(holds, stated)]))}
     return found

@@ -17,7 +17,8 @@ from node.reporting.trade_index.outcome_batch import ResultKey
 
 _ROWS_OF_HALVES = """
     SELECT half.id, number, shown.id, other, relationship, trade_date, settlement_date, status, isin,
-           japan_code, quantity, amount, would_fail, changed, facts, funds, words
+           japan_code, quantity, amount, would_fail, changed, facts, funds, words, investor_facts,
+           investor_settlement_date, investor_isin, investor_japan_code, investor_quantity, investor_amount
     FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
     CROSS JOIN shown ON number = half.trade CROSS JOIN trade USING (number)
 """

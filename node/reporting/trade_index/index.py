@@ -27,8 +27,9 @@ from node.reporting.trade_index.file import INDEX_FILE, IndexFile, IndexUnusable
 from node.reporting.trade_index.groups import list_open_halves
 from node.reporting.trade_index.index_update import catch_up
 from node.reporting.trade_index.near_matches import deduplicate_cash, filter_near_matched
+from node.reporting.trade_index.own_columns import find_role
 from node.reporting.trade_index.pending_updates import PendingTrade, PendingUpdates
-from node.reporting.trade_index.row_conversion import COLUMNS, trade_from_row
+from node.reporting.trade_index.row_conversion import select_columns, trade_from_row
 from node.reporting.trade_index.rows import PLACES
 from node.reporting.trade_index.search_query import TRADES_MAX, SearchQuery
 from node.reporting.trade_index.search_totals import SearchTotals, total_search
@@ -40,7 +41,7 @@ LATE_DAYS_MAX = 10  # days that an overdue trade stays listed
 KEPT_MAX = 2_000  # the longest list whose parsed rows are cached
 LISTS_MAX = 8  # cached lists of open trades; several institutions may poll in turn
 _IS_OPEN = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # must match the partial index
-_TRADES = f"SELECT {COLUMNS} FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)"  # noqa: S608 - constants
+_TABLES = "trade JOIN shown USING (number) JOIN relationship USING (relationship)"
 
 
 class _OpenTrades(NamedTuple):
@@ -286,7 +287,9 @@ class TradeIndex:
 
     def _written(self, where: str, institution: str, day: date, limit: int = -1) -> dict[int, IndexedTrade]:
         """Read the matching trades from the index file, by number, latest first."""
-        query = f"{_TRADES} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: use the date index
+        with self._file.open() as index:
+            trades = f"SELECT {select_columns(find_role(index, institution))} FROM {_TABLES}"  # noqa: S608 - constants
+        query = f"{trades} WHERE {where} ORDER BY +number DESC LIMIT {limit:d}"  # +: use the date index
         rows, known = self._rows(query, institution, day.toordinal()), self._known.pop(where, {})
         found = {row: known.get(row) or trade_from_row(row) for row in rows}
         if len(found) <= KEPT_MAX:

@@ -8,36 +8,46 @@ from typing import NamedTuple
 from adapters.mapping.short_references import CHARACTERS, fits_swift, make_alias
 from canonical.amounts import plain, total
 from canonical.identifiers import short_form
+from canonical.message import Role
 from canonical.trade import Side
 from node.pipeline.history.trade_results import filter_differing_details
 from node.reporting.inspection.half_outline import HalfOutline
+from node.reporting.inspection.own_terms import ARE_AGREED, order_halves, summarize_for
 from node.reporting.inspection.trade_summary import StoredTrade, TradeSummary
 from node.reporting.trade_index.amount_terms import build_amount_terms
 from node.reporting.trade_index.cash_flows import (
     AGREED,
-    ARE_AGREED,
     CashFlow,
     HalfFunds,
     compute_flows,
     read_funds,
 )
 from node.reporting.trade_index.settlement_status import (
+    InstructionStatuses,
     filter_instructed,
     read_instruction_statuses,
     would_fail,
 )
 from node.reporting.trade_index.text_folding import fold_text
 
+_ROLES = tuple(Role)
 _TIME = "SELECT first, entries, time FROM main.archive WHERE first <= ? ORDER BY first DESC LIMIT 1"
+
+
+class SideView(NamedTuple):
+    """A trade as one side's lists show it."""
+
+    summary: TradeSummary
+    amount: str | None
 
 
 class IndexEntry(NamedTuple):
     """A trade's summary with the derived data that the index stores for it."""
 
     summary: TradeSummary
+    views: dict[Role, SideView]
     other: str | None  # id of its later half
     since: int  # ledger time of its first message, in microseconds
-    amount: str | None
     flows: list[CashFlow]
     words: str  # search terms, one per line, and then those of amounts
     would_fail: bool  # see node.reporting.trade_index.settlement_status
@@ -49,18 +59,19 @@ def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> It
     funds = read_funds(store, [half for trade in trades for half in trade.halves])
     instructed = filter_instructed(store, (trade.summary for trade in trades))
     unlike = filter_differing_details(store, (trade.summary.id for trade in trades))
-    for summary, halves in trades:
+    for trade in trades:
+        summary, halves = trade
         may_settle = summary.status in ARE_AGREED or not halves
         custodians = (
             read_instruction_statuses(store, summary) if may_settle and summary.id in instructed else {}
         )
         own = [funds[half.id] for half in halves]
-        flows = compute_flows(store, summary, own, custodians)
+        flows, views = _compute_views(store, trade, own, custodians)
         yield IndexEntry(
             summary=summary,
+            views=views,
             other=halves[1].id if len(halves) > 1 else None,
             since=times.at(summary.opened),
-            amount=_amount(flows, halves[0], own, summary) if halves else None,
             flows=flows,
             words=_search_words(summary, halves, own) + build_amount_terms(halves, own),
             would_fail=would_fail(store, summary, custodians, may_differ=summary.id in unlike),
@@ -83,12 +94,36 @@ class LedgerTimeCache:
         return time
 
 
+def _compute_views(
+    store: sqlite3.Connection, trade: StoredTrade, funds: Sequence[HalfFunds], told: InstructionStatuses
+) -> tuple[list[CashFlow], dict[Role, SideView]]:
+    """Return a trade's cash flows, and what each side's lists show of it."""
+    if trade.summary.status in ARE_AGREED:  # most are, and both sides see the same
+        summary = summarize_for(store, trade, Role.BROKER)
+        flows = compute_flows(store, dict.fromkeys(_ROLES, summary), funds, told)
+        return flows, dict.fromkeys(
+            _ROLES, SideView(summary, _amount(flows, trade, funds, summary, Role.BROKER))
+        )
+    summaries = {role: summarize_for(store, trade, role) for role in _ROLES}
+    flows = compute_flows(store, summaries, funds, told)
+    return flows, {
+        role: SideView(one, _amount(flows, trade, funds, one, role)) for role, one in summaries.items()
+    }
+
+
 def _amount(
-    flows: list[CashFlow], first: HalfOutline, funds: Sequence[HalfFunds], trade: TradeSummary
+    flows: list[CashFlow], stored: StoredTrade, funds: Sequence[HalfFunds], trade: TradeSummary, reader: Role
 ) -> str | None:
-    """Return the net of all funds by the side that sent first, else the gross; in the price's currency."""
-    known = [flow for flow in flows if flow.standing in (AGREED, first.role) and flow.amount is not None]
-    original = {key: nets for half in reversed(funds) for key, nets in half.converted.items() if nets}
+    """Return the net of all funds by a reader's figures, else the gross; in the price's currency."""
+    standings = (AGREED, reader.value, f"{reader.value} open")
+    own = [flow for flow in flows if flow.standing in standings]
+    known = [flow for flow in own if flow.amount is not None]
+    original = {
+        key: nets
+        for half in sorted(funds, key=lambda half: half.role is reader)
+        for key, nets in half.converted.items()
+        if nets and (half.role is reader or trade.status in ARE_AGREED or half.discloses(key))
+    }
     unit = trade.currency or next((one for nets in original.values() for one in nets), None)
     unit = unit or next((flow.currency for flow in known), None)
     sign = -1 if trade.side is Side.BUY else 1  # a flow is negative where the fund pays
@@ -97,9 +132,9 @@ def _amount(
         flow.account for flow in known if flow.currency != unit and flow.account in original
     )
     nets += [Decimal(original[account].get(unit or "", 0)) for account in converted]
-    if nets:
+    if nets and len(known) == len(own):
         return plain(abs(total(nets)))
-    block = first.block
+    block = next((half.block for half in order_halves(stored, reader) if half.block), {})
     if "gross" in block and " " not in block["gross"]:
         return block["gross"]
     factor = (trade.bond and trade.bond.factor) or 1
@@ -109,6 +144,8 @@ def _amount(
 def _search_words(summary: TradeSummary, halves: Sequence[HalfOutline], funds: Iterable[HalfFunds]) -> str:
     """Return a trade's security codes, accounts and references, with the short forms of long references."""
     codes = [code for code in (summary.isin, summary.japan_code) if code is not None]
+    for later in halves[1:]:
+        codes += filter(None, (later.terms.instrument.isin, later.terms.instrument.japan_code))
     references = [] if halves else [*summary.broker_references, *summary.investor_references]
     for half, own in zip(halves, funds, strict=True):
         links = [link for statement in half.statements for link in statement.links]

@@ -25,6 +25,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.inspection.trades import find_corrected, find_near_match
 from node.reporting.trade_index.cash import CashLine, CashTotals
+from node.reporting.trade_index.own_columns import find_role, own_column
 
 _IS_OPEN: Final = f"status IN ({', '.join(repr(one.value) for one in OPEN)})"  # must match the partial index
 _ALONE: Final = f"""
@@ -35,7 +36,7 @@ _ALONE: Final = f"""
     AND ? IN (broker, investor)
 """  # noqa: S608 - constants
 _PAIRED: Final = f"""
-    SELECT DISTINCT broker, investor, json_extract(facts, '$[0]'), trade_date, coalesce(japan_code, isin)
+    SELECT DISTINCT broker, investor, {{facts}} ->> 0, trade_date, coalesce({{japan_code}}, {{isin}})
     FROM trade JOIN shown USING (number) JOIN relationship USING (relationship)
     WHERE trade_date <= ? AND {_IS_OPEN} AND status <> '{TradeStatus.UNMATCHED.value}'
     AND ? IN (broker, investor)
@@ -57,7 +58,7 @@ class _Half(NamedTuple):
     def amounts(self, *standings: str) -> _Amounts:
         """Return each fund's cash flows that have one of these standings."""
         found: _Amounts = defaultdict(list)
-        for standing, account, currency, amount in self.flows:
+        for standing, account, currency, amount, _ in self.flows:
             if standing in standings:
                 found[account].append((currency, amount))
         return found
@@ -102,9 +103,11 @@ def _sent_twice(
     index: sqlite3.Connection, view: StoreReader, institution: str, own: Iterable[_Half]
 ) -> Iterator[_Half]:
     """Yield the institution's new trades that probably correct a paired, open one."""
+    reader = find_role(index, institution)
+    paired = _PAIRED.format_map({name: own_column(name, reader) for name in ("facts", "japan_code", "isin")})
     deals = {
         ((broker, investor), *deal)
-        for broker, investor, *deal in fetch_all(index, _PAIRED, date.max.toordinal(), institution)
+        for broker, investor, *deal in fetch_all(index, paired, date.max.toordinal(), institution)
     }
     return (half for half in own if tuple(half.terms[:4]) in deals and find_corrected(view, half.id))
 

@@ -13,6 +13,7 @@ from collections.abc import Set as AbstractSet
 from datetime import date
 from typing import NamedTuple
 
+from canonical.message import Role
 from canonical.result import TradeStatus
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import filter_differing_details, read_progress
@@ -20,7 +21,7 @@ from node.reporting.inspection.half_outline import HalfOutline, read_halves
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import TradeSummary
 from node.reporting.trade_index.groups import HalfGroup, filter_dropped, list_open_halves, read_groups
-from node.reporting.trade_index.index_entry import read_entries
+from node.reporting.trade_index.index_entry import IndexEntry, read_entries
 from node.reporting.trade_index.index_update import has_gap
 from node.reporting.trade_index.outcome_batch import ResultKey
 from node.reporting.trade_index.row_conversion import trade_from_entry
@@ -51,9 +52,13 @@ CountKey = tuple[int, str, str, str]
 
 
 class PendingTrade(NamedTuple):
-    """An open or failing trade not yet written to the index file. would_fail: it would not settle."""
+    """An open or failing trade not yet written to the index file.
+
+    trade: as the broker sees it. for_investor: as the investor does. would_fail: it would not settle.
+    """
 
     trade: IndexedTrade
+    for_investor: IndexedTrade
     would_fail: bool
 
 
@@ -152,7 +157,7 @@ class PendingUpdates:
         found = {number: trade for number, trade in written.items() if number not in self.replaced}
         for number, one in self.shown.items():
             if institution in (one.trade.broker, one.trade.investor) and fits(one):
-                found[number] = one.trade
+                found[number] = one.trade if institution == one.trade.broker else one.for_investor
         return [found[number] for number in sorted(found, reverse=True)]
 
     def list_shown_halves(self) -> list[str]:
@@ -299,7 +304,15 @@ def _read_listed(store: sqlite3.Connection, groups: Iterable[HalfGroup]) -> dict
         store, [one for one in trades if one.summary.is_open or one.summary.id in may_fail]
     )
     shown = (entry for entry in entries if entry.summary.is_open or entry.would_fail)
-    return {entry.summary.id: PendingTrade(trade_from_entry(entry), entry.would_fail) for entry in shown}
+    return {entry.summary.id: _build_pending(entry) for entry in shown}
+
+
+def _build_pending(entry: IndexEntry) -> PendingTrade:
+    trade, is_same = (
+        trade_from_entry(entry, Role.BROKER),
+        entry.views[Role.BROKER] == entry.views[Role.INVESTOR],
+    )
+    return PendingTrade(trade, trade if is_same else trade_from_entry(entry, Role.INVESTOR), entry.would_fail)
 
 
 def _may_fail(store: sqlite3.Connection, trades: Collection[TradeSummary | HalfOutline]) -> set[str]:

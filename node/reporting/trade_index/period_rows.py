@@ -8,6 +8,7 @@ from typing import NamedTuple
 from node.core.store.store import fetch_all
 from node.reporting.trade_index.cash import DateRange
 from node.reporting.trade_index.file import INDEX_FILE, IndexFile
+from node.reporting.trade_index.own_columns import find_role, own_column
 
 _OTHER = "CASE ?1 WHEN broker THEN investor ELSE broker END"
 _OF_PERIOD = "trade_date BETWEEN ?2 AND ?3 AND ?1 IN (broker, investor)"
@@ -16,7 +17,8 @@ _COUNTS = f"""
     WHERE {_OF_PERIOD} GROUP BY 1
 """  # noqa: S608 - constants
 _ROWS = f"""
-    SELECT number, id, seen, trade_date, settlement_date, {_OTHER}, isin, would_fail, facts ->> 3, facts ->> 4
+    SELECT number, id, seen, trade_date, {{settlement_date}}, {_OTHER}, {{isin}}, would_fail,
+        {{facts}} ->> 3, {{facts}} ->> 4
     FROM trade INDEXED BY trade_day CROSS JOIN relationship USING (relationship)
     CROSS JOIN shown USING (number) WHERE {_OF_PERIOD} AND ?4 IN ('', {_OTHER}) ORDER BY +number DESC
 """  # noqa: S608 - constants
@@ -49,8 +51,10 @@ def list_period(data_folder: Path, institution: str, days: DateRange, counterpar
         return _read_rows(index, institution, *_ordinals(days), counterparty)
 
 
-def _read_rows(index: sqlite3.Connection, *values: object) -> list[PeriodRow]:
-    with closing(index.execute(_ROWS, values)) as rows:
+def _read_rows(index: sqlite3.Connection, institution: str, *values: object) -> list[PeriodRow]:
+    reader = find_role(index, institution)
+    own = {name: own_column(name, reader) for name in ("settlement_date", "isin", "facts")}
+    with closing(index.execute(_ROWS.format_map(own), (institution, *values))) as rows:
         return list(map(PeriodRow._make, rows))
 
 

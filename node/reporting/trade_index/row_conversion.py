@@ -15,15 +15,12 @@ from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import BondTerms, Side
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.reporting.inspection.own_terms import role_in
 from node.reporting.inspection.trade_summary import TradeSummary, read_trade
 from node.reporting.trade_index.index_entry import IndexEntry, read_entries
+from node.reporting.trade_index.own_columns import own_column
 from node.reporting.trade_index.rows import PLACES
 from node.reporting.trade_index.trades import IndexedTrade
-
-COLUMNS = """
-    trade.number, id, broker, investor, trade_date, settlement_date, status, isin, japan_code, changed, facts
-"""
-
 
 _SIDES = {side.value: side for side in Side}  # calls of an Enum would take a third of a long list's time
 _STATUSES = {status.value: status for status in TradeStatus}
@@ -34,17 +31,29 @@ _SPOKE = {
 _day = lru_cache(1_000)(date.fromordinal)
 
 
-def read_indexed_trade(store: sqlite3.Connection, name: str) -> IndexedTrade | None:
-    """Read a trade by id directly from the store, in the index's form; None if there is none."""
+def read_indexed_trade(store: sqlite3.Connection, name: str, institution: str) -> IndexedTrade | None:
+    """Read a trade by id from the store, as the index shows it to one of its sides; None if unknown."""
     found = read_trade(store, name)
-    return trade_from_entry(next(read_entries(store, [found]))) if found is not None else None
+    if found is None:
+        return None
+    return trade_from_entry(next(read_entries(store, [found])), role_in(found.summary, institution))
 
 
-def trade_from_entry(entry: IndexEntry) -> IndexedTrade:
-    """Convert an entry read from the store to an IndexedTrade."""
-    summary = {field.name: getattr(entry.summary, field.name) for field in fields(TradeSummary)}
-    amount = Decimal(entry.amount) if entry.amount is not None else None
+def trade_from_entry(entry: IndexEntry, reader: Role) -> IndexedTrade:
+    """Convert an entry read from the store to one side's IndexedTrade."""
+    view = entry.views[reader]
+    summary = {field.name: getattr(view.summary, field.name) for field in fields(TradeSummary)}
+    amount = Decimal(view.amount) if view.amount is not None else None
     return IndexedTrade(**summary, amount=amount, since=from_microseconds(entry.since))
+
+
+def select_columns(reader: Role) -> str:
+    """Return the SQL columns that `trade_from_row` takes, as one side sees them."""
+    settles, isin, code, facts = (
+        own_column(name, reader) for name in ("settlement_date", "isin", "japan_code", "facts")
+    )
+    terms = f"trade_date, {settles}, status, {isin}, {code}"
+    return f"trade.number, id, broker, investor, {terms}, changed, {facts} AS facts"
 
 
 def trade_from_row(row: Sequence[Any]) -> IndexedTrade:

@@ -13,12 +13,13 @@ from typing import Any
 from pydantic_core import to_json
 
 from canonical.amounts import plain
+from canonical.message import Role
 from canonical.result import TradeStatus
 from node.core.store.store import fetch_all
 from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.trade_index.cash import CashWriter
 from node.reporting.trade_index.groups import HalfGroup, Row, read_groups
-from node.reporting.trade_index.index_entry import IndexEntry, read_entries
+from node.reporting.trade_index.index_entry import IndexEntry, SideView, read_entries
 from node.reporting.trade_index.outcome_batch import ResultKey
 
 PLACES = 65_536  # row numbers reserved per ledger position
@@ -29,23 +30,25 @@ _SEEN = """
     SELECT half.id FROM json_each(?) AS asked CROSS JOIN half ON half.id = asked.value
     CROSS JOIN shown ON number = half.trade WHERE seen >= ?
 """
-_NEW = "INSERT INTO trade VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+_NEW = "INSERT INTO trade VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
 _CHANGE = """
     UPDATE trade SET relationship = ?, trade_date = ?, settlement_date = ?, status = ?, isin = ?,
-    japan_code = ?, quantity = ?, amount = ?, would_fail = ? WHERE number = ?
+    japan_code = ?, quantity = ?, amount = ?, would_fail = ?, investor_settlement_date = ?,
+    investor_isin = ?, investor_japan_code = ?, investor_quantity = ?, investor_amount = ? WHERE number = ?
 """
-_NEW_SHOWN = "INSERT INTO shown VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
+_NEW_SHOWN = "INSERT INTO shown VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
 _NEW_WORDS = "INSERT INTO letters (rowid, words) VALUES (?, ?)"
 _NEW_HALF = "INSERT OR REPLACE INTO half VALUES (?, ?)"
 _CHANGE_SHOWN = """
-    UPDATE shown SET id = ?, other = ?, changed = ?, seen = ?, facts = ?, funds = ?, words = ?
-    WHERE number = ?
+    UPDATE shown SET id = ?, other = ?, changed = ?, seen = ?, facts = ?, funds = ?, words = ?,
+    investor_facts = ? WHERE number = ?
 """
 _COUNT = """
     INSERT INTO counted VALUES (?, ?, ?, ?)
     ON CONFLICT DO UPDATE SET trades = trades + excluded.trades
 """
 _COUNT_NONE = "DELETE FROM counted WHERE (trade_date, relationship, status) = (?, ?, ?) AND trades = 0"
+_SAME = (None,) * 6  # the investor's columns, if it sees what the broker sees
 _OPEN = frozenset(status.value for status in OPEN)
 _FORGET_WORDS = "INSERT INTO letters (letters, rowid, words) VALUES ('delete', ?, ?)"
 _HIGHEST_AT = f"""
@@ -154,31 +157,31 @@ class TradeRowWriter:
         number = next((one for one, row in before.items() if row[1] == trade.id), None)
         if number is None or number // PLACES != trade.opened:
             number = self._free_at(trade.opened)
-        days = trade.trade_date.toordinal(), trade.settlement_date.toordinal()
-        relationship = self.relationship(trade.broker, trade.investor)
-        figures = _in_parts(trade.quantity), _in_parts(entry.amount)
-        codes = trade.isin, trade.japan_code
-        chosen_by = (relationship, *days, status, *codes, *figures, int(entry.would_fail))
-        facts, flows = to_json(_facts(entry)).decode(), to_json(entry.flows).decode()
-        row = (number, trade.id, entry.other, *chosen_by, trade.changed, facts, flows, entry.words)
+        day, relationship = trade.trade_date.toordinal(), self.relationship(trade.broker, trade.investor)
+        broker, investor = entry.views[Role.BROKER], entry.views[Role.INVESTOR]
+        *terms, facts = _columns(broker, entry.since)
+        *others, other_facts = _columns(investor, entry.since) if investor != broker else _SAME
+        chosen_by = (relationship, day, terms[0], status, *terms[1:], int(entry.would_fail))
+        texts = (facts, to_json(entry.flows).decode(), entry.words, other_facts)
+        row = (number, trade.id, entry.other, *chosen_by, trade.changed, *texts, *others)
         old = before.pop(number, None)
         if old == row:
             return number
         if old is not None:
             self.count(old[4], old[3], old[6], -1)
-            self._cash.take(old[5], old[3], json.loads(old[14]))
-        self.count(days[0], relationship, status, 1)
-        self._cash.add(days[1], relationship, entry.flows)
+            self._cash.take(old[3], json.loads(old[14]))
+        self.count(day, relationship, status, 1)
+        self._cash.add(relationship, entry.flows)
         if old is None or old[15] != entry.words:
             if old is not None:
                 self._forget(number, old[15])
             self._words[number] = entry.words
-        shown = (trade.id, entry.other, trade.changed, self._last, facts, flows, entry.words)
+        shown = (trade.id, entry.other, trade.changed, self._last, *texts)
         if old is None:  # most are new: replacing would make SQLite prepare a rollback
-            self._new[_NEW].append((number, *chosen_by))
+            self._new[_NEW].append((number, *chosen_by, *others))
             self._new[_NEW_SHOWN].append((number, *shown))
         else:
-            self._index.execute(_CHANGE, (*chosen_by, number))
+            self._index.execute(_CHANGE, (*chosen_by, *others, number))
             self._index.execute(_CHANGE_SHOWN, (*shown, number))
         for name in (trade.id, entry.other):
             if name is not None and (old is None or name not in old[1:3]):
@@ -187,7 +190,7 @@ class TradeRowWriter:
 
     def _delete(self, row: tuple[Any, ...]) -> None:
         self.count(row[4], row[3], row[6], -1)
-        self._cash.take(row[5], row[3], json.loads(row[14]))
+        self._cash.take(row[3], json.loads(row[14]))
         self._forget(row[0], row[15])
         self._index.execute("DELETE FROM trade WHERE number = ?", row[:1])
         self._index.execute("DELETE FROM shown WHERE number = ?", row[:1])
@@ -221,12 +224,22 @@ class TradeRowWriter:
         return known
 
 
-def _facts(entry: IndexEntry) -> list[Any]:
+def _columns(view: SideView, since: int) -> tuple[Any, ...]:
+    """Return one side's settlement_date, isin, japan_code, quantity, amount and facts."""
+    trade = view.summary
+    figures, facts = (
+        (_in_parts(trade.quantity), _in_parts(view.amount)),
+        to_json(_facts(view, since)).decode(),
+    )
+    return trade.settlement_date.toordinal(), trade.isin, trade.japan_code, *figures, facts
+
+
+def _facts(view: SideView, since: int) -> list[Any]:
     """Return the column `facts`, which `row_conversion.trade_from_row` reads, and searches by place."""
-    trade = entry.summary
+    trade = view.summary
     quantity, price = (plain(one) if one is not None else None for one in (trade.quantity, trade.price))
     return [
-        *(trade.side, quantity, price, trade.currency, entry.amount, sorted(trade.spoke), entry.since),
+        *(trade.side, quantity, price, trade.currency, view.amount, sorted(trade.spoke), since),
         *(trade.funds_matched, trade.funds_total, trade.broker_references, trade.investor_references),
         *([trade.bond.model_dump(mode="json", exclude_none=True)] if trade.bond is not None else []),
     ]

@@ -19,6 +19,8 @@ CREATE TABLE relationship (
 
 -- What trades are chosen by. Days are counted from the year 1, quantity and amount in ten-thousandths.
 -- would_fail: agreed, and a detail of its settlement is wrong or missing (node.reporting.trade_index.settlement_status).
+-- Terms and figures are those that the broker sees (node.reporting.inspection.own_terms). If the investor sees others,
+-- the columns investor_* here and in `shown` have all of these; otherwise they are NULL.
 CREATE TABLE trade (
     number INTEGER PRIMARY KEY,
     relationship INTEGER NOT NULL,
@@ -29,14 +31,19 @@ CREATE TABLE trade (
     japan_code TEXT,
     quantity INTEGER,
     amount INTEGER,
-    would_fail INTEGER NOT NULL
+    would_fail INTEGER NOT NULL,
+    investor_settlement_date INTEGER,
+    investor_isin TEXT,
+    investor_japan_code TEXT,
+    investor_quantity INTEGER,
+    investor_amount INTEGER
 ) STRICT;
 CREATE INDEX trade_day ON trade (trade_date, relationship, status);
 CREATE INDEX trade_would_fail ON trade (trade_date) WHERE would_fail = 1;
 CREATE INDEX trade_open ON trade (trade_date) WHERE status IN ('NMAT', 'PEND', 'MISM', 'DISQ', 'CREQ');
 
 -- What else is known of a trade. id, other: its halves. seen: the store's last outcome when it was read.
--- facts: JSON, what lists show, the price third. funds: JSON, what each fund pays. words: references and codes, one in a line.
+-- facts: JSON, what lists show, the price third. funds: JSON, what each fund pays, and when. words: references and codes, one in a line.
 CREATE TABLE shown (
     number INTEGER PRIMARY KEY,
     id TEXT NOT NULL,
@@ -45,9 +52,11 @@ CREATE TABLE shown (
     seen INTEGER NOT NULL,
     facts TEXT NOT NULL,
     funds TEXT NOT NULL,
-    words TEXT NOT NULL
+    words TEXT NOT NULL,
+    investor_facts TEXT
 ) STRICT;
 CREATE INDEX shown_price ON shown (json_extract(facts, '$[2]'));
+CREATE INDEX shown_investor_price ON shown (json_extract(investor_facts, '$[2]')) WHERE investor_facts IS NOT NULL;
 CREATE TABLE half (id TEXT PRIMARY KEY, trade INTEGER NOT NULL) STRICT, WITHOUT ROWID;
 
 -- How many trades there are.

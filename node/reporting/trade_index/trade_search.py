@@ -12,16 +12,18 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
+from functools import partial
 from typing import Any
 
 from adapters.mapping.short_references import parse_alias
 from canonical.amounts import plain
 from canonical.identifiers import INVISIBLE
-from canonical.message import Role, whole_reference
+from canonical.message import whole_reference
 from node.core.store.store import fetch_all
 from node.reporting.trade_index.amount_terms import list_amount_terms, without_amount_terms
 from node.reporting.trade_index.names import FUND, FUND_NAME, INSTITUTION, SECURITY, resolve_name
-from node.reporting.trade_index.row_conversion import COLUMNS, trade_from_row
+from node.reporting.trade_index.own_columns import find_role, own_column
+from node.reporting.trade_index.row_conversion import select_columns, trade_from_row
 from node.reporting.trade_index.rows import PARTS, to_fixed_point
 from node.reporting.trade_index.search_query import (
     DIGITS_MAX,
@@ -44,11 +46,10 @@ _MORE = """
     CROSS JOIN shown ON shown.number = trade.number
     CROSS JOIN relationship ON relationship.relationship = trade.relationship
 """
-_IS_FIGURE = "? IN (amount, quantity)"
-_HAS_FIGURE = f"""
-    SELECT 1 FROM trade WHERE {_IS_FIGURE} AND relationship IN (SELECT value FROM json_each(?))
+_HAS_FIGURE = """
+    SELECT 1 FROM trade WHERE {} AND relationship IN (SELECT value FROM json_each(?))
     ORDER BY number DESC LIMIT 1
-"""  # noqa: S608 - constants; latest first, as most searches are for recent trades
+"""  # latest first, as most searches are for recent trades
 _IS_STATED = "trade.number IN (SELECT rowid FROM letters WHERE letters MATCH ?)"
 _HAS_STATED = """
     SELECT 1 FROM letters CROSS JOIN trade ON trade.number = letters.rowid
@@ -57,10 +58,13 @@ _HAS_STATED = """
 _HAS_ANY_PART = "EXISTS (SELECT 1 FROM json_each(?) WHERE instr(shown.words, value) > 0)"
 _IS_PRICE = """trade.number IN (
     SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? UNION ALL
-    SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? AND json_array_length(facts) > 11
-)"""  # of one unit, or a bond's in percent
+    SELECT number FROM shown WHERE json_extract(facts, '$[2]') = ? AND json_array_length(facts) > 11 UNION ALL
+    SELECT number FROM shown WHERE investor_facts IS NOT NULL AND json_extract(investor_facts, '$[2]') = ?
+    UNION ALL
+    SELECT number FROM shown WHERE investor_facts IS NOT NULL AND json_extract(investor_facts, '$[2]') = ?
+    AND json_array_length(investor_facts) > 11
+)"""  # of either side; of one unit, or a bond's in percent
 _IS_ONE_OF = "trade.number IN (SELECT trade FROM half WHERE id IN (SELECT value FROM json_each(?)))"
-_IS_CURRENCY = "json_extract(shown.facts, '$[3]') = ?"
 _HAS_SPOKEN = """
     status <> 'NMAT' OR ? = (json_extract(shown.facts, '$[5]')
         LIKE CASE relationship.broker WHEN ? THEN '%"broker"%' ELSE '%"investor"%' END)
@@ -133,15 +137,15 @@ class SearchSql:
         self._before = _LAST if asked.before is None else asked.before
         self._others = dict(fetch_all(index, _OTHERS, institution))
         self._relationships = json.dumps(sorted(self._others))
-        is_broker = fetch_all(index, "SELECT 1 FROM relationship WHERE broker = ? LIMIT 1", institution)
-        self._role = Role.BROKER if is_broker else Role.INVESTOR
+        self._role = find_role(index, institution)
+        self._own = partial(own_column, reader=self._role)
         self._is_by_day = False
         self._is_by_price = False
         self._of_trade(asked)  # first: SQLite tests conditions in order
         self._of_sides(_clean(asked.counterparty))
         if security := _clean(asked.security):
             codes = [security.upper(), *resolve_name(index, SECURITY, security)]
-            self._add(*_any_of(codes, "isin", "japan_code"))
+            self._add(*_any_of(codes, self._own("isin"), self._own("japan_code")))
             self._look_for(f"\n{fold_text(code)}\n" for code in codes)
         if fund := _clean(asked.fund):
             accounts = resolve_name(index, FUND, fund) or resolve_name(index, FUND_NAME, fund)
@@ -151,9 +155,9 @@ class SearchSql:
         for word in filter(None, map(_clean, asked.words)):
             self._of_word(word)
         if asked.side is not None:
-            self._add("shown.facts LIKE ?", f'["{asked.side.value}"%')
+            self._add(f"{self._own('facts')} LIKE ?", f'["{asked.side.value}"%')
         if asked.currency:
-            self._add(_IS_CURRENCY, asked.currency)
+            self._add(f"{self._own('facts')} ->> 3 = ?", asked.currency)
         if asked.is_silent is not None:
             self._add(_HAS_SPOKEN, not asked.is_silent, institution)
         if self._letters and (self._is_by_price or (asked.has_row_filters and self._are_common())):
@@ -169,7 +173,7 @@ class SearchSql:
             conditions = [f"{place} < ?", *self._conditions]
         where = " AND ".join(conditions)
         return (
-            f"SELECT {COLUMNS} FROM {tables} {_MORE}"  # noqa: S608 - constants
+            f"SELECT {select_columns(self._role)} FROM {tables} {_MORE}"  # noqa: S608 - constants
             f" WHERE {where} ORDER BY {place} DESC LIMIT ?"
         )
 
@@ -203,13 +207,13 @@ class SearchSql:
         if asked.only is not None:
             self._add(_IS_ONE_OF, json.dumps(list(asked.only)))
         if asked.settles is not None:
-            self._add("settlement_date = ?", asked.settles.toordinal())
+            self._add(f"{self._own('settlement_date')} = ?", asked.settles.toordinal())
         if asked.statuses:
             self._add(*_any_of([status.value for status in asked.statuses], "status"))
         if asked.amount_from is not None:
-            self._add("amount >= ?", to_fixed_point(asked.amount_from))
+            self._add(f"{self._own('amount')} >= ?", to_fixed_point(asked.amount_from))
         if asked.amount_to is not None:
-            self._add("amount <= ?", to_fixed_point(asked.amount_to))
+            self._add(f"{self._own('amount')} <= ?", to_fixed_point(asked.amount_to))
         for figure in asked.figures:
             self._of_figure(figure)
 
@@ -227,7 +231,7 @@ class SearchSql:
             return
         ways = [_has_any(parts)]
         if codes:
-            condition, *values = _any_of(codes, "isin", "japan_code")
+            condition, *values = _any_of(codes, self._own("isin"), self._own("japan_code"))
             ways.append((condition, values))
         if sides:
             ways.append(
@@ -244,15 +248,17 @@ class SearchSql:
         """
         parts, others = to_fixed_point(figure), self._relationships
         terms = " OR ".join(map(_letters_of, list_amount_terms(figure, self._role)))
-        if Decimal(parts) == figure * PARTS and self._index.execute(_HAS_FIGURE, (parts, others)).fetchone():
-            self._add(f"{_IS_FIGURE} OR {_IS_STATED}", parts, terms)
+        is_figure = f"? IN ({self._own('amount')}, {self._own('quantity')})"
+        is_whole = Decimal(parts) == figure * PARTS
+        if is_whole and self._index.execute(_HAS_FIGURE.format(is_figure), (parts, others)).fetchone():
+            self._add(f"{is_figure} OR {_IS_STATED}", parts, terms)
         elif self._index.execute(_HAS_STATED, (terms, others)).fetchone():
             self._add(_IS_STATED, terms)
         elif day := _day_in(word):
             self._add("trade_date = ?", day.toordinal())
         else:
             self._is_by_price = True
-            self._add(_IS_PRICE, plain(figure), plain(figure.scaleb(-2)))
+            self._add(_IS_PRICE, *(plain(figure), plain(figure.scaleb(-2))) * 2)
 
     def _has(self, word: str) -> bool:
         """Check whether a word is a code or part of a reference in the institution's trades."""

@@ -9,9 +9,9 @@ from node.reporting.inspection.trade_summary import TradeSummary
 
 @dataclass(frozen=True, slots=True)
 class IndexedTrade(TradeSummary):
-    """A trade's released summary, with the two values that only the index works out."""
+    """A trade's released summary as one side sees it, with the two values that only the index works out."""
 
-    amount: Decimal | None  # the net of all funds by the side that sent first; else the gross amount
+    amount: Decimal | None  # the net of all funds by the reader's figures; else the gross amount
     since: datetime  # ledger time of the first message
 
 

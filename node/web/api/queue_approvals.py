@@ -39,7 +39,7 @@ class ApprovalItems:
         view, institution = builder.view, builder.institution
         today = builder.at.astimezone(ZoneInfo(view.network.time_zone)).date()
         for one in self._list_proposals(view, institution, today):
-            if (trade := read_indexed_trade(view.connection, one.deed.trade)) is not None:
+            if (trade := read_indexed_trade(view.connection, one.deed.trade, institution)) is not None:
                 proposal, before = _name_proposal(one.deed, one.offer.act), breaks.get(trade.id)
                 yield builder.for_trade(
                     trade,

@@ -130,7 +130,7 @@ def _time_of(view: StoreReader, deed: UserAction) -> datetime:
 
 
 def _security_in(view: StoreReader, deed: UserAction) -> Words:
-    trade = read_indexed_trade(view.connection, deed.trade)
+    trade = read_indexed_trade(view.connection, deed.trade, deed.institution)
     return security_label(view, trade) if trade is not None else Words(en=deed.trade, ja=deed.trade)
 
 

@@ -45,7 +45,7 @@ def security_label(view: StoreReader, trade: IndexedTrade) -> Words:
 
 def _shown(view: StoreReader, institution: str, spoken: NoteThread) -> AssignedTrade | None:
     hand = spoken.case.hand
-    if hand is None or (trade := read_indexed_trade(view.connection, spoken.trade)) is None:
+    if hand is None or (trade := read_indexed_trade(view.connection, spoken.trade, institution)) is None:
         return None
     other = spoken.investor if institution == spoken.broker else spoken.broker
     return AssignedTrade(

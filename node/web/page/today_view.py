@@ -203,7 +203,7 @@ async def _ended(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpRe
 
     def question(store: StoreReader, index: TradeIndex) -> dict[str, TradeStatus]:
         del index
-        found = (read_indexed_trade(store.connection, name) for name in asked[:ENDED_MAX])
+        found = (read_indexed_trade(store.connection, name, institution) for name in asked[:ENDED_MAX])
         return {
             one.id: one.status
             for one in found

@@ -7,6 +7,7 @@ from functools import partial
 from http import HTTPStatus
 
 from adapters.links.http.call import HttpRequest
+from canonical.amounts import plain
 from canonical.message import Role
 from canonical.result import Difference
 from node.pipeline.clients.permissions import AccessRights, Permission
@@ -18,8 +19,10 @@ from node.reporting.breaks.models import Acts, TradeExplanation, Words
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.reasons import Kind
 from node.reporting.inspection.calculation import calculate_trade
+from node.reporting.inspection.own_terms import summarize_for
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import find_agreed_twins, find_corrected
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
@@ -40,6 +43,7 @@ from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.trade_actions.offers import ACCEPTING
 
 CANDIDATES_MAX = 5
+_OWN_TERMS = ("settlement_date", "side", "isin", "japan_code", "currency", "bond")
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,6 +172,8 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         return None
     trade, is_whole = shown.trade, rights.hears is None
     reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
+    if is_whole:
+        trade = _with_own_terms(store, trade, reader)
     names = {Role.BROKER: trade.broker, Role.INVESTOR: trade.investor}
     said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
     calculation = shown.calculation or (calculate_trade(store, trade.trade) if is_whole else None)
@@ -191,6 +197,18 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         settling=list_settlement_statuses(store.connection, rights.institution, trade.trade)
         if is_whole
         else (),
+    )
+
+
+def _with_own_terms(store: StoreReader, trade: ListedTrade, reader: Role) -> ListedTrade:
+    """Put a side's own terms in the API's trade, which has those of the side that sent first."""
+    stored = read_trade(store.connection, trade.trade)
+    assert stored is not None, "it was read from the same snapshot"
+    own = summarize_for(store.connection, stored, reader)
+    terms = {name: getattr(own, name) for name in _OWN_TERMS}
+    figures = {"quantity": own.quantity, "price": own.price}
+    return trade.model_copy(
+        update=terms | {name: plain(one) for name, one in figures.items() if one is not None}
     )
 
 

@@ -11,6 +11,7 @@ from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights
+from node.reporting.inspection.own_terms import role_in, summarize_for
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import TradeSummary, read_trade
 from node.reporting.inspection.trades import find_parties, find_trade_ids
@@ -117,7 +118,7 @@ def find_own_trade(view: StoreReader, rights: AccessRights, name: str) -> TradeS
     for trade in find_trade_ids(view, name, rights.institution) if rights.hears is None else ():
         is_own = rights.institution in (find_parties(view, trade) or ())
         if is_own and (stored := read_trade(view.connection, trade)) is not None:
-            return stored.summary
+            return summarize_for(view.connection, stored, role_in(stored.summary, rights.institution))
     return None
 
 

@@ -60,7 +60,7 @@ class OneTrade:
             shown = load_trade_details(view, AccessRights("client", BROKER, frozenset(Permission)), row.trade)
             index.catch_up(view, 60)
             (indexed,) = index.list_day(BROKER, row.trade_date, only_open=False)
-            assert read_indexed_trade(view.connection, row.trade) == indexed
+            assert read_indexed_trade(view.connection, row.trade, BROKER) == indexed
         for name in ("status", "funds_matched", "funds_total", "changed"):
             assert getattr(row, name) == getattr(shown.trade, name) == getattr(indexed, name)
         assert (row.block, row.differing) == (shown.trade.block, shown.trade.differing)

@@ -63,6 +63,7 @@ def facts(trade: Any) -> dict[str, Any]:
 def contents(folder: Path) -> dict[str, list[Any]]:
     """All that the index in a folder holds of trades, but where its rows lie."""
     shown = "id, other, changed, facts, funds, words, trade_date, settlement_date, status, quantity, amount"
+    shown += ", investor_facts, investor_settlement_date, investor_quantity, investor_amount"
     queries = {
         "trades": f"SELECT {shown} FROM trade JOIN shown USING (number) ORDER BY id",  # noqa: S608 - as above
         "halves": "SELECT half.id, shown.id FROM half JOIN shown ON trade = number ORDER BY half.id",

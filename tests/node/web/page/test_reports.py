@@ -116,7 +116,9 @@ async def check_report(seen: PageViewer, trades: list[TimedTrade], firm: str, qu
         elif text.endswith("%"):
             assert text == rate(trades, firm, asked), asked
         elif "currency" in asked:
-            assert text == f"{sum(fund.net for one in planned for fund in one.plan.funds('broker')):,} yen"
+            own = "broker" if firm == BROKER else "investor"
+            funds = (fund for one in planned for fund in one.plan.funds("broker" if one.agreed else own))
+            assert text == f"{sum(fund.net for fund in funds):,} yen"
         elif asked["figure"] == "timed":
             waits = sorted(map(waited, planned))
             ranks = (-(-len(waits) * percent // 100) - 1 for percent in (50, 95))

@@ -89,7 +89,7 @@ async def show(scene: Scene, lei: str, path: str) -> str:
 async def test_a_trade_counts_once_if_the_sides_name_different_funds(scene: Scene):
     cash = await show(scene, INVESTOR, "/cash?day=2026-12-01")
     assert headline(cash).startswith("On 1 Dec 2026 you pay 1,000 yen net.")
-    rows = {fund: (row["Net received"], row["May change by"]) for (_, fund), row in read_table(cash).items()}
+    rows = {fund: (row["Net received"], row["May change by"]) for (*_, fund), row in read_table(cash).items()}
     assert rows == {"F1": ("−1,000", "+1,000"), "F2": ("0", "−1,000")}
     assert "you receive 1,000 yen net" in headline(await show(scene, BROKER, "/cash?day=2026-12-01"))
     listed = html.fromstring(await show(scene, INVESTOR, "/trades?reference=A1"))

@@ -19,7 +19,7 @@ from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import Browser, Page
 from page_users import person
 from page_views import AT, viewing
-from random_days import PlannedTrade, Story, plan_days, send_days
+from random_days import PlannedTrade, Story, plan_contested_days, plan_days, send_days
 from scene import Node, Scene, in_folder, running
 
 from canonical.encoding import canonical_bytes
@@ -41,14 +41,17 @@ from node.web.page import queue_table
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
 LONG = 60.0
+BREAKS = {
+    Story.COMMISSION: "charges",
+    Story.PRICE: "price",
+    Story.QUANTITY: "quantity",
+    Story.SIDE: "other",
+    Story.SETTLEMENT_DATE: "dates",
+    Story.CURRENCY: "other",
+}
 CAUSES = {
-    "broker": {Story.COMMISSION: "charges", Story.PRICE: "price", Story.INVESTOR_ONLY: "unsent"},
-    "investor": {
-        Story.COMMISSION: "charges",
-        Story.PRICE: "price",
-        Story.BROKER_ONLY: "unsent",
-        Story.REJECTED: "rejected",
-    },
+    "broker": {**BREAKS, Story.INVESTOR_ONLY: "unsent"},
+    "investor": {**BREAKS, Story.BROKER_ONLY: "unsent", Story.REJECTED: "rejected"},
 }
 
 
@@ -81,7 +84,7 @@ def from_file(name: str) -> str:
 @pytest.mark.parametrize("seed", [1, 2, 3])
 async def test_the_queue_equals_what_the_messages_imply(tmp_path: Path, seed: int):
     """A reader that follows the store, a new one, and one with a rebuilt index all agree with the plan."""
-    trades = plan_days(seed, 40)
+    trades = plan_contested_days(seed, 40)
     async with running(in_folder(tmp_path, MemoryLedger())) as scene:
         firms = {BROKER: scene.sp1, INVESTOR: scene.sp2, RIVAL: scene.sp2}
         followers = {lei: WorkQueueReader(lei) for lei in firms}
@@ -105,14 +108,28 @@ def check_queue(queue: WorkQueue, lei: str, trades: list[PlannedTrade]) -> None:
     needed = [one for one in trades if lei in (BROKER, one.investor) and one.story in CAUSES[side]]
     expected = Counter((reference_of(one, side), CAUSES[side][one.story]) for one in needed)
     assert Counter((one.reference, one.cause.value) for one in queue.items) == expected
-    booked = sorted(
-        (one for one in needed if one.story is not Story.REJECTED), key=lambda one: (one.day, -one.value)
-    )
-    assert [(one.reference, one.amount) for one in queue.items if one.trade] == [
-        (reference_of(one, side), str(one.value)) for one in booked
+    booked = [one for one in needed if one.story is not Story.REJECTED]
+    rows, totals = [], Counter[str]()
+    for one in booked:
+        by = one.shown_to(side)
+        totals[one.currency_of(by)] += one.value_of(by)
+        terms = one.is_buy_of(by), sum(one.quantities_of(by)), one.settles_of(by)
+        rows.append((one.day, one.currency_of(by), -one.value_of(by), reference_of(one, side), *terms))
+    assert sorted(rows) == [
+        (
+            one.day,
+            one.currency,
+            -int(one.amount),
+            one.reference,
+            trade.side == "buy",
+            int(trade.quantity),
+            trade.settlement_date,
+        )
+        for one in queue.items
+        if (trade := one.trade)
     ]
     assert (queue.count, queue.complete) == (len(needed), True)
-    assert queue.totals == ({"JPY": str(sum(one.value for one in booked))} if booked else {})
+    assert queue.totals == {currency: str(value) for currency, value in totals.items()}
     assert sum(one.overdue for one in queue.items if one.trade) == sum(one.day < AT.date() for one in booked)
 
 
