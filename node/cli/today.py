@@ -11,11 +11,17 @@ from rich.console import Console
 from rich.table import Table
 
 from adapters.messages import render
+from adapters.secret_files import SecretFileError
 from node.cli.line_wrapping import WrappedText
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
 from node.cli.plain_table import escape_controls
+from node.consortium.encryption.document_store import DocumentStore
+from node.consortium.encryption.held_secrets import SecretsUnreadableError
+from node.consortium.setup.key_protection import load_key_protection
 from node.consortium.setup.settings import SettingsError
+from node.core.keys.errors import KeyFileError
+from node.core.keys.keyring import KeyRing
 from node.reporting.breaks.day_summary import EARLIER_MAX, summarize_day
 from node.reporting.breaks.models import Acts, OpenCause, Today, Words
 from node.reporting.inspection.store_reader import StoreReader, open_reader
@@ -69,7 +75,9 @@ def today(
     ):
         asked = day.date() if day is not None else None
         at, found = datetime.now(UTC), list[Today]()
-        for lei in list_served_leis(view, institution):
+        institutions = list_served_leis(view, institution)
+        _load_signed_rules(view, institutions, language)
+        for lei in institutions:
             queue = WorkQueueReader(lei).read(view, index, at, FILLING_MAX)
             found.append(summarize_day(view, index, lei, asked, at, seconds_max=FILLING_MAX, queue=queue))
         earlier = [index.open_before(one.institution_lei, one.day, 1) for one in found]
@@ -83,6 +91,19 @@ def today(
     for number, (one, before) in enumerate(zip(found, earlier, strict=True)):
         console.print("\n" if number else "", end="")
         _print(console, one, clock, before[0].trade_date if before else None, language)
+
+
+def _load_signed_rules(view: StoreReader, institutions: Sequence[str], language: str) -> None:
+    """Decrypt the signed rules, which have the deadlines. Without any, the keys are not opened."""
+    register, settings = view.register, view.settings
+    pairs = ((one.broker, one.investor) for one in register.now.relationships)
+    if not any(register.agreed.missing(*pair) for pair in pairs if not set(pair).isdisjoint(institutions)):
+        return
+    try:
+        ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+        DocumentStore(register, ring).load(view.connection)
+    except (KeyFileError, SecretFileError, SecretsUnreadableError, PermissionError) as error:
+        make_console(stderr=True).print(WrappedText(render(language, "terminal_no_rules", error=str(error))))
 
 
 def terminal_language(*, japanese: bool | None) -> str:
