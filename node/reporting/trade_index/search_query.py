@@ -47,7 +47,7 @@ _STATUSES = {
     **dict.fromkeys(("未照合", "貴社分が未送信", "一点のみ相違"), (TradeStatus.UNMATCHED,)),
     "一部未着": (TradeStatus.PENDING,),
     "ファンド合計が不一致": (TradeStatus.DISQUALIFIED,),
-    "変更の同意待ち": (TradeStatus.CHANGE_REQUESTED,),
+    **dict.fromkeys(("変更の同意待ち", "取消の同意待ち"), (TradeStatus.CHANGE_REQUESTED,)),
 }
 _NEEDS_READER = "要対応"
 _PHRASES = {
@@ -58,6 +58,7 @@ _PHRASES = {
     "something is missing": "一部未着",
     "funds do not add up": "ファンド合計が不一致",
     "a change is asked for": "変更の同意待ち",
+    "cancellation is requested": "取消の同意待ち",
     "cancelled by both": "取消済",
     "両社合意のうえ取消済": "取消済",
 }

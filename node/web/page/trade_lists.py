@@ -9,6 +9,7 @@ from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.pipeline.clients.permissions import AccessRights
+from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import OPEN
@@ -101,9 +102,17 @@ def search_trade_lines(
             line = replace(line, state="state_apart")
         elif is_silent and trade.status is TradeStatus.UNMATCHED:
             line = replace(line, state="state_unanswered")
+        elif trade.status is TradeStatus.CHANGE_REQUESTED and _is_cancellation(store, trade.id):
+            line = replace(line, state="state_cancel_asked")
         is_bond = bond_terms_of(store.register.now, trade.isin, trade.bond) is not None
         told.append(replace(line, amount=trade.amount, since=trade.since, is_bond=is_bond))
     return TradeLines(tuple(told), found.next)
+
+
+def _is_cancellation(store: StoreReader, trade: str) -> bool:
+    """Return whether the request that waits for consent would cancel the trade."""
+    change = read_released_state(store, trade).change
+    return change is not None and change.cancels
 
 
 def _search_third_party(
