@@ -83,8 +83,8 @@ def test_currencies_are_never_added(tmp_path: Path):
     trades = counted(days, PeriodCounter())
     figures = sum_figures(trades)
     [cause] = [name for name in figures.causes if ".commission." in name]
-    assert figures.amounts[cause] == {"JPY": Decimal(100_005), "USD": Decimal(1_055 + 2_005)}
-    assert ReportWording(get_translator("en")).money(figures.amounts[cause]["USD"], "USD") == "3,060.00 USD"
+    assert figures.amounts[cause] == {"JPY": Decimal(100_007), "USD": Decimal(1_057 + 2_007)}, "its own"
+    assert ReportWording(get_translator("en")).money(figures.amounts[cause]["USD"], "USD") == "3,064.00 USD"
     assert [len(select_trades(trades, cause, one)) for one in ("", "JPY", "USD", "EUR")] == [3, 1, 2, 0]
 
 

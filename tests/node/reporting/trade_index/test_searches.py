@@ -186,7 +186,7 @@ def test_a_price_is_not_looked_for_in_every_trade(tmp_path: Path, monkeypatch: p
             names = {"trade": "relationship", "shown": "id"}
             for table, second in names.items():
                 rest = [name for _, name, *_ in many.execute(f"PRAGMA table_info({table})")][2:]
-                columns = ", ".join([second, *rest]).replace("facts", "replace(facts, '2845.5', '2900.5')")
+                columns = ", ".join([second, *rest]).replace(" facts", " replace(facts, '2845.5', '2900.5')")
                 query = (
                     "WITH RECURSIVE more (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM more LIMIT 5000)"  # noqa: S608 - our own words
                     f" INSERT INTO {table} SELECT number + n, {columns} FROM {table} CROSS JOIN more"
@@ -194,7 +194,8 @@ def test_a_price_is_not_looked_for_in_every_trade(tmp_path: Path, monkeypatch: p
                 many.execute(query)
         monkeypatch.setattr(trade_search, "SECONDS_MAX", 0)  # whatever looks at all of them is refused
         for line, found in (("9999.25", 0), ("2,845.5", 1), ("7203 2845.5", 1)):
-            assert len(index.search(BROKER, parse_search_line(line, TODAY)).trades) == found, line
+            for reader in (BROKER, INVESTOR):
+                assert len(index.search(reader, parse_search_line(line, TODAY)).trades) == found, line
 
 
 def test_an_unknown_reference_is_told_also_without_an_index(tmp_path: Path):
