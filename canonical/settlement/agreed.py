@@ -115,15 +115,15 @@ class _Tolerated:
     parts: int
     differences: Sequence[Difference]
 
-    def apply(self, name: str, stated: Money | None) -> Decimal | None:
-        """Return the sum of an amount over all parts with the figures that hold; None if unchanged."""
+    def apply(self, name: str, stated: Decimal | None) -> Decimal | None:
+        """Return a figure's sum over all parts with the values that hold; None if it is unchanged."""
         found = [one for one in self.differences if one.field == name]
         if found and self.parts == 1:
             return _amount(found[0].holds)
         if not found or stated is None:
             return None
         changes = (difference(_amount(one.holds), _amount(getattr(one, self.author.value))) for one in found)
-        return total((stated.amount, *changes))
+        return total((stated, *changes))
 
 
 def _agreed(
@@ -239,7 +239,7 @@ def _converted(parts: Sequence[FundFigures], tolerated: _Tolerated) -> Settlemen
     if len(amounts) < len(parts):
         return None
     stated, currency = total(one.net.amount for one in amounts), amounts[0].net.currency
-    held = tolerated.apply(_CONVERTED, Money(amount=stated, currency=currency))
+    held = tolerated.apply(_CONVERTED, stated)
     has_rate = held in (None, stated) and len({one.rate for one in amounts}) == 1
     return SettlementAmount(
         net=Money(amount=stated if held is None else held, currency=currency),
@@ -252,10 +252,17 @@ _CONVERTED = "settlement_amount"
 
 
 def _held(figures: dict[str, Any], tolerated: _Tolerated) -> dict[str, Any]:
-    """Replace the amounts that differ within tolerance by those that apply. Fees have no tolerance."""
+    """Replace the figures that differ within tolerance by those that apply. Fees have no tolerance."""
     currency, found = figures["net"].currency, dict(figures)
+    if (quantity := tolerated.apply("quantity", figures["quantity"])) is not None:
+        found["quantity"] = quantity
+    prices = [_amount(one.holds) for one in tolerated.differences if one.field == "price"]
+    if prices and (price := figures["price"]) is not None:
+        is_common = len(prices) == tolerated.parts and len(set(prices)) == 1
+        found["price"] = Price(value=prices[0], currency=price.currency) if is_common else None
     for name in (*_AMOUNTS, "net"):
-        if (amount := tolerated.apply(name, figures[name])) is not None:
+        stated = figures[name]
+        if (amount := tolerated.apply(name, stated.amount if stated is not None else None)) is not None:
             found[name] = (
                 Money(amount=amount, currency=currency) if name == "net" else _charge(amount, currency)
             )

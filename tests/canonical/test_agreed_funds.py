@@ -1,4 +1,4 @@
-"""The amounts to settle for a fund that has parts at several prices, and matches within tolerance."""
+"""The figures to settle for a fund that matches within tolerance."""
 
 import pytest
 from trades import BROKER, INVESTOR, Replica, message, submission
@@ -48,3 +48,44 @@ def test_all_parts_are_paid_in_a_second_currency(holds: str, paid: int):
         [first, second.format(30_090_000)], [first, second.format(30_090_002)], holds, currency="USD"
     )
     assert (fund.net.amount, fund.paid.amount, fund.paid.currency) == (300_600, paid, "JPY")
+
+
+def agree_loosely(holds: str, broker: dict, investor: dict) -> list[tuple]:
+    """Return each fund's quantity, price and net amount, under rules that tolerate all three."""
+    near = {"code": "PTOL", "percent": 2, "holds": holds}
+    figures = dict.fromkeys(("quantity", "price", "gross"), near)
+    rules = Rules.model_validate({"compare": {"block": figures, "fund": {**figures, "net": near}}})
+    replica, trade = Replica(contract="matching/5", rules=rules), {**TRADE, "price": "1000"}
+    said = [
+        submission(BROKER, message({"confirmation": "C1", **trade, **broker})),
+        submission(INVESTOR, message({"calculation": "K1", **trade, **investor})),
+    ]
+    result = [replica.apply(one) for one in said][-1][-1]
+    assert result.status is TradeStatus.MATCH_AGREED
+    funds = agreed_funds(result, said)
+    return [(fund.quantity, fund.price and fund.price.value, fund.paid.amount) for fund in funds]
+
+
+def without_charges(*funds: str) -> dict:
+    return {"funds": [f"{fund} tax=0 commission=0" for fund in funds]}
+
+
+@pytest.mark.parametrize(("holds", "quantities"), [("investor", (101, 199)), ("broker", (100, 200))])
+def test_the_quantity_that_holds_is_delivered_for_its_amount(holds: str, quantities: tuple[int, int]):
+    found = agree_loosely(holds, without_charges("F1 100", "F2 200"), without_charges("F1 101", "F2 199"))
+    assert found == [(quantity, 1000, quantity * 1000) for quantity in quantities]
+
+
+@pytest.mark.parametrize(("holds", "price"), [("investor", 1001), ("broker", 1000)])
+def test_the_price_that_holds_is_instructed(holds: str, price: int):
+    funds = without_charges("F1 300")
+    assert agree_loosely(holds, funds, {**funds, "price": "1001"}) == [(300, price, 300 * price)]
+
+
+def test_the_quantities_that_hold_are_added_over_a_funds_parts():
+    broker = without_charges("F1 100 price=999", "F1 100 price=1001", "F2 100")
+    investor = without_charges("F1 101 price=999", "F1 100 price=1001", "F2 99")
+    assert agree_loosely("investor", broker, investor) == [
+        (201, None, 101 * 999 + 100 * 1001),
+        (99, 1000, 99_000),
+    ]

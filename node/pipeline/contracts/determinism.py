@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "cc10fc045370f6d94e19c14bc8d349cb3d22050e62d4b014345fa21eb96ce959"
+JUDGED = "a5bdab942bcf256fc48e85c46df1169491623f4e083985e762ff4baff33ce2b7"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
