@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any
 
+from adapters.messages import CodedText
 from canonical.amounts import plain
 from canonical.base import Model
 from canonical.rules import Resolution, Rules, Tolerance, Way
@@ -24,7 +25,6 @@ from canonical.rules.compared import Compare, SettlementCompared
 from canonical.rules.rounding import Mode
 from canonical.rules.spread import By, Remainder, Spread
 from canonical.rules.timetable import Settlement
-from canonical.rules.tolerance import Code, Holder
 from node.core.base.output_model import OutputModel
 from node.core.base.toml_files import format_location
 from node.core.rules.document import RulesDocument
@@ -58,11 +58,6 @@ REMAINDERS = {
     Remainder.LARGER_FRACTION: "the remainder goes unit by unit to the funds with the largest fractions",
     Remainder.LARGER_ORDER: "the remainder goes unit by unit to the funds with the largest orders",
     Remainder.RECEIPT: "the remainder goes unit by unit to the funds in the order in which they are named",
-}
-HOLDERS = {
-    Holder.INVESTOR: "the asset manager's figure counts",
-    Holder.BROKER: "the broker's figure counts",
-    Holder.CALCULATION: "the figure of the shared calculation counts",
 }
 LEVELS = {
     Level.FUND: "on each fund's own amount",
@@ -132,26 +127,13 @@ def _compare(compare: Compare) -> Iterator[RuleLine]:
             yield f"compare.{level}.{field}", describe_tolerance(tolerance)
 
 
-def describe_tolerance(tolerance: Tolerance) -> str:
-    """Describe in English how one field is compared between the two sides."""
-    holds = HOLDERS[tolerance.holds]
-    match tolerance.code:
-        case Code.EXCT:
-            return "equal"
-        case Code.NUFM:
-            return "not compared"
-        case Code.CPOP:
-            return "both sides must give it; the values may differ"
-        case Code.TELL:
-            return "both sides hear what differs, and the trade matches all the same"
-        case Code.PTOL:
-            return f"within {format_number(tolerance.percent)} % of the larger figure; {holds}"
-        case Code.PTMX:
-            most = f"and within {format_number(tolerance.maximum)}"
-            return f"within {format_number(tolerance.percent)} % of the larger figure {most}; {holds}"
-        case Code.MNMX:
-            below, above = format_number(tolerance.below), format_number(tolerance.above)
-            return f"the broker's figure at most {below} below and {above} above the asset manager's; {holds}"
+def describe_tolerance(tolerance: Tolerance) -> CodedText:
+    """Describe how one field is compared between the two sides."""
+    limits = {
+        name: format_number(getattr(tolerance, name)) for name in ("percent", "maximum", "below", "above")
+    }
+    holds = CodedText(f"tolerance_holds_{tolerance.holds}")
+    return CodedText(f"tolerance_{tolerance.code}", holds=holds, **limits)
 
 
 def format_number(value: Decimal | None) -> str:

@@ -7,7 +7,6 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
-from node.core.rules.description import RuleDifference, diff_rules
 from node.operations.governance.signing_requests import FILE_BYTES_MAX, parse_signed_rules
 from node.pipeline.clients.permissions import Permission
 from node.reporting.inspection.rule_proposals import RuleProposal, list_rule_proposals, load_replaced_rules
@@ -17,6 +16,8 @@ from node.web.action_handlers.protocol import ActionResponse, ActionStatus
 from node.web.page.access import Form, PageAccess
 from node.web.page.multipart import MULTIPART, find_uploaded_file
 from node.web.page.node_client import ActionClient
+from node.web.page.renderer import get_translator
+from node.web.page.rule_labels import ChangedRule, list_changed_rules
 from node.web.page.sources import PageData
 from node.web.page.ssi_view import Framed
 from node.web.page.views import PageView, Viewer, ViewResult
@@ -31,7 +32,7 @@ class RuleChangeRow:
 
     proposal: RuleProposal
     counterparty: str
-    changes: tuple[RuleDifference, ...] | None
+    changes: tuple[ChangedRule, ...] | None
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
@@ -67,17 +68,20 @@ async def _build_page(sources: PageData, reader: Viewer, result: str, reason: st
     def query(store: StoreReader, _: TradeIndex) -> list[RuleChangeRow]:
         proposals = list_rule_proposals(store, reader.rights.institution, today)
         return [
-            RuleChangeRow(one, store.name_of(one.counterparty), _changes(store, one)) for one in proposals
+            RuleChangeRow(one, store.name_of(one.counterparty), _changes(store, one, reader.language))
+            for one in proposals
         ]
 
-    values = {"rows": await sources.ask(query), "can_act": reader.person.may(Permission.ACT)}
+    values = {"rows": await sources.ask(query, reader.language), "can_act": reader.person.may(Permission.ACT)}
     return ViewResult("rule_changes.html", {**values, "result": result, "reason": reason})
 
 
-def _changes(store: StoreReader, proposal: RuleProposal) -> tuple[RuleDifference, ...] | None:
+def _changes(store: StoreReader, proposal: RuleProposal, language: str) -> tuple[ChangedRule, ...] | None:
     new = proposal.document
     old = load_replaced_rules(store, new) if new is not None else None
-    return diff_rules(old, new) if old is not None and new is not None else None
+    if old is None or new is None:
+        return None
+    return tuple(list_changed_rules(old, new, get_translator(language)))
 
 
 async def _download(

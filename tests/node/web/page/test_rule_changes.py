@@ -105,7 +105,9 @@ async def test_the_counterparty_sees_the_change_and_signs_it(sides: Sides, tmp_p
     async with chromium() as browser, signed_in(browser, sides.broker, "sato") as tab:
         await tab.goto("/rules")
         assert "waits for your signature" in await tab.inner_text("main")
-        assert await tab.locator("tbody th").all_inner_texts() == ["rules.compare.fund.net"]
+        assert await tab.locator("tbody th").all_inner_texts() == [
+            "Comparison / Each fund / Net amount\nrules.compare.fund.net"
+        ]
         assert await barriers(tab) == []
         async with tab.expect_download() as download:
             await tab.get_by_role("button", name="Save the signing request").click()
