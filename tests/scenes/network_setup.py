@@ -102,7 +102,10 @@ def founded(
         **(plan or {}),
         "contract": contract,
         "funds": [*PLAN["funds"], *({"investor": INVESTOR, "account": {"code": code}} for code in also)],
-        "institutions": [{**one, "codes": codes.get(one["lei"], [])} for one in PLAN["institutions"]],
+        "institutions": [
+            {**one, "codes": codes.get(one["lei"], [])}
+            for one in (plan or {}).get("institutions", PLAN["institutions"])
+        ],
         "relationships": [{**one, "rules": rules} for one in PLAN["relationships"]],
     }
     founders = {sp: keys_of(sp).signing for sp in served}

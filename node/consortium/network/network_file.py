@@ -92,8 +92,10 @@ class Institution(Canonical):
         is_bilingual = _JAPANESE.search(local) and english.strip() and not _JAPANESE.search(english)
         return (self.name, local.strip(), english.strip()) if is_bilingual else (self.name,)
 
-    def name_in(self, language: str) -> str:
-        """Return the name for readers of a language, "en" or "ja"."""
+    def name_in(self, language: str | None) -> str:
+        """Return the name for readers of a language, "en" or "ja"; for None, as it is stated."""
+        if language is None:
+            return self.name
         return self.names[-1] if language == "en" else self.names[:2][-1]
 
 

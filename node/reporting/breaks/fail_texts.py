@@ -10,16 +10,21 @@ from node.reporting.breaks.models import Acts, Words
 
 
 class FailText(NamedTuple):
-    """The wording of a problem. title: what is wrong. step: what to do; None if the viewer can only wait."""
+    """The wording of a problem. title: what is wrong. step: what to do; None if the viewer can only wait.
+
+    identity: the English title without the counterparty's name, which depends on the reader. Keys use it.
+    """
 
     title: Words
     step: Words | None
+    identity: str
 
 
 def describe_fail(code: str, /, **parameters: object) -> FailText:
     """Render the text of a code, and that of its step if the catalogue has one."""
     step = f"{code}_step"
-    return FailText(words(code, **parameters), words(step, **parameters) if step in TEXTS["en"] else None)
+    advice = words(step, **parameters) if step in TEXTS["en"] else None
+    return FailText(words(code, **parameters), advice, words(code, **parameters | {"name": ""}).en)
 
 
 def describe_detail(code: str, field: str, acts: Acts, name: str, **parameters: object) -> FailText:

@@ -156,13 +156,13 @@ class SettlementItems:
 def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakViewer) -> Iterator[QueueItem]:
     """Yield one item with all of a trade's exceptions. Only an overdue one can be dismissed."""
     issues = find_settlement_issues(builder.view, trade, viewer, builder.institution, is_late=False)
-    texts = list({one.said.title.en: one.said for one in issues if one.acts is not Acts.THEY}.values())
+    texts = list({one.said.identity: one.said for one in issues if one.acts is not Acts.THEY}.values())
     if texts:
         other = trade.investor if trade.broker == builder.institution else trade.broker
         item = builder.for_trade(
             trade,
             QueueCause.SETTLEMENT,
-            key=build_item_key("settlement", trade.id, str(trade.changed), *(one.title.en for one in texts)),
+            key=build_item_key("settlement", trade.id, str(trade.changed), *(one.identity for one in texts)),
             group=fail_key(other, texts[0]),
             title=join_words("join_sentences", (one.title for one in texts)),
             step=texts[0].step,

@@ -59,7 +59,7 @@ def list_settlement_fails(
         is_late = trade.trade_date < day and trade.settlement_date < day
         for one in find_settlement_issues(view, trade, reader, institution, is_late=is_late):
             other = trade.investor if reader.role is Role.BROKER else trade.broker
-            found.setdefault((other, one.said.title.en), []).append(one)
+            found.setdefault((other, one.said.identity), []).append(one)
     securities = SecurityNames(view.register.now)
     causes = (
         _cause(reader, other, several, securities, rows_max, max(day, today))
@@ -198,7 +198,7 @@ def _cause(
 
 def fail_key(other: str, said: FailText) -> str:
     """Return a stable key for a settlement problem with a counterparty, whichever trades it affects."""
-    text = f"{other}\n{said.title.en}"
+    text = f"{other}\n{said.identity}"
     return f"settlement-{hashlib.sha256(text.encode()).hexdigest()[:KEY_CHARACTERS]}"
 
 

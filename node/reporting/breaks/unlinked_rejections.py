@@ -11,7 +11,6 @@ from typing import Final
 
 from canonical.problems import Problem, Rule
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
-from node.reporting.breaks.fail_texts import FailText
 from node.reporting.breaks.models import Acts, OpenCause, Words
 from node.reporting.breaks.open_trade import PartlyAcceptedFile, RejectionSummary
 from node.reporting.breaks.problem_texts import describe_problem
@@ -95,7 +94,7 @@ def _cause(
     files: Mapping[int, Words],
 ) -> OpenCause:
     """Build one cause from rejections with the same fault, given latest first."""
-    said, text = _words(refusals)
+    title, text = _words(refusals)
     arrivals = list(dict.fromkeys(one.file.arrival for one in refusals if one.file is not None))
     text = join_words("join_sentences", (text, *(files[one] for one in arrivals[:NAMED_MAX])))
     return OpenCause(
@@ -106,9 +105,9 @@ def _cause(
         counterparty=view.name_of(institution),
         counterparty_lei=institution,
         count=len(refusals),
-        title=said.title,
+        title=title,
         text=text,
-        step=said.step,
+        step=suggest_resending(refusals[0]),
         amount=None,
         currency=None,
         rows=(),
@@ -116,15 +115,16 @@ def _cause(
     )
 
 
-def _words(refusals: Sequence[RejectionSummary]) -> tuple[FailText, Words]:
+def _words(refusals: Sequence[RejectionSummary]) -> tuple[Words, Words]:
+    """Return the title and the text of rejections with the same fault."""
     names = list(dict.fromkeys(one.called for one in refusals))
-    first, step = _first(refusals[0]), suggest_resending(refusals[0])
+    first = _first(refusals[0])
     is_one = len(refusals) == 1  # several would have different line numbers
     fault = describe_problem(first, with_line=is_one) if first else untranslated("")
     if is_one:
-        return FailText(words("break_refused_own", reference=names[0]), step), fault
+        return words("break_refused_own", reference=names[0]), fault
     title, named = (
         words("break_refused_many", count=len(refusals)),
         _list_names(names[:NAMED_MAX], len(names)),
     )
-    return FailText(title, step), words("break_refused_names", fault=fault, names=named)
+    return title, words("break_refused_names", fault=fault, names=named)

@@ -63,9 +63,7 @@ class StoreReader:
     def name_of(self, lei: str | None) -> str:
         """Return an institution's name, or its LEI if it is unknown."""
         institution = self.register.now.by_lei.get(lei or "")
-        if institution is None:
-            return lei or ""
-        return institution.name_in(self.language) if self.language else institution.name
+        return institution.name_in(self.language) if institution is not None else lei or ""
 
 
 def load_current_network(settings: NodeSettings) -> Network:

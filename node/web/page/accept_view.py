@@ -103,7 +103,12 @@ async def _accept(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewR
 
     changed = tuple(filter(None, asked.changed.split(",")))[:CHANGED_MAX]
     told = asked.told if asked.told in set(ActionStatus) else ""
-    values = {"page": await sources.ask(question), "asked": asked, "changed": changed, "told_of": told}
+    values = {
+        "page": await sources.ask(question, reader.language),
+        "asked": asked,
+        "changed": changed,
+        "told_of": told,
+    }
     return ViewResult("accept.html", values)
 
 

@@ -74,7 +74,7 @@ async def _audit(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
     if asked != call.query:  # drop empty fields, so that the address is fit to share
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
     try:
-        return _show(reader, asked, await _load(sources, reader, _parse(asked)))
+        return _show(reader, asked, await _load(sources, reader, _parse(asked), reader.language))
     except InvalidAuditSearchError as error:
         return _show(reader, asked, wrong=str(error))
 
@@ -124,7 +124,9 @@ def _parse(asked: Mapping[str, str]) -> AuditSearch:
     return AuditSearch(person, trade, first, last, int(before) if before else None)
 
 
-async def _load(sources: PageData, reader: Viewer, search: AuditSearch) -> AuditPage:
+async def _load(
+    sources: PageData, reader: Viewer, search: AuditSearch, language: str | None = None
+) -> AuditPage:
     """Load a page of entries. Raises InvalidAuditSearchError."""
 
     def question(store: StoreReader, index: TradeIndex) -> AuditPage:
@@ -133,7 +135,7 @@ async def _load(sources: PageData, reader: Viewer, search: AuditSearch) -> Audit
         except TooManyTradesError:
             raise InvalidAuditSearchError("audit_too_many_trades") from None
 
-    return await sources.ask(question)
+    return await sources.ask(question, language)
 
 
 def _action(entry: AuditEntry, say: Translator) -> str:

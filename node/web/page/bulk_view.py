@@ -165,7 +165,9 @@ class _BulkForms:
         self, call: HttpRequest, reader: Viewer, form: Form, names: Sequence[str], fault: str = ""
     ) -> HttpResponse:
         action = self._authorize(call, form)
-        page = await self.sources.ask(lambda store, _: _build_screen(store, reader, action, names))
+        page = await self.sources.ask(
+            lambda store, _: _build_screen(store, reader, action, names), reader.language
+        )
         values = {"page": page, "back": read_back(form), "reason": form.get("reason", ""), "fault": fault}
         return self.framed(ViewResult("bulk.html", values | {"path": PATH}), call, reader)
 
@@ -252,5 +254,9 @@ async def _result(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewR
         trades = (find_own_trade(store, reader.rights, name) for name in names)
         return [_label(store, securities, reader, one) for one in trades if one is not None]
 
-    values = {"asked": asked, "changed": await sources.ask(question), "back": read_back(call.query)}
+    values = {
+        "asked": asked,
+        "changed": await sources.ask(question, reader.language),
+        "back": read_back(call.query),
+    }
     return ViewResult("bulk_result.html", values)

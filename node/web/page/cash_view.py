@@ -211,7 +211,7 @@ async def _cash(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRes
     asked, rights = parse_query(call, CashQuery), reader.rights
     question = partial(build_cash_page, rights, asked.day, sources.now())
     whose = rights.institution, rights.client if rights.hears is not None else ""
-    found = await sources.query_cached(("cash", *whose, asked.day), question)
+    found = await sources.query_cached(("cash", *whose, asked.day), question, reader.language)
     return ViewResult("cash.html", {"page": found, "open_trades": open_trades_url})
 
 

@@ -81,7 +81,7 @@ class _Correcting:
                 page, acts=build_action_panel(store, reader.rights, page.trade.trade, typed)
             )
 
-        found = await self.sources.ask(question)
+        found = await self.sources.ask(question, reader.language)
         if found is None:
             raise http_error(404, "there is no such trade among those that you may see")
         return found

@@ -37,7 +37,7 @@ async def _dismiss(
 ) -> HttpResponse:
     """Show the selected items; once the form has a reason, dismiss them and return to the queue."""
     chosen = {value for name, value in parse_qsl(call.body.decode()) if name in ("trade", "item")}
-    queue, back = await load_queue(sources, reader.rights.institution), safe_local_path(form.get("back", "/"))
+    queue, back = await load_queue(sources, reader), safe_local_path(form.get("back", "/"))
     selected = [one for one in queue.items if not chosen.isdisjoint((one.key, one.dismissible))]
     items, status = [one for one in selected if one.dismissible], None
     if items and "reason" in form:

@@ -120,7 +120,7 @@ def views(sources: PageData) -> tuple[PageView, ...]:
 async def _node(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
     del call
     at = sources.now()
-    found = await sources.query_cached("node", partial(build_node_page, at))
+    found = await sources.query_cached("node", partial(build_node_page, at), reader.language)
     refused = await sources.ask(
         partial(_refused_lines, visible_institutions(reader.rights), RejectionQuery())
     )

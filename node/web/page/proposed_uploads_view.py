@@ -87,7 +87,7 @@ async def _show_preview(sources: PageData, call: HttpRequest, reader: Viewer) ->
         waits = any(one.id == name for one in list_upload_proposals(store, institution, now.date()))
         return named, build_page(store, index, institution, found.preview, now), waits
 
-    found = await sources.ask(question)
+    found = await sources.ask(question, reader.language)
     if found is None:
         return ViewResult("upload_expired.html", status=HTTPStatus.NOT_FOUND)
     proposal, page, waits = found

@@ -1,5 +1,6 @@
 """The work queue as the page shows it: its rows, its filters, and the advice for each group of items."""
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
@@ -29,13 +30,15 @@ from node.web.api.queue_approvals import SSI_ACTION
 from node.web.api.work_queue import WorkQueueReader, select_page
 from node.web.page.day_fields import TypedDay
 from node.web.page.digits import Pieces, highlight_difference
-from node.web.page.renderer import Translator
+from node.web.page.renderer import Translator, in_language
 from node.web.page.sources import PageData
 from node.web.page.views import Viewer
 from node.web.users.user import User
 
 PAGE_ITEMS: Final = 100
 GROUPS_MAX: Final = 6  # with their own advice; the others stand under their cause
+TEXT_CHARACTERS_MAX: Final = 240  # about two lines; a longer text is folded
+_LEAD: Final = re.compile(r"(.{20,180}(?:[.;](?= )|。)|.{180})\s*", re.DOTALL)
 _NUMBERS: Final = (*FIGURES, "funds_quantity", "settlement_amount")
 _DIFFERENCES: Final = (
     QueueCause.QUANTITY,
@@ -50,7 +53,7 @@ _BULK_ACTIONS: Final = {
     QueueCause.REJECTED: "",
     QueueCause.REMINDER: "withdraw",
 }
-_READERS: Final = WeakKeyDictionary[PageData, dict[str, tuple[WorkQueueReader, Lock]]]()
+_READERS: Final = WeakKeyDictionary[PageData, dict[tuple[str, str], tuple[WorkQueueReader, Lock]]]()
 
 
 class TodayQuery(QueueFilter):
@@ -100,6 +103,11 @@ class QueueRow:
         """The name of the row's checkbox."""
         return "trade" if self.item.trade and self.item.key == self.item.trade.id else "item"
 
+    def described(self, say: Translator) -> tuple[str, str]:
+        """Say what is wrong: the row's text, and the folded rest of a long one."""
+        short = say.texts.get(f"queue_short_{self.item.group.partition('-')[0]}")
+        return fold_text(short or in_language(self.item.title, say.language))
+
     def compared(self, say: Translator) -> tuple[Pieces, Pieces]:
         """Format both sides' values of the first mismatch."""
         figure, trade = self.item.figure, self.item.trade
@@ -141,17 +149,18 @@ class QueueTable:
     choices: dict[str, list[tuple[str, str, int]]]
 
 
-async def load_queue(sources: PageData, institution: str) -> WorkQueue:
-    """Load an institution's whole queue; all of its users share one query."""
+async def load_queue(sources: PageData, viewer: Viewer) -> WorkQueue:
+    """Load the whole queue of a user's institution; colleagues with the same language share one query."""
+    institution = viewer.rights.institution
 
     def question(store: StoreReader, index: TradeIndex) -> WorkQueue:
         with lock:
             return reader.read(store, index, sources.now())
 
     reader, lock = _READERS.setdefault(sources, {}).setdefault(
-        institution, (WorkQueueReader(institution), Lock())
+        (institution, viewer.language), (WorkQueueReader(institution), Lock())
     )
-    return await sources.query_cached(("queue", institution), question, with_news=True)
+    return await sources.query_cached(("queue", institution), question, viewer.language, with_news=True)
 
 
 def build_table(
@@ -189,6 +198,12 @@ def compare_values(
     if field in ("side", "quantity_type"):
         return highlight_difference(*(say.texts.get(f"value_{one}", one) for one in both))
     return highlight_difference(*both)
+
+
+def fold_text(text: str) -> tuple[str, str]:
+    """Split a long text after its first clauses, into what a row shows and what opens on a click."""
+    lead = _LEAD.match(text) if len(text) > TEXT_CHARACTERS_MAX else None
+    return (lead[1], text[lead.end() :]) if lead else (text, "")
 
 
 def _can_approve(person: User, item: QueueItem) -> bool:

@@ -53,7 +53,9 @@ async def _found(
     def question(store: StoreReader, index: TradeIndex) -> ToleranceProposal | None:
         return propose_tolerances(store, index, (institution, key), asked.day, asked.since, at=sources.now())
 
-    found = await sources.query_cached(("habit", institution, key, asked.day, asked.since), question)
+    found = await sources.query_cached(
+        ("habit", institution, key, asked.day, asked.since), question, reader.language
+    )
     if found is None:
         raise _gone()
     return found, asked

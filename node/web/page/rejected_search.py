@@ -17,7 +17,7 @@ async def search_rejected(sources: PageData, reader: Viewer, asked: Mapping[str,
     words = fold_text(f"{asked.get('words', '')} {asked.get('reference', '')}").split()
     if not words or reader.rights.hears is not None:
         return []
-    queue = await load_queue(sources, reader.rights.institution)
+    queue = await load_queue(sources, reader)
     rejected = (one for one in queue.items if one.cause is QueueCause.REJECTED)
     return [one for one in rejected if all(word in _names(one) for word in words)][:FOUND_MAX]
 

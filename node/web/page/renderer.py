@@ -1,7 +1,7 @@
 """Render the page's HTML: templates, translated text, and formatting of numbers and dates."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from decimal import Decimal
 from functools import cache
@@ -15,14 +15,12 @@ from adapters.links.http.call import HttpResponse
 from adapters.messages import LANGUAGES, TEXTS
 from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import FUND_AMOUNTS
-from node.consortium.network.network_file import Institution
 from node.reporting.breaks.models import Words
 
 HTML = "text/html; charset=utf-8"
 _FOLDER = Path(__file__).parent
 _DAY = re.compile(r"(?<![\w/-])(\d{4})([-/])(\d\d)\2(\d\d)(?![\w/-]|\.\w)", re.ASCII)
 _QUOTED_OR_DAY = re.compile(rf"\"[^\"]*\"|「[^」]*」|{_DAY.pattern}", re.ASCII)
-_VERBATIM = r'<pre\b.*?</pre>|<textarea\b.*?</textarea>| value="[^"]*"'
 _FRAME = {"reader": None, "tabs": (), "path": "/", "here": "", "can_search": False}
 HEADERS = {
     "Content-Security-Policy": (
@@ -170,27 +168,10 @@ def render_page(
     *,
     status: int = HTTPStatus.OK,
     headers: Mapping[str, str] | None = None,
-    institutions: Iterable[Institution] = (),
     **values: Any,
 ) -> HttpResponse:
-    """Render a template in a language as an HTTP response. institutions: those that it may name."""
+    """Render a template in a language as an HTTP response."""
     (other,) = (one for one in LANGUAGES if one != language)
     frame = {"say": get_translator(language), "language": language, "other": other, **_FRAME}
     text = _environment().get_template(template).render({**frame, **values})
-    text = _localize_names(text, institutions, language)
     return HttpResponse(status, text.encode("utf-8", "replace"), HTML, headers or {})
-
-
-def _localize_names(page: str, institutions: Iterable[Institution], language: str) -> str:
-    """Shorten the names that master data states in two languages to the reader's.
-
-    Queries and their cached sentences serve both languages, so this comes last. Raw messages and the values
-    of form fields stay as they are.
-    """
-    escape = _environment().filters["escape"]
-    stated = ((str(escape(one.name)), one) for one in institutions if len(one.names) > 1)
-    names = {name: str(escape(one.name_in(language))) for name, one in stated if name in page}
-    if not names:
-        return page
-    pattern = "|".join((_VERBATIM, *map(re.escape, sorted(names, key=len, reverse=True))))
-    return re.sub(pattern, lambda found: names.get(found[0], found[0]), page, flags=re.DOTALL)

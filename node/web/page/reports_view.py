@@ -76,7 +76,7 @@ async def _serve(
     sources: PageData, counter: PeriodCounter, present: _Presenter, call: HttpRequest, reader: Viewer
 ) -> ViewResult:
     return await sources.ask(
-        partial(_build, counter, present, query=call.query, reader=reader, now=sources.now())
+        partial(_build, counter, present, query=call.query, reader=reader, now=sources.now()), reader.language
     )
 
 

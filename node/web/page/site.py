@@ -158,7 +158,6 @@ class PageSite:
             "path": call.path,
             "here": here,
             "market": self._sources.time_zone,
-            "institutions": self._sources.institutions,
             # third parties can filter only by day and state
             "can_search": reader.rights.hears is None and any(one.path == "/trades" for one in tabs),
         }

@@ -6,7 +6,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, TypeVar
 
@@ -15,7 +15,6 @@ import structlog
 from adapters.crash_report import error_location
 from adapters.errors import YakujoError
 from adapters.links.http.call import HttpError, http_error
-from node.consortium.network.network_file import Institution
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.reporting.inspection.store_reader import StoreReader
@@ -29,7 +28,7 @@ NEWS_SECONDS = 0.5
 LOOKS = 3  # the quickest of this many recent queries sets the pause
 PAUSE_RATIO = 20  # times a query's CPU time, so refreshes take at most a twentieth of a processor
 _ACTS = "SELECT COUNT(*), COALESCE(MAX(position), 0), COUNT(fault) FROM act"
-KEPT_MAX = 200  # cached results, mostly one per institution and day
+KEPT_MAX = 200  # cached results, mostly one per institution, day and language
 
 log = structlog.get_logger(__name__)
 
@@ -65,10 +64,7 @@ class _CachedResult:
 
 
 class PageData:
-    """Runs the views' queries on the store and the trade index. time_zone: the market's, for display.
-
-    institutions: as the latest query saw them, so that a view's names can be shown in its language.
-    """
+    """Runs the views' queries on the store and the trade index. time_zone: the market's, for display."""
 
     def __init__(
         self,
@@ -85,7 +81,6 @@ class PageData:
         self._desks: list[_QueryResources] = []
         self._kept: dict[Hashable, _CachedResult] = {}
         self._took = deque([0.0], LOOKS)
-        self.institutions: tuple[Institution, ...] = ()
 
     def close(self) -> None:
         """Close the index connections, once no query runs any more."""
@@ -115,13 +110,16 @@ class PageData:
         """
         return pause_after(min(self._took))
 
-    async def ask(self, question: IndexQuery[Answer]) -> Answer:
-        """Run a query in a thread. Raises HttpError on a timeout or an unreadable store."""
+    async def ask(self, question: IndexQuery[Answer], language: str | None = None) -> Answer:
+        """Run a query in a thread. Raises HttpError on a timeout or an unreadable store.
 
-        def answer(view: StoreReader) -> Answer:
+        language: of the firms' names in the result; None keeps them as master data states them, for exports.
+        """
+
+        def answer(snapshot: StoreReader) -> Answer:
+            view = replace(snapshot, language=language)
             with self._desk() as desk:
                 desk.lend(view)
-                self.institutions = view.register.now.institutions
                 return question(view, desk.index)
 
         try:
@@ -134,18 +132,19 @@ class PageData:
             raise http_error(503, text, headers={"Retry-After": "5"}) from error
 
     async def query_cached(
-        self, key: Hashable, question: IndexQuery[Answer], *, with_news: bool = False
+        self, key: Hashable, question: IndexQuery[Answer], language: str, *, with_news: bool = False
     ) -> Answer:
-        """Run a query once for all callers with this key, until the store or the minute changes.
+        """Run a query once for all callers with this key and language, until the store or the minute changes.
 
         Queries with one key run one at a time, so one may cache data for the next. with_news: the query
         applies pending index updates itself (TradeIndex.with_pending).
         """
         when = (self._changes.mark, int(self.now().timestamp()) // 60)
+        key = key, language
         kept = self._kept.pop(key, None)
         if kept is None or kept.when != when or _has_failed(kept.finding):
             finding = asyncio.create_task(
-                self._ask_after(kept.finding if kept else None, question, with_news=with_news)
+                self._ask_after(kept.finding if kept else None, question, language, with_news=with_news)
             )
             kept = _CachedResult(when, finding)
         self._kept[key] = kept  # the most recently used is evicted last
@@ -155,7 +154,12 @@ class PageData:
         return found
 
     async def _ask_after(
-        self, before: "asyncio.Task[Any] | None", question: IndexQuery[Answer], *, with_news: bool
+        self,
+        before: "asyncio.Task[Any] | None",
+        question: IndexQuery[Answer],
+        language: str,
+        *,
+        with_news: bool,
     ) -> Answer:
         if before is not None:
             await asyncio.wait({before})
@@ -169,7 +173,7 @@ class PageData:
             finally:
                 self._took.append(time.thread_time() - began)
 
-        return await self.ask(timed)
+        return await self.ask(timed, language)
 
     @contextmanager
     def _desk(self) -> Iterator[_QueryResources]:

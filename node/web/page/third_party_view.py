@@ -38,7 +38,9 @@ async def show_third_party_home(sources: PageData, reader: Viewer) -> ViewResult
     """Show a third party's home screen."""
     rights = reader.rights
     question = partial(build_third_party_page, rights, sources.now())
-    found = await sources.query_cached(("heard", rights.client, rights.institution), question)
+    found = await sources.query_cached(
+        ("heard", rights.client, rights.institution), question, reader.language
+    )
     return ViewResult("third_party.html", {"page": found, "most": TRADES_MAX})
 
 

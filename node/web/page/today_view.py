@@ -125,8 +125,8 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of Today and of /ended, which reports the trades that have closed."""
 
     @lru_cache(DAYS_KEPT)
-    def kept(institution: str, day: date | None) -> FactsCache:
-        del institution, day
+    def kept(institution: str, day: date | None, language: str) -> FactsCache:
+        del institution, day, language
         return FactsCache()
 
     return (
@@ -136,15 +136,15 @@ def views(sources: PageData) -> tuple[PageView, ...]:
 
 
 async def _today(
-    sources: PageData, kept: Callable[[str, date | None], FactsCache], call: HttpRequest, reader: Viewer
+    sources: PageData, kept: Callable[[str, date | None, str], FactsCache], call: HttpRequest, reader: Viewer
 ) -> ViewResult:
     if reader.rights.hears is not None:
         return await show_third_party_home(sources, reader)
     asked, institution = parse_query(call, TodayQuery), reader.rights.institution
-    queue, rows_max = await load_queue(sources, institution), ROWS_MAX if asked.all_of else ROWS + 1
+    queue, rows_max = await load_queue(sources, reader), ROWS_MAX if asked.all_of else ROWS + 1
 
     def question(store: StoreReader, index: TradeIndex) -> _DayFacts:
-        known = kept(institution, asked.day)
+        known = kept(institution, asked.day, reader.language)
         with known.lock:
             found = summarize_day(
                 store,
@@ -166,7 +166,8 @@ async def _today(
             has_rule_changes=any(one.is_signed for one in list_rule_proposals(store, institution, today)),
         )
 
-    facts = await sources.query_cached(("today", institution, asked.day, rows_max), question, with_news=True)
+    key = "today", institution, asked.day, rows_max
+    facts = await sources.query_cached(key, question, reader.language, with_news=True)
     found, zone = facts.today, ZoneInfo(sources.time_zone)
     values = facts._asdict() | {
         "asked": asked,

@@ -129,7 +129,7 @@ async def _trade(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewRe
         waiting = list_proposal_cards(store, reader, trade=trade)
         return shown, waiting, find_unsent_proposal(store, reader, trade, shown.acts.seen)
 
-    told = await sources.ask(question)
+    told = await sources.ask(question, reader.language)
     if told is None:  # forbidden and unknown trades get the same response
         return ViewResult("no_trade.html", {"name": name}, HTTPStatus.NOT_FOUND)
     found, waiting, down = told

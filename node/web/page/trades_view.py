@@ -105,7 +105,7 @@ async def _trades(
     asked = {name: value for name, value in call.query.items() if name in FIELDS and value.strip()}
     if asked != call.query:  # drop empty fields, so that the URL is fit to share
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
-    found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
+    found = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept), reader.language)
     return await _show(sources, found, asked, reader)
 
 

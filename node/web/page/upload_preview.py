@@ -148,7 +148,7 @@ def build_page(
         rejection = latest_rejection(store.connection, staff_name(institution), trade.after.reference)
         shown.append(PreviewEntry(trade, tuple(warnings), rejection))
     shown.sort(key=lambda one: (_ORDER.index(one.trade.outcome), not one.warnings))
-    return PreviewPage(preview, tuple(shown), {one.lei: one.name for one in network.institutions})
+    return PreviewPage(preview, tuple(shown), {lei: store.name_of(lei) for lei in network.by_lei})
 
 
 def _is_of_file(question: Question) -> bool:

@@ -95,7 +95,7 @@ async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> 
         preview = _preview(store, institution, name)
         return build_page(store, index, institution, preview, sources.now()) if preview else None
 
-    page = await sources.ask(build)
+    page = await sources.ask(build, reader.language)
     if page is None:
         return ViewResult("upload_expired.html", status=HTTPStatus.NOT_FOUND)
     sent = call.query.get("sent", "")

@@ -48,10 +48,13 @@ class MasterDataLookup:
     """Resolves the names in an institution's uploads to its counterparties, securities and funds.
 
     supports_bonds: whether the network's matching version holds bond terms and a second currency.
+    language: of the counterparties' names in questions.
     """
 
-    def __init__(self, network: Network, institution: str, *, supports_bonds: bool = False) -> None:
-        self.supports_bonds = supports_bonds
+    def __init__(
+        self, network: Network, institution: str, *, supports_bonds: bool = False, language: str | None = None
+    ) -> None:
+        self.supports_bonds, self.language = supports_bonds, language
         self.own = network.by_lei[institution]
         directory = self.directory = MasterDataIndex(network)
         self.partners = tuple(

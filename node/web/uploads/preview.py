@@ -142,7 +142,9 @@ def preview_upload(
 ) -> Preview:
     """Read an upload. answers: those given for this file. layouts: where the firm's saved answers are."""
     contract = view.register.contracts.at(count_entries(view.connection)).contract
-    known = MasterDataLookup(view.register.now, institution, supports_bonds=supports_bonds(contract))
+    known = MasterDataLookup(
+        view.register.now, institution, supports_bonds=supports_bonds(contract), language=view.language
+    )
     table = _read_table(upload.file, known)
     if not isinstance(table, Table):
         return Preview(upload, table)

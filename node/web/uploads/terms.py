@@ -22,7 +22,9 @@ class FileTerms:
     def __init__(self, layout: Layout, *, signs_tell_side: bool) -> None:
         self._layout, self._known, self._form = layout, layout.known, layout.form
         self._signs_tell_side = signs_tell_side
-        self._partners = tuple(Option(one.lei, "", one.name) for one in self._known.partners)
+        self._partners = tuple(
+            Option(one.lei, "", one.name_in(self._known.language)) for one in self._known.partners
+        )
 
     def apply(self, line: int, values: dict[str, Any]) -> Iterator[Finding]:
         """Add the terms that a row lacks, and yield a finding for each that it contradicts."""

@@ -186,6 +186,19 @@ async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
         assert left.note.en.endswith("Still missing: A2.")
 
 
+async def test_a_long_rejection_is_folded_after_its_cause(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene, viewing(scene.sp2) as seen:
+        await scene.sp2.arrives("investor", b"date,text\r\n1,2\r\n", from_file("other.csv"))
+        await scene.settled()
+        [(shown, folded)] = re.findall(
+            "<summary><bdi>(.*?)</bdi>.*?</summary><bdi>(.*?)</bdi>", await seen.text("/")
+        )
+    assert unescape(shown) == (
+        'Your file other.csv was not accepted. Line 1 is "date,text": The first line names no known column;'
+    )
+    assert folded.startswith("it must be a header in cp932 such as: 取引参照番号,")
+
+
 async def test_a_reused_reference_is_not_called_missing(tmp_path: Path):
     async with running(in_folder(tmp_path, MemoryLedger())) as scene:
         await scene.sp2.arrives("investor", file(block("A1")), from_file("first.csv"))
