@@ -3,6 +3,7 @@
 import re
 from typing import Final
 
+from adapters.formats.delimited.header import NO_HEADER
 from adapters.messages import CodedText, render
 from canonical.fund_amounts import SINGLE_AMOUNTS
 from canonical.problems import Problem, Rule
@@ -23,6 +24,8 @@ def _fault_of(problem: Problem) -> str:
     """Name the fault of a problem without a code: its rule, or a more exact name."""
     if problem.rule is Rule.MALFORMED:
         return _malformed(problem)
+    if problem.rule is Rule.STRUCTURE and problem.text.startswith(NO_HEADER):  # a stored text has no code
+        return "no_header"
     if path_segments(problem) & {"net"} and problem.rule is Rule.SUM:
         return "net_sum"
     if path_segments(problem) & {"instrument"} and problem.rule is Rule.UNKNOWN_CODE:

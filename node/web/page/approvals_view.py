@@ -21,6 +21,7 @@ from node.web.page.access import Form, PageAccess
 from node.web.page.actions_view import ActionButton, describe_action, redirect_to_trade
 from node.web.page.assignments import security_label
 from node.web.page.node_client import ActionClient
+from node.web.page.renderer import in_language
 from node.web.page.views import Viewer
 from node.web.trade_actions.approval import DAYS_BACK, ActionProposal, list_proposals
 from node.web.uploads.approval import WHOLE_UPLOAD
@@ -114,7 +115,9 @@ def list_lapse_notices(view: StoreReader, reader: Viewer, today: date) -> tuple[
         LapseNotice(
             id=proposal.id,
             trade="" if proposal.trade == WHOLE_UPLOAD else proposal.trade,
-            name=proposal.words if proposal.trade == WHOLE_UPLOAD else _security_in(view, proposal).ja,
+            name=proposal.words
+            if proposal.trade == WHOLE_UPLOAD
+            else in_language(_security_in(view, proposal), reader.language),
             person=approval.full_name or approval.person,
             at=_time_of(view, approval),
         )

@@ -214,13 +214,17 @@ def _sheet(
 def _spread(values: Texts) -> dict[str, str]:
     """Give each fee its own entry, and drop the currency and the optional amounts that are zero."""
     found = {name: value for name, value in values.items() if name not in ("fees", "currency")}
-    for fee in filter(None, values.get("fees", "").split(", ")):
-        kind, _, amount = fee.partition(" ")
-        found[f"fee {kind}"] = amount
+    found |= split_fees(values.get("fees", ""))
     if found.get("settlement_amount") or found.get("settlement_currency") == values.get("currency"):
         found.pop("settlement_currency", None)  # the amount names its currency
     optional = [name for name, one in FUND_AMOUNTS.items() if one.is_optional]
     return {name: value for name, value in found.items() if value != "0" or name not in optional}
+
+
+def split_fees(text: str) -> dict[str, str]:
+    """Split the text of a fund's fees, which names each kind once, into amounts under "fee KIND"."""
+    fees = (fee.partition(" ") for fee in text.split(", ") if fee)
+    return {f"fee {kind}": amount for kind, _, amount in fees}
 
 
 def field_order(name: str) -> tuple[int, str]:

@@ -193,6 +193,7 @@ async def test_a_long_rejection_is_folded_after_its_cause(tmp_path: Path):
         [(shown, folded)] = re.findall(
             "<summary><bdi>(.*?)</bdi>.*?</summary><bdi>(.*?)</bdi>", await seen.text("/")
         )
+        assert "既知の列名がありません" in await seen.text("/", language="ja")
     assert unescape(shown) == (
         'Your file other.csv was not accepted. Line 1 is "date,text": The first line names no known column;'
     )
