@@ -9,8 +9,10 @@ import structlog
 
 from node.consortium.network_state.ledger_time import MicrosecondClock
 from node.consortium.setup.settings import NodeSettings
+from node.core.base.named_tasks import run_together
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import HostEntry
+from node.core.ledger.host_epoch import epoch_of
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.store import Store
 from node.pipeline.publishing.block_builder import BlockKey
@@ -52,15 +54,32 @@ class LeaseRenewer:
         if self._standby is None:
             return
         await self._replica.caught_up.wait()
+        await run_together((("renewals", self._renew(self._standby.host)), ("blocks", self._follow_blocks())))
+
+    async def _renew(self, host: str) -> None:
+        """Publish a block at intervals, so that an idle host keeps its lease."""
         while True:
             began = self._timing.clock()
             # Until the vote is stored here, this host has started no epoch, so nobody can take over from it.
             if await self._store.write(lambda _: self._register.is_takeover_enabled):
-                await self._start_first_epoch(self._standby.host)
+                await self._start_first_epoch(host)
                 began = self._timing.clock()
-                await self._prove_active(self._standby.host)
+                await self._prove_active(host)
             self._lease.extend(began)
             await asyncio.sleep(began + self._timing.renew - self._timing.clock())
+
+    async def _follow_blocks(self) -> None:
+        """Extend the lease with every own block that is read back: a busy host's renewal waits long."""
+        unbuilt: dict[int, float] = {}  # for each block, the last time at which it did not exist yet
+        while True:
+            now = self._timing.clock()
+            unbuilt[self._store.read(self._next_number)] = now
+            last = self._store.read(partial(read_last_number, sp=self._sp))
+            for number in [one for one in unbuilt if one <= last]:
+                began = unbuilt.pop(number)
+                if epoch_of(number) == epoch_of(last):  # the block that starts an epoch may be older
+                    self._lease.extend(began)
+            await asyncio.sleep(self._timing.look)
 
     async def _start_first_epoch(self, host: str) -> None:
         """Name this host on the ledger, unless one is named: it tells the standby that a lease is in use."""
@@ -89,7 +108,11 @@ class LeaseRenewer:
 
     def _queue_renewal(self, connection: sqlite3.Connection, host: str) -> int:
         """Queue an entry, so that there is a next block; return that block's number."""
-        built = list_block_rows(connection)
-        if built or not is_queued(connection, HostEntry(host)):
+        if list_block_rows(connection) or not is_queued(connection, HostEntry(host)):
             queue_public(connection, HostEntry(host))
+        return self._next_number(connection)
+
+    def _next_number(self, connection: sqlite3.Connection) -> int:
+        """Return the number of the first block that is not built yet."""
+        built = list_block_rows(connection)  # first: a block leaves these when it becomes the last
         return max([read_last_number(connection, self._sp), *(one.seq for one in built)]) + 1

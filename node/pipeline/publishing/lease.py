@@ -52,7 +52,7 @@ class HostLease:
 
     def extend(self, began: float) -> None:
         """Extend the lease from `began`: a time before the block that proves it was built."""
-        self._until = began + self.timing.seconds
+        self._until = max(self._until, began + self.timing.seconds)
 
     def revoke(self) -> None:
         """End the lease now."""

@@ -10,7 +10,7 @@ from memory_ledger import MemoryLedger
 from messages import report
 from network_setup import client, network
 from scene import Node, in_folder, outcomes, until
-from standby_hosts import Host, TwoHosts, active_host, two_hosts, vote_for_takeover
+from standby_hosts import Host, TwoHosts, active_host, enabled, two_hosts, vote_for_takeover
 
 from node.consortium.network.act import EnableTakeover, InstalledContracts
 from node.consortium.network_state.ledger_time import machine_clock
@@ -168,6 +168,25 @@ async def test_a_host_that_freezes_between_two_deliveries_starts_no_other(tmp_pa
         (under_way,) = a.link.sent
         assert any(b"B-2" in one.raw for one in hosts.b.link.sent)
         assert {one.id for one in hosts.b.link.sent if b"B-1" in one.raw} <= {under_way.id}
+
+
+async def test_any_block_extends_the_lease(tmp_path: Path):
+    """A busy host's renewal waits behind its messages. Here no renewal is made at all."""
+    async with two_hosts(tmp_path) as hosts:
+        a = hosts.a
+        await enabled(hosts)
+        object.__setattr__(a.lease.timing, "renew", 1_000)
+        await asyncio.sleep(0.2)
+        a.ledger.reads.clear()
+        hosts.clock.now = 10
+        await asyncio.sleep(0.05)
+        arriving = asyncio.create_task(a.arrives("broker", report("B-1")))
+        await until(lambda: a.rows("SELECT 1 FROM flight"))
+        hosts.clock.now = 20
+        assert not a.lease.is_held
+        a.ledger.reads.set()
+        await until(lambda: a.lease.is_held)
+        await arriving
 
 
 async def test_of_two_takeovers_at_once_only_the_first_counts(tmp_path: Path):
