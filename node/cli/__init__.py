@@ -19,6 +19,7 @@ import typer
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_os_error
 from node.cli.command_list import COMMANDS, RootCommandGroup
+from node.cli.prose import print_prose
 from node.core.base.exit_codes import NOT_DONE
 from node.core.base.version import describe_version
 
@@ -112,5 +113,6 @@ def app(arguments: Sequence[str] | None = None, commands: typer.Typer | None = N
     try:
         (commands or build_cli_for(arguments))(arguments)
     except (YakujoError, OSError) as error:
-        print(f"yakujo: {describe_os_error(error) if isinstance(error, OSError) else error}", file=sys.stderr)
+        reason = describe_os_error(error) if isinstance(error, OSError) else error
+        print_prose(f"yakujo: {reason}", stderr=True)
         sys.exit(NOT_DONE)

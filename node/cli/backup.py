@@ -24,6 +24,7 @@ from node.cli.options import (
     print_json,
 )
 from node.cli.progress_bar import progress_bar
+from node.cli.prose import print_prose
 from node.consortium.network.loader import load_network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.setup.node_folder import NETWORK_FILE
@@ -107,17 +108,17 @@ def take_backup_command(
 
 
 def _print_taken(taken: BackupReport, target: Path) -> None:
-    print(f"{taken.backup}: {taken.files} files, {taken.bytes:,} bytes, up to block {taken.sequence:,}")
-    print(f"{target} has grown by {taken.new_bytes:,} bytes in {taken.seconds} s")
+    print_prose(f"{taken.backup}: {taken.files} files, {taken.bytes:,} bytes, up to block {taken.sequence:,}")
+    print_prose(f"{target} has grown by {taken.new_bytes:,} bytes in {taken.seconds} s")
     if taken.days_copied:
         print(f"archived days copied: {_span(taken.days_copied)}")
     for fault in taken.days_lacking:
         make_console().print(f"! an archived day is not backed up: {fault}", style="bold red", soft_wrap=True)
     if taken.forgotten:
-        print(f"{taken.forgotten} older backups are deleted")
+        print_prose(f"{taken.forgotten} older backups are deleted")
     if taken.elsewhere:
         names = ", ".join(taken.elsewhere)
-        print(f"not in it, as they lie outside the node's folder: {names}. Keep copies of them")
+        print_prose(f"not in it, as they lie outside the node's folder: {names}. Keep copies of them")
 
 
 @backup.command("list")
@@ -214,15 +215,15 @@ def _next_steps(folder: Path) -> tuple[str, ...]:
 
 
 def _print(restored: BackupRestoreReport, steps: tuple[str, ...]) -> None:
-    print(f"{restored.folder}: as of {restored.backup}, the ledger up to block {restored.sequence:,}")
+    print_prose(f"{restored.folder}: as of {restored.backup}, the ledger up to block {restored.sequence:,}")
     if restored.days_written:
         print(f"archived days written: {_span(restored.days_written)}")
     for change in restored.changed:
-        print(change)
+        print_prose(change)
     for finding in restored.findings:
         make_console().print(f"! {finding}", style="bold red")
     if not restored.findings:
-        print("Its ledger is what the members have signed. Next, where its old folder is out of use:")
+        print_prose("Its ledger is what the members have signed. Next, where its old folder is out of use:")
         for step in steps:
             print(f"  {step}")
 

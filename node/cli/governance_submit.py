@@ -7,6 +7,7 @@ from typing import NoReturn
 import typer
 
 from node.cli.options import make_console, print_json
+from node.cli.prose import print_prose
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import GovernanceAct, RemoveMember
 from node.consortium.setup.settings import NodeSettings
@@ -37,7 +38,7 @@ def submit_and_exit(
     if as_json:
         print_json(found)
     else:
-        make_console().print(describe_outcome(found), soft_wrap=True)
+        print_prose(describe_outcome(found))
     _end(found, wait_seconds)
 
 
@@ -56,7 +57,7 @@ def submit_all_and_exit(
     if as_json:
         print_json(found)
     else:
-        make_console().print(describe_list_outcome(found), soft_wrap=True)
+        print_prose(describe_list_outcome(found))
     _end(found, wait_seconds)
 
 

@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from adapters.secret_files import read_secret
-from node.cli.options import make_console
+from node.cli.prose import print_prose
 from node.consortium.network.act_descriptions import fingerprint
 from node.consortium.setup.cards import SetupError, link_card, make_member
 from node.consortium.setup.trial import FIRST_PORT, make_trial, write_example_files
@@ -51,21 +51,21 @@ def init(
     if member:
         card = make_member(folder, sp, institution or (), read_secret(passphrase_file), bic)
         write_example_files(folder, sp, bic)
-        make_console().print(_MEMBER_NEXT.format(folder=folder, card=link_card(folder, sp)), soft_wrap=True)
-        make_console().print(f"{sp} signs with the key {fingerprint(card.member.signing_key)}")
+        print_prose(_MEMBER_NEXT.format(folder=folder, card=link_card(folder, sp)))
+        print_prose(f"{sp} signs with the key {fingerprint(card.member.signing_key)}")
         for lei in card.delegations:
-            make_console().print(f"The keys of {sp} for {lei}: {card.delegation_fingerprint(lei)}")
+            print_prose(f"The keys of {sp} for {lei}: {card.delegation_fingerprint(lei)}")
         return
     if institution or bic:
         raise SetupError("--institution and --bic need --member: a trial has its own institutions")
     make_trial(folder, sp, port, passphrase_file)
-    make_console().print(_WHAT_NEXT.format(folder=folder), soft_wrap=True)
+    print_prose(_WHAT_NEXT.format(folder=folder))
 
 
 _MEMBER_NEXT = """\
-Made {folder}/keys and {card}. Next: its institutions sign the card (`yakujo delegate`).
-Then the founders put the card into their network file (`yakujo assemble`), or the members of a running
-network vote for it (`yakujo admit`).
+Made {folder}/keys and {card}.
+Next: its institutions sign the card (`yakujo delegate`). Then the founders put the card into their \
+network file (`yakujo assemble`), or the members of a running network vote for it (`yakujo admit`).
 Edit {folder}/node.toml, and to found a network {folder}/plan.toml with the others."""
 
 _WHAT_NEXT = """\

@@ -1,11 +1,11 @@
 """`yakujo reload`: apply changed settings to a running node."""
 
-import sys
 from pathlib import Path
 
 import typer
 
 from node.cli.options import HERE, AsJson, Folder, print_json
+from node.cli.prose import print_prose
 from node.consortium.setup.node_folder import NODE_FILE
 from node.consortium.setup.settings import load_without_clients
 from node.core.base.exit_codes import FOUND
@@ -45,9 +45,9 @@ def run_operator_order(
         print_json(outcome)
     else:
         for text in outcome.done or (() if outcome.refused else (nothing,)):
-            print(text)
+            print_prose(text)
         for text in outcome.refused:
-            print(f"refused: {text}", file=sys.stderr)
+            print_prose(f"refused: {text}", stderr=True)
         if outcome.refused and failed:
-            print(PARTLY_FAILED if outcome.changes else failed, file=sys.stderr)
+            print_prose(PARTLY_FAILED if outcome.changes else failed, stderr=True)
     raise typer.Exit(FOUND if outcome.refused else 0)
