@@ -95,6 +95,17 @@ _PARTS_OF_LOST = """
     SELECT source, client FROM submission WHERE fate IN ('part', '')
     AND (json_extract(echo, '$."@whole"'), client) IN (SELECT source, client FROM lost)
 """
+# A trade may be on the ledger while its parts' own receipts were lost with the host that made them. If all
+# parts came in one arrival, assembling them again makes those receipts.
+_PROCESSED = """
+    SELECT raw, source FROM submission AS own WHERE raw IN (SELECT value FROM json_each(?)) AND (
+        fate <> 'part'
+        OR NOT EXISTS (SELECT 1 FROM submission
+            WHERE source = json_extract(own.echo, '$."@whole"') AND raw = own.raw AND fate = 'ordered')
+        OR EXISTS (SELECT 1 FROM submission AS other
+            WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = json_extract(own.echo, '$."@whole"')
+            AND (raw <> own.raw OR EXISTS (SELECT 1 FROM delivery WHERE source = other.source))))
+"""
 _FORGET = """
     DELETE FROM submission WHERE (source, client) IN (SELECT source, client FROM lost)
     AND raw IN (SELECT id FROM raw WHERE state = 'stored')
@@ -188,9 +199,8 @@ def extract_source(submission: bytes) -> str:
 
 def find_processed_sources(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str]]:
     """Return the sources already processed for each raw message id; new raw messages are absent."""
-    query = "SELECT raw, source FROM submission WHERE raw IN (SELECT value FROM json_each(?))"
     found: dict[int, set[str]] = {}
-    for raw, source in fetch_all(connection, query, json.dumps(raws)):
+    for raw, source in fetch_all(connection, _PROCESSED, json.dumps(raws)):
         found.setdefault(raw, set()).add(source)
     return found
 

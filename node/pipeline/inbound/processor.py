@@ -2,7 +2,7 @@
 
 import sqlite3
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
@@ -83,6 +83,7 @@ class MessageProcessor:
         self._own = own
         self._gathering = PartAssembler(parser)
         self._retried: dict[int, set[str] | None] = {}  # of the batch: see take_retries
+        self._known: dict[int, set[str]] = {}  # of the batch: see find_processed_sources
 
     def process_batch(
         self,
@@ -94,8 +95,9 @@ class MessageProcessor:
         """Store a batch of parsed messages. isolate: set aside each one that raises; this is slower."""
         with closing(self._gathering):
             ids = [raw.id for raw, _ in read]
-            known, self._retried = find_processed_sources(connection, ids), take_retries(connection, ids)
-            unknown = {raw.id: self._select(raw, items, known.get(raw.id, ())) for raw, items in read}
+            self._known = find_processed_sources(connection, ids)
+            self._retried = take_retries(connection, ids)
+            unknown = {raw.id: self._select(raw, items) for raw, items in read}
             for raw, items in read:
                 new, states = unknown[raw.id], set[str]()
                 for number, item in new:
@@ -110,7 +112,7 @@ class MessageProcessor:
             for raw, _ in read:
                 self._review(connection, raw, unknown[raw.id], isolate=isolate)
             raw_table.release_held(connection, ANSWERED)
-            self._retried = {}
+            self._known, self._retried = {}, {}
 
     def process_overdue_parts(self, connection: sqlite3.Connection) -> bool:
         """Assemble or send reminders for overdue parts; return whether anything was queued."""
@@ -133,11 +135,10 @@ class MessageProcessor:
         """Have all waiting parts checked again for being overdue."""
         self._gathering.reset_overdue()
 
-    def _select(
-        self, raw: StoredArrival, items: Sequence[ReadItem], known: Collection[str]
-    ) -> list[tuple[int, ReadItem]]:
+    def _select(self, raw: StoredArrival, items: Sequence[ReadItem]) -> list[tuple[int, ReadItem]]:
         """Number an arrival's items, without those that were dealt with before a retry or a restore."""
         if raw.id not in self._retried:
+            known = self._known.get(raw.id, ())
             return [(n, item) for n, item in enumerate(items) if not known or _source(item) not in known]
         wanted = self._retried[raw.id]
         if wanted is None:
@@ -336,11 +337,19 @@ class MessageProcessor:
     ) -> str:
         """Store the outcomes of one client's parts. raw: the arrival that brought the last part."""
         states = [
-            self.process_item(connection, replace(raw, id=one.raw), one.number, one.item) for one in taken
+            "ordered"
+            if self._is_submitted(one)
+            else self.process_item(connection, replace(raw, id=one.raw), one.number, one.item)
+            for one in taken
         ]
         state = "ordered" if "ordered" in states else ANSWERED
         raw_table.release_held(connection, state)
         return state if taken else HELD
+
+    def _is_submitted(self, one: PartOutcome) -> bool:
+        """Return whether this trade was assembled from the same arrival before a takeover or a restore."""
+        known = self._known.get(one.raw, ()) if one.raw not in self._retried else ()
+        return isinstance(one.item, ParsedSubmission) and one.item.source in known
 
 
 def _source(item: ReadItem) -> str:

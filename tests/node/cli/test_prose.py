@@ -25,7 +25,7 @@ def test_lines_break_between_words_only(text: str, lines: list[str]):
 
 @pytest.mark.parametrize("is_terminal", [True, False])
 def test_init_and_its_error_are_wrapped_only_in_a_terminal(
-    is_terminal: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], *, is_terminal: bool
 ):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "60")
