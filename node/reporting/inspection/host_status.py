@@ -35,7 +35,9 @@ class HostStatus(OutputModel):
         """The rows of `yakujo status`, each with its label."""
         is_active = self.role == "active"
         lease = "holds the lease" if self.has_lease else "waits for its lease"
-        role = f"active, {lease}" if is_active else f"standby of {self.active_host or 'the primary'}"
+        is_named = self.active_host == self.host  # it has just taken over, or is still catching up
+        standby = "standby, waiting" if is_named else f"standby of {self.active_host or 'the primary'}"
+        role = f"active, {lease}" if is_active else standby
         lag = f"{self.behind_blocks} blocks behind" if self.behind_blocks is not None else "lag unknown"
         differ = f"differ in {', '.join(self.settings_differ)}" if self.settings_differ else "equal"
         seen = f"{self.other_host}, seen {self.other_silent_seconds:.0f} s ago, settings {differ}"

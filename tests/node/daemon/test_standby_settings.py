@@ -20,6 +20,7 @@ from node.daemon.link_checks import check_links
 from node.daemon.readiness import HostReadiness
 from node.pipeline.clients.settings_digests import digest_shared_settings
 from node.pipeline.publishing.lease import HostLease, LeaseTiming
+from node.reporting.inspection.host_status import HostStatus
 
 OWN_BROKER = Path(__file__).parents[3] / "conf" / "clients" / "manager-mqtt.toml"
 FIX = {"kind": "fix", "sender_comp_id": "SP1", "target_comp_id": "BROKER"}
@@ -107,3 +108,12 @@ async def test_check_warns_of_folders_that_the_other_host_cannot_see(tmp_path: P
     assert await check(tmp_path) == ["broker: warning"]
     assert await check(tmp_path, standby=None) == []
     assert await check(Path("/dev/another-file-system")) == []
+
+
+def test_a_host_is_never_shown_as_its_own_standby():
+    """The ledger, as far as it has read it, still names a host that returns after a takeover."""
+    unknown = dict.fromkeys(("other_host", "behind_blocks", "behind_seconds"))
+    fields = {"epoch": 1, "has_lease": False, "other_silent_seconds": 0.0, "settings_differ": (), **unknown}
+    for active, role in (("tokyo", "standby, waiting"), ("osaka", "standby of osaka")):
+        status = HostStatus(host="tokyo", role="standby", active_host=active, **fields)
+        assert status.lines[0] == ("host", f"tokyo, {role}, takeovers so far: 0")
