@@ -44,8 +44,9 @@ def run_operator_order(
     if as_json:
         print_json(outcome)
     else:
+        show = print if order.word == READ_AGAIN else print_prose  # a reload lists its changes, a line each
         for text in outcome.done or (() if outcome.refused else (nothing,)):
-            print_prose(text)
+            show(text)
         for text in outcome.refused:
             print_prose(f"refused: {text}", stderr=True)
         if outcome.refused and failed:
