@@ -144,7 +144,7 @@ async def served_page(
     page = PageSettings(port=port, **settings)
     sign_ins = PageSessions(data_folder, session_lifetime(page))
     site = PageSite(
-        sources or SimpleNamespace(time_zone="Asia/Tokyo", institutions=()),
+        sources or SimpleNamespace(time_zone="Asia/Tokyo"),
         changes,
         SignInPages(page, sign_ins, QUICK),
         asking,

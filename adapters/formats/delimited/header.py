@@ -28,7 +28,6 @@ from adapters.formats.delimited.rows import (
 )
 from canonical.problems import Problem, Rule, shortened
 
-NO_HEADER = "The first line names no known column"
 NAMES_CHARACTERS_MAX = 200
 
 _COUNTERS = frozenset(
@@ -215,7 +214,7 @@ def _problems(
 def _no_header(first: DelimitedRow, layout: DelimitedLayout) -> Problem:
     names = layout.delimiter.join(layout.columns)
     names = names if len(names) <= NAMES_CHARACTERS_MAX else names[:NAMES_CHARACTERS_MAX] + "…"
-    text = f"{NO_HEADER}; it must be a header in {layout.encoding} such as: {names}"
+    text = f"The first line names no known column; it must be a header in {layout.encoding} such as: {names}"
     said = layout.delimiter.join(first.cells)
     rule = Rule.UNDECODABLE if ILLEGIBLE.search(said) else Rule.STRUCTURE
     return build_problem(

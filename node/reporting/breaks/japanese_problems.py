@@ -3,13 +3,13 @@
 import re
 from typing import Final
 
-from adapters.formats.delimited.header import NO_HEADER
 from adapters.messages import CodedText, render
 from canonical.fund_amounts import SINGLE_AMOUNTS
 from canonical.problems import Problem, Rule
 
 NO_FIELDS: Final = ("file", "row", "message")
 """The values of a problem's field that mean it concerns no particular field."""
+_NO_HEADER: Final = "The first line names no known column"  # a stored problem has its text, but no code
 _DAYS: Final = frozenset(("trade_date", "settlement_date"))
 _NUMBERS: Final = frozenset(("quantity", "price", "charge", *SINGLE_AMOUNTS))
 _POWER: Final = re.compile(r"\d[Ee][+-]?\d+$")  # as spreadsheets shorten long numbers
@@ -24,7 +24,7 @@ def _fault_of(problem: Problem) -> str:
     """Name the fault of a problem without a code: its rule, or a more exact name."""
     if problem.rule is Rule.MALFORMED:
         return _malformed(problem)
-    if problem.rule is Rule.STRUCTURE and problem.text.startswith(NO_HEADER):  # a stored text has no code
+    if problem.rule is Rule.STRUCTURE and problem.text.startswith(_NO_HEADER):
         return "no_header"
     if path_segments(problem) & {"net"} and problem.rule is Rule.SUM:
         return "net_sum"

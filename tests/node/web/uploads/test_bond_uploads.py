@@ -31,7 +31,9 @@ def _newest_version(monkeypatch: pytest.MonkeyPatch) -> None:
     contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract="matching/5"))
     network = founded(SERVED, "matching/5", plan={"securities": SECURITIES})
     view = SimpleNamespace(
-        register=SimpleNamespace(now=network, contracts=contracts), connection=empty_view().connection
+        register=SimpleNamespace(now=network, contracts=contracts),
+        connection=empty_view().connection,
+        language=None,
     )
     monkeypatch.setattr(uploading, "empty_view", lambda: view)
 

@@ -29,7 +29,9 @@ def empty_view() -> Any:
     connection = sqlite3.connect(":memory:", check_same_thread=False)
     connection.executescript((Path(store.__file__).parent / "schema.sql").read_text())
     contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract="matching/3"))
-    return SimpleNamespace(register=SimpleNamespace(now=NETWORK, contracts=contracts), connection=connection)
+    return SimpleNamespace(
+        register=SimpleNamespace(now=NETWORK, contracts=contracts), connection=connection, language=None
+    )
 
 
 def read(
