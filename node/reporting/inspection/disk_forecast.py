@@ -25,6 +25,7 @@ DAYS: Final = 7  # a whole week, so that the forecast does not depend on the wee
 class DiskStatus(OutputModel):
     """A file system's use and forecast.
 
+    used_percent: without the blocks that the file system reserves, as for `df` and the limits of `[disk]`.
     growth_bytes_per_day: the mean of the last seven calendar days; None until the node has run for a day.
     days_left: calendar days until no room is left for the node; None unless the use grows.
     """
@@ -72,11 +73,12 @@ def _read_disk(data_folder: Path, folder: Path, reserve: int) -> DiskStatus:
     usage = shutil.disk_usage(folder)
     samples, growth = _read_samples(data_folder).get(str(folder.resolve()), []), None
     if len(samples) > 1:
-        first, last = samples[0], samples[-1]
+        *earlier, last = samples  # they span more than a week if the node was stopped on some days
+        first = min(earlier, key=lambda one: abs(last.at - one.at - DAYS * DAY_SECONDS))
         growth = round((last.used - first.used) * DAY_SECONDS / (last.at - first.at))
     return DiskStatus(
         free_bytes=usage.free,
-        used_percent=round(100 * (usage.total - usage.free) / usage.total, 1),
+        used_percent=round(100 * usage.used / max(usage.used + usage.free, 1), 1),
         growth_bytes_per_day=growth,
         days_left=max(usage.free - reserve, 0) // growth if growth is not None and growth > 0 else None,
     )

@@ -53,6 +53,21 @@ def test_the_forecast_ends_where_input_is_paused(tmp_path: Path, disk, gigabytes
     assert (found.growth_bytes_per_day, found.days_left) == (growth, days)
 
 
+def test_days_without_a_sample_do_not_stretch_the_week(tmp_path: Path, disk):
+    """Room was made three weeks ago, and the last six days took 12 GB."""
+    node = Node("sp1", tmp_path, MemoryLedger())
+    for day, used in ((0, 60), (1, 20), (9, 21), (15, 23), (21, 35)):
+        disk.used, disk.free = used * GB, disk.total - used * GB
+        record_disk_use(node.settings, day * DAY)
+    found = read_data_disk(node.settings)
+    assert (found.growth_bytes_per_day, found.days_left) == (2 * GB, 25)
+
+
+def test_reserved_blocks_are_not_counted_as_used(tmp_path: Path, disk):
+    disk.used, disk.free = 19 * GB, 76 * GB  # `df` says 20 %
+    assert read_data_disk(Node("sp1", tmp_path, MemoryLedger()).settings).used_percent == 20
+
+
 def test_a_damaged_file_or_a_wrong_clock_only_restarts_the_forecast(tmp_path: Path, disk):
     node = Node("sp1", tmp_path, MemoryLedger())
     (tmp_path / SAMPLES_FILE).write_text("{")
