@@ -45,6 +45,10 @@ class Handlers:
         """Events: one that is large, as often as the test says, and then nothing."""
         return HttpResponse(200, b"", EVENT_STREAM, events=self._events())
 
+    async def download(self, _: HttpRequest) -> HttpResponse:
+        """A file that is never finished."""
+        return HttpResponse(200, b"", "text/csv", events=self._events())
+
     async def _events(self) -> AsyncGenerator[bytes, None]:
         self.following += 1
         try:
@@ -69,6 +73,7 @@ class Handlers:
             Route("GET", "/slow", self.wait, seconds_max=0.1),
             Route("GET", "/fail", self.fail),
             Route("GET", "/events", self.follow),
+            Route("GET", "/file", self.download),
         )
 
 

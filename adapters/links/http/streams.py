@@ -4,11 +4,13 @@ Mostly they are server-sent events (HTML Living Standard, 9.2); a long file goes
 """
 
 import asyncio
+import socket
+import struct
 from collections.abc import AsyncGenerator, Collection
 from contextlib import aclosing, suppress
 
 import structlog
-from aiohttp import web
+from aiohttp import HttpVersion11, web
 
 from adapters.links.http.connection import ConnectionLimiter
 
@@ -41,7 +43,7 @@ class ResponseStreams:
         self._sending: dict[asyncio.Task[None], str] = {}
 
     def end(self, clients: Collection[str] | None = None) -> None:
-        """Close the streams of some clients, or of all, each after a complete event."""
+        """Close the streams of some clients, or of all, each after a complete event. A download fails."""
         for task, client in self._sending.items():
             if clients is None or client in clients:
                 task.cancel()
@@ -60,14 +62,14 @@ class ResponseStreams:
             del self._sending[sending]
             sending.cancel()
         error = None if sending.cancelled() else sending.exception()
-        if error is None:
+        is_file = response.content_type != EVENT_STREAM
+        if error is None and not (is_file and sending.cancelled()):
             with suppress(ConnectionError):
                 await response.write_eof()
             return
-        if not isinstance(error, ConnectionError | TimeoutError):
+        if error is not None and not isinstance(error, ConnectionError | TimeoutError):
             log.error("a stream of events failed", error=type(error).__name__)
-        if request.transport is not None:
-            request.transport.abort()
+        _abort(request)
 
     async def _send(self, response: web.StreamResponse, events: Events) -> None:
         if response.content_type == EVENT_STREAM:
@@ -79,3 +81,15 @@ class ResponseStreams:
     async def _written(self, response: web.StreamResponse, raw: bytes) -> None:
         async with asyncio.timeout(self._taking_seconds):
             await response.write(raw)
+
+
+def _abort(request: web.Request) -> None:
+    """Close a connection so that the client knows that the body is incomplete."""
+    if request.transport is None:
+        return
+    connection = request.transport.get_extra_info("socket")
+    # HTTP/1.0, which proxies may speak, has no chunks: a plain close would end the body, so send a reset.
+    if request.version < HttpVersion11 and connection is not None:
+        with suppress(OSError):  # already closed
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    request.transport.abort()

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+import pytest
 from http_scene import ALICE, BOB, SECONDS_MAX, Server, serving, until
 
 from adapters.links.http.limits import HttpLimits
@@ -11,11 +12,13 @@ from adapters.links.http.streams import encode_event
 
 
 @asynccontextmanager
-async def following(server: Server, token: str = ALICE) -> AsyncIterator[asyncio.StreamReader]:
+async def following(
+    server: Server, token: str = ALICE, target: str = "/events HTTP/1.1"
+) -> AsyncIterator[asyncio.StreamReader]:
     """A client that follows events, from behind the head on."""
     async with asyncio.timeout(SECONDS_MAX):
         reader, writer = await asyncio.open_connection("127.0.0.1", server.port, limit=1_000_000)
-        head = f"GET /events HTTP/1.1\r\nHost: here\r\nAuthorization: Bearer {token}\r\n\r\n"
+        head = f"GET {target}\r\nHost: here\r\nAuthorization: Bearer {token}\r\n\r\n"
         writer.write(head.encode())
         assert b" 200 " in await reader.readuntil(b"\r\n\r\n")
         try:
@@ -35,6 +38,22 @@ async def test_a_server_that_ends_lets_followers_go_in_order():
         await reader.readuntil(b"x\n\n")
         server.task.cancel()
         assert (await reader.read()).endswith(b"0\r\n\r\n")
+
+
+async def test_a_download_that_the_server_ends_lacks_its_last_chunk():
+    async with serving() as server, following(server, target="/file HTTP/1.1") as reader:
+        await reader.readuntil(b"x\n\n")
+        server.task.cancel()
+        assert not (await reader.read()).endswith(b"0\r\n\r\n")
+
+
+async def test_a_download_without_chunks_is_reset():
+    """In HTTP/1.0, which nginx speaks to a server by default, a plain close means that the body is whole."""
+    async with serving() as server, following(server, target="/file HTTP/1.0") as reader:
+        await reader.readuntil(b"x\n\n")
+        server.task.cancel()
+        with pytest.raises(ConnectionResetError):
+            await reader.read()
 
 
 async def test_streams_are_bounded_and_leave_room_for_requests():
