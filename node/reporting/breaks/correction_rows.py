@@ -14,6 +14,7 @@ from canonical.fund_amounts import FUND_AMOUNTS, SINGLE_AMOUNTS
 from canonical.message import Confirmation, InvestorCalculation
 from canonical.submission import SUBMISSION
 from node.core.store import decrypted_table
+from node.core.store.archived_days import skip_if_unreadable
 from node.pipeline.clients.client import Client
 from node.pipeline.history.message_state import format_origin
 from node.reporting.breaks.break_groups import CorrectedFigure, SuggestedCorrection
@@ -41,7 +42,9 @@ def build_correction_rows(
     """Build a correction as file rows; none if the client sends no such files, or it is not safe."""
     if correction.account is None or correction.has_more:
         return ()
-    came = next(_came(view, institution, correction), None)
+    came = None
+    with skip_if_unreadable(view.connection):  # the explanation of a break is complete without the rows
+        came = next(_came(view, institution, correction), None)
     changed = _changed(view, institution, came, correction) if came is not None else None
     if came is None or changed is None:
         return ()

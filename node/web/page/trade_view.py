@@ -10,6 +10,7 @@ from adapters.links.http.call import HttpRequest
 from canonical.amounts import plain
 from canonical.message import Role
 from canonical.result import Difference
+from node.core.store.archived_days import skip_if_unreadable
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.history.own_references import is_generated
 from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
@@ -62,7 +63,8 @@ class TradeScreen:
     why: None for a third party. sides: the two column headings; the first is empty for the user's own side.
     said: which sides have submitted. withheld: the counterparty's figures wait for the user's own. beside:
     the near match if is_meant, else the equally good candidates. corrects: own earlier messages that this one
-    was probably meant to replace. references: the firm's own.
+    was probably meant to replace. references: the firm's own. story: None if it needs an archived day whose
+    file cannot be read.
     """
 
     trade: ListedTrade
@@ -76,7 +78,7 @@ class TradeScreen:
     beside: tuple[CandidateTrade, ...]
     is_meant: bool
     corrects: tuple[str, ...]
-    story: tuple[TimelineEvent, ...]
+    story: tuple[TimelineEvent, ...] | None
     also: tuple[str, ...]
     acts: ActionPanel
     notes: NotesPanel | None
@@ -190,7 +192,7 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         beside=tuple(_beside(store, rights, shown, reader)),
         is_meant=shown.partner is not None,
         corrects=_earlier(store, trade.trade) if is_whole and own else (),
-        story=build_timeline(store, rights, trade.trade, own) if is_whole else (),
+        story=_story(store, rights, trade.trade, own) if is_whole else (),
         also=shown.also,
         acts=build_action_panel(store, rights, trade.trade),
         notes=build_notes_panel(store, rights, trade.trade),
@@ -198,6 +200,15 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
         if is_whole
         else (),
     )
+
+
+def _story(
+    store: StoreReader, rights: AccessRights, trade: str, own: Sequence[str]
+) -> tuple[TimelineEvent, ...] | None:
+    """Build the timeline; None without its day's file, since an open trade can be resolved without it."""
+    with skip_if_unreadable(store.connection):
+        return build_timeline(store, rights, trade, own)
+    return None
 
 
 def _with_own_terms(store: StoreReader, trade: ListedTrade, reader: Role) -> ListedTrade:
