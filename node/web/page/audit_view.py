@@ -29,7 +29,7 @@ from node.web.audit_trail.records import TRADES_MAX, TooManyTradesError
 from node.web.page import workbook
 from node.web.page.day_fields import parse_day
 from node.web.page.digits import Pieces, highlight_difference
-from node.web.page.export import table_response
+from node.web.page.export import PREPARE_SECONDS, table_response
 from node.web.page.fund_figures import field_label, format_figure
 from node.web.page.renderer import Translator, get_translator, in_language
 from node.web.page.sources import PageData
@@ -39,7 +39,6 @@ from node.web.page.workbook import Cell
 PATH: Final = "/audit"
 FIELDS: Final = ("person", "trade", "first", "last", "before")
 CHANGES_SHOWN_MAX: Final = 200  # of one entry; its export has all
-COUNT_SECONDS: Final = 120.0
 _POSITION_DIGITS: Final = 18
 _FIGURES: Final = ("quantity", "price", "unit_price", "factor", "days_accrued", *FUND_AMOUNTS)
 _NUMBER: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?")
@@ -64,8 +63,8 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     right = Permission.INSTITUTION
     return (
         PageView(PATH, right, partial(_audit, sources), tab="audit"),
-        PageView(f"{PATH}.csv", right, partial(_export, sources, "audit.csv")),
-        PageView(f"{PATH}.xlsx", right, partial(_export, sources, "audit.xlsx"), seconds_max=COUNT_SECONDS),
+        PageView(f"{PATH}.csv", right, partial(_export, sources, "audit.csv"), seconds_max=PREPARE_SECONDS),
+        PageView(f"{PATH}.xlsx", right, partial(_export, sources, "audit.xlsx"), seconds_max=PREPARE_SECONDS),
     )
 
 
@@ -188,7 +187,7 @@ async def _export(
     except InvalidAuditSearchError as error:
         return _show(reader, asked, wrong=str(error))
     header = say("audit_columns", zone=sources.time_zone).split("|")
-    return table_response(file, say("audit"), header, batches())
+    return await table_response(file, say("audit"), header, batches())
 
 
 async def _check_size(batches: AsyncIterator[list[list[Cell]]]) -> None:

@@ -18,7 +18,7 @@ from node.reporting.trade_index.cash import CashLine, CashTotals, DateRange
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchQuery
 from node.web.page.day_fields import TypedDay
-from node.web.page.export import Rows, csv_response, text
+from node.web.page.export import PREPARE_SECONDS, Rows, csv_response, text
 from node.web.page.renderer import get_translator
 from node.web.page.sources import PageData
 from node.web.page.trade_lists import search_trade_lines, wait_for_full_index
@@ -184,7 +184,7 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of the cash screen and its CSV export."""
     return (
         PageView("/cash", Permission.CASH, partial(_cash, sources), tab="cash"),
-        PageView("/cash.csv", Permission.CASH, partial(_file, sources)),
+        PageView("/cash.csv", Permission.CASH, partial(_file, sources), seconds_max=PREPARE_SECONDS),
     )
 
 
@@ -289,7 +289,7 @@ def _fund(store: StoreReader, institution: str, line: CashLine) -> FundCash:
 async def _file(sources: PageData, call: HttpRequest, reader: Viewer) -> HttpResponse:
     asked = parse_query(call, CashQuery)
     header = get_translator(reader.language).texts["cash_columns"].split("|")
-    return csv_response("cash", header, _rows(sources, reader.rights, asked.day))
+    return await csv_response("cash", header, _rows(sources, reader.rights, asked.day))
 
 
 async def _rows(sources: PageData, rights: AccessRights, day: date | None) -> AsyncIterator[Rows]:

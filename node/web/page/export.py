@@ -2,11 +2,15 @@
 
 `table_response` takes typed cells, and keeps every `str` as text. For `csv_response`, wrap user input in
 `text(...)`: a spreadsheet would turn 0001 into a number and run anything that begins with =.
+
+A CSV file that ends early would look complete. So its first rows, usually all, are read before the response
+begins, and a later failure writes a last line that says so.
 """
 
 import csv
 import io
 import re
+import time
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
 from datetime import date, datetime
@@ -16,12 +20,17 @@ from http import HTTPStatus
 import structlog
 
 from adapters.formats.delimited.cells import escape_cell as text
-from adapters.links.http.call import HttpResponse, current_client
+from adapters.links.http.call import HttpError, HttpResponse, current_client
+from adapters.messages import LANGUAGES
+from node.web.api.query_worker import UNREADABLE_DAY
+from node.web.page.renderer import get_translator
 from node.web.page.workbook import XLSX, Cell, write_workbook
 
 __all__ = ["csv_bytes", "csv_response", "table_response", "text"]
 
 CSV = "text/csv; charset=utf-8"
+PREPARE_SECONDS = 600.0  # for an export's handler: to wait for the index, and to count a workbook's rows
+READ_AHEAD_SECONDS, READ_AHEAD_BYTES = 15.0, 4 * 1024 * 1024  # of a CSV file, before its response begins
 _MARK = "\ufeff"  # byte order mark: without it, Excel assumes a legacy encoding
 _LITERAL_MAX = 255  # characters of a text in a formula
 _KEPT = re.compile(r"0|[1-9][0-9]{0,10}")  # Excel shows a longer number with an exponent
@@ -38,20 +47,25 @@ log = structlog.get_logger(__name__)
 Rows = Sequence[Sequence[object]]
 
 
-def table_response(
+async def table_response(
     file: str, title: str, header: Sequence[str], rows: AsyncIterator[Sequence[Sequence[Cell]]]
 ) -> HttpResponse:
     """Stream batches of typed rows as a download. file: ends in .csv or .xlsx. title: of the sheet."""
     if file.endswith(".xlsx"):
         return _download(file, XLSX, write_workbook(title, header, rows))
-    return _download(
-        file, CSV, _written(header, ([[*map(_csv_cell, row)] for row in some] async for some in rows))
-    )
+    cells = ([[*map(_csv_cell, row)] for row in some] async for some in rows)
+    return await csv_response(file.removesuffix(".csv"), header, cells)
 
 
-def csv_response(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> HttpResponse:
-    """Build a response that streams batches of rows as a CSV download, and logs who fetched it."""
-    return _download(f"{name}.csv", CSV, _written(header, rows))
+async def csv_response(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> HttpResponse:
+    """Stream batches of rows as a CSV download. Raises what reading the first rows raises."""
+    ready, size, deadline = [csv_bytes(header, ())], 0, time.monotonic() + READ_AHEAD_SECONDS
+    async for some in rows:
+        ready.append(_encode(some))
+        size += len(ready[-1])
+        if size >= READ_AHEAD_BYTES or time.monotonic() >= deadline:
+            break
+    return _download(f"{name}.csv", CSV, _stream_csv(ready, rows))
 
 
 def _download(file: str, content_type: str, parts: AsyncGenerator[bytes, None]) -> HttpResponse:
@@ -93,17 +107,29 @@ async def _noted(person: str, name: str, parts: AsyncGenerator[bytes, None]) -> 
 
 def csv_bytes(header: Sequence[str], rows: Rows) -> bytes:
     """Return a whole table as CSV bytes with a byte order mark, for commands."""
-    return (_MARK + _lines([header, *rows])).encode("utf-8", "replace")
+    return _MARK.encode() + _encode([header, *rows])
 
 
-async def _written(header: Sequence[str], rows: AsyncIterator[Rows]) -> AsyncGenerator[bytes, None]:
-    yield (_MARK + _lines([header])).encode()
-    async for some in rows:
-        if some:
-            yield _lines(some).encode("utf-8", "replace")
+async def _stream_csv(ready: Sequence[bytes], rest: AsyncIterator[Rows]) -> AsyncGenerator[bytes, None]:
+    for part in ready:
+        yield part
+    try:
+        async for some in rest:
+            yield _encode(some)
+    except Exception as error:
+        yield _failure_line(error)
+        raise
 
 
-def _lines(rows: Rows) -> str:
+def _failure_line(error: Exception) -> bytes:
+    """Return the last line of an incomplete file. Its quote stays open, so that strict parsers fail."""
+    day = error.reply.headers.get(UNREADABLE_DAY) if isinstance(error, HttpError) else None
+    keys = ("export_incomplete", "refused_later_day") if day else ("export_incomplete",)
+    sentences = (get_translator(language)(key, day=day) for language in LANGUAGES for key in keys)
+    return f'"{" ".join(sentences)}'.encode()
+
+
+def _encode(rows: Rows) -> bytes:
     written = io.StringIO(newline="")
     csv.writer(written).writerows(rows)
-    return written.getvalue()
+    return written.getvalue().encode("utf-8", "replace")

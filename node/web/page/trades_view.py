@@ -28,7 +28,7 @@ from node.reporting.trade_index.search_query import (
 from node.reporting.trade_index.search_totals import TOTALLED_MAX, SearchTotals
 from node.web.page import workbook
 from node.web.page.day_fields import parse_day
-from node.web.page.export import Rows, csv_response, table_response, text
+from node.web.page.export import PREPARE_SECONDS, Rows, csv_response, table_response, text
 from node.web.page.facts_cache import FactsCache
 from node.web.page.fund_export import build_fund_rows, list_columns
 from node.web.page.rejected_search import search_rejected
@@ -39,7 +39,6 @@ from node.web.page.views import PageView, Viewer, ViewResult
 
 PATH, FILE = "/trades", "/trades.csv"
 FUND_FILES = ("funds.xlsx", "funds.csv")
-COUNT_SECONDS = 600.0  # to count a workbook's rows before its download begins
 EXPORTED_AT_ONCE = 50  # trades, each with up to 1,000 funds
 SECONDS_MAX = 0.3  # for the index to catch up
 INSTITUTIONS_KEPT = 8
@@ -89,10 +88,13 @@ def views(sources: PageData) -> tuple[PageView, ...]:
 
     return (
         PageView(PATH, Permission.TRADES, partial(_trades, sources, kept), tab="trades"),
-        PageView(FILE, Permission.TRADES, partial(_file, sources, kept)),
+        PageView(FILE, Permission.TRADES, partial(_file, sources, kept), seconds_max=PREPARE_SECONDS),
         *(
             PageView(
-                f"/{file}", Permission.TRADES, partial(_funds, sources, kept, file), seconds_max=COUNT_SECONDS
+                f"/{file}",
+                Permission.TRADES,
+                partial(_funds, sources, kept, file),
+                seconds_max=PREPARE_SECONDS,
             )
             for file in FUND_FILES
         ),
@@ -235,7 +237,7 @@ async def _file(
     first = await sources.ask(partial(_page, reader.rights, asked, sources.now(), kept))
     if first.wrong:
         return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": _address(PATH, asked)})
-    return csv_response(
+    return await csv_response(
         "trades", say.texts["trades_columns"].split("|"), _rows(sources, reader.rights, first.meant, say)
     )
 
@@ -257,7 +259,7 @@ async def _funds(
         ):
             return await _show(sources, replace(first, wrong="export_too_many_rows"), asked, reader)
     batches = _fund_rows(sources, reader.rights, first.meant, say)
-    return table_response(file, say("export_sheet"), list_columns(say), batches)
+    return await table_response(file, say("export_sheet"), list_columns(say), batches)
 
 
 async def _is_too_long(batches: AsyncIterator[list[list[workbook.Cell]]]) -> bool:

@@ -86,7 +86,7 @@ async def table(name: str, *values: Any) -> bytes:
         for value in values:
             yield [[value]]
 
-    reply = table_response(name, "Sheet", ["Value"], rows())
+    reply = await table_response(name, "Sheet", ["Value"], rows())
     assert reply.events is not None
     return b"".join([part async for part in reply.events])
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from archiving import Archiver
 from memory_ledger import MemoryLedger
-from messages import block, file
+from messages import block, file, report
 from page_views import AT, viewing
 from scene import in_folder, running
 from test_shredding import traded
@@ -21,6 +21,8 @@ async def test_open_trades_stay_listed_and_a_page_that_needs_the_file_names_its_
     async with running(scene):
         await scene.settled()
         await node.arrives("investor", file(block("STILL-OPEN")))
+        await scene.sp1.arrives("broker", report("B-DIFFERS", order="D"))
+        await node.arrives("investor", file(block("DIFFERS", order="D", commission="50000")))
         for number in range(2):
             await traded(scene, number)
         day = str(await archiver.archive())
@@ -35,8 +37,15 @@ async def test_open_trades_stay_listed_and_a_page_that_needs_the_file_names_its_
         assert "AWAITS-BROKER" in await seen.text("/")  # with the broker's usual times on the days before
         assert "STILL-OPEN" in await seen.text("/?day=2026-11-20")
         assert take_unreadable_days(node.folder) == [day]
-        with pytest.raises(HttpError) as raised:
-            await seen.text("/trades/INVESTORS-0")
-        for language, sentence in (("en", f"The archive of {day} cannot"), ("ja", f"{day} のアーカイブ")):
-            page = seen.site.render_error(raised.value.reply, {"Accept-Language": language})
-            assert (page.status, sentence in page.body.decode()) == (503, True)
+        for reference in ("STILL-OPEN", "DIFFERS"):
+            shown = await seen.text(f"/trades/{reference}")
+            assert "30,000" in shown
+            assert "The history is in an archive that cannot be read" in shown
+        assert take_unreadable_days(node.folder) == [day]
+        for address in ("/trades/INVESTORS-0", "/funds.csv", "/funds.xlsx"):
+            with pytest.raises(HttpError) as raised:
+                await seen.reply(address)
+            for language, sentence in (("en", f"The archive of {day} cannot"), ("ja", f"{day} のアーカイブ")):
+                page = seen.site.render_error(raised.value.reply, {"Accept-Language": language})
+                assert (page.status, sentence in page.body.decode()) == (503, True)
+        assert (await seen.reply("/funds.csv?first=2026-11-24")).status == 200
