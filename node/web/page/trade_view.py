@@ -206,9 +206,10 @@ def _story(
     store: StoreReader, rights: AccessRights, trade: str, own: Sequence[str]
 ) -> tuple[TimelineEvent, ...] | None:
     """Build the timeline; None without its day's file, since an open trade can be resolved without it."""
+    story = None
     with skip_if_unreadable(store.connection):
-        return build_timeline(store, rights, trade, own)
-    return None
+        story = build_timeline(store, rights, trade, own)
+    return story  # noqa: RET504 - the block may end early
 
 
 def _with_own_terms(store: StoreReader, trade: ListedTrade, reader: Role) -> ListedTrade:
