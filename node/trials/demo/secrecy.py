@@ -19,12 +19,12 @@ from node.trials.demo.scenario import Scenario, ScenarioBlock
 AMOUNT_DIGITS_MIN: Final = 7
 ENCODINGS: Final = ("utf-8", "cp932", "utf-16-le", "utf-16-be")
 PREFIX_BYTES: Final = 4
-_NUMBERS: Final = (
-    (re.compile(rb"[0-9]{7,18}"), "latin-1"),
-    (re.compile(rb"(?:[0-9]\0){7,18}"), "utf-16-le"),
-    (re.compile(rb"(?:\0[0-9]){7,18}"), "utf-16-be"),
+_DIGITS_AS_NINES: Final = bytes.maketrans(b"012345678", b"9" * 9)
+_NUMBERS: Final = tuple(
+    (re.compile(digit * AMOUNT_DIGITS_MIN + b"(?:%b){0,11}" % digit), encoding)
+    for digit, encoding in ((b"9", "latin-1"), (b"9\0", "utf-16-le"), (b"\x009", "utf-16-be"))
 )
-"""Patterns for numbers of at least seven digits, with one byte or two per digit."""
+"""Patterns for numbers of 7 to 18 nines. A literal prefix is found much faster than a class of digits."""
 FILE_SUFFIX_MAX: Final = 6
 _FILE_NAME: Final = re.compile(rb"\.[a-z]+:$")
 """The text before an inode number: a node records each file as "figures.fin:2561006.17"."""
@@ -94,9 +94,10 @@ class _Search:
 
     def in_bytes(self, raw: bytes) -> Iterator[str]:
         """Yield the words found in `raw`."""
+        nines = raw.translate(_DIGITS_AS_NINES)
         for form, encoding in _NUMBERS:
-            for number in form.finditer(raw):
-                word = self._amounts.get(number[0])
+            for number in form.finditer(nines):
+                word = self._amounts.get(raw[number.start() : number.end()])
                 if word is not None and _stands_alone(raw, number.start(), number.end(), encoding):
                     yield word
         for start, lengths in self._lengths.items():
