@@ -101,7 +101,7 @@ _PROCESSED = """
     SELECT raw, source FROM submission AS own WHERE raw IN (SELECT value FROM json_each(?)) AND (
         fate <> 'part'
         OR NOT EXISTS (SELECT 1 FROM submission
-            WHERE source = json_extract(own.echo, '$."@whole"') AND raw = own.raw AND fate = 'ordered')
+            WHERE source = json_extract(own.echo, '$."@whole"') AND +raw = own.raw AND fate = 'ordered')
         OR EXISTS (SELECT 1 FROM submission AS other
             WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = json_extract(own.echo, '$."@whole"')
             AND (raw <> own.raw OR EXISTS (SELECT 1 FROM delivery WHERE source = other.source))))

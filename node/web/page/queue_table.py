@@ -106,7 +106,7 @@ class QueueRow:
     def described(self, say: Translator) -> tuple[str, str]:
         """Say what is wrong: the row's text, and the folded rest of a long one."""
         short = say.texts.get(f"queue_short_{self.item.group.partition('-')[0]}")
-        return fold_text(short or in_language(self.item.title, say.language))
+        return split_long_text(short or in_language(self.item.title, say.language))
 
     def compared(self, say: Translator) -> tuple[Pieces, Pieces]:
         """Format both sides' values of the first mismatch."""
@@ -200,7 +200,7 @@ def compare_values(
     return highlight_difference(*both)
 
 
-def fold_text(text: str) -> tuple[str, str]:
+def split_long_text(text: str) -> tuple[str, str]:
     """Split a long text after its first clauses, into what a row shows and what opens on a click."""
     lead = _LEAD.match(text) if len(text) > TEXT_CHARACTERS_MAX else None
     return (lead[1], text[lead.end() :]) if lead else (text, "")
