@@ -123,8 +123,13 @@ def iter_user_actions(
 ) -> Iterator[StoredUserAction]:
     """Yield an institution's user actions in order, optionally for one trade or a range of days."""
     days = (one.isoformat() if one is not None else None for one in (first, last))
+    # The outbox first: outside a snapshot, an action may reach the ledger between the two queries.
+    queued = fetch_all(connection, _WAITING, institution, trade) if last is None else []
+    waiting = [UserAction.model_validate_json(content) for (content,) in queued]
     for content, position, sp, day in fetch_all(connection, _FIND, institution, trade, *days):
-        yield StoredUserAction(UserAction.model_validate_json(content), position, sp, date.fromisoformat(day))
-    if last is None:
-        for (content,) in fetch_all(connection, _WAITING, institution, trade):
-            yield StoredUserAction(UserAction.model_validate_json(content), None, "", None)
+        action = UserAction.model_validate_json(content)
+        if action in waiting:
+            waiting.remove(action)
+        yield StoredUserAction(action, position, sp, date.fromisoformat(day))
+    for action in waiting:
+        yield StoredUserAction(action, None, "", None)
