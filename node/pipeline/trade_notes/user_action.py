@@ -125,11 +125,11 @@ def iter_user_actions(
     days = (one.isoformat() if one is not None else None for one in (first, last))
     # The outbox first: outside a snapshot, an action may reach the ledger between the two queries.
     queued = fetch_all(connection, _WAITING, institution, trade) if last is None else []
-    waiting = [UserAction.model_validate_json(content) for (content,) in queued]
+    waiting = {one.id: one for one in (UserAction.model_validate_json(content) for (content,) in queued)}
     for content, position, sp, day in fetch_all(connection, _FIND, institution, trade, *days):
         action = UserAction.model_validate_json(content)
-        if action in waiting:
-            waiting.remove(action)
+        if waiting.get(action.id) == action:
+            del waiting[action.id]
         yield StoredUserAction(action, position, sp, date.fromisoformat(day))
-    for action in waiting:
+    for action in waiting.values():
         yield StoredUserAction(action, None, "", None)
