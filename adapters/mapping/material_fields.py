@@ -250,11 +250,16 @@ def _prepare(mapping: MappingFile, scope: str) -> list[_Holder]:
     """Prepare the checks of the fields that the mapping does not always read or ignore."""
     classes, all_readers = field_classes(mapping.format), list(list_field_readers(mapping))
     holders: dict[str, _Holder] = {}
+    by_first_step: dict[str, list[FieldReader]] = {}  # a client's first message waits for this function
+    for reader in all_readers:
+        by_first_step.setdefault(parse_path(reader.place)[0].name, []).append(reader)
     places = [(fields, *place) for fields in classes.material for place in classes.places(fields)]
     for order, (fields, holder, at) in enumerate(places):
         whole, name = f"{holder}/{at}".lstrip("/"), at.partition("/")[0]
         is_wildcard = name.endswith(_ANY)
-        readers = [each for each in all_readers if overlaps(each.place, whole) and not fields.even_if_read]
+        first = parse_path(whole)[0].name
+        near = all_readers if first.endswith(_ANY) else by_first_step.get(first, [])
+        readers = [each for each in near if overlaps(each.place, whole) and not fields.even_if_read]
         assumed = [condition for top, condition in _conditions(fields.when) if top]
         is_settled = _is_ignored(mapping, whole, at) or is_always_read(whole, readers, assumed)
         if is_settled or fields.scope not in ("trade", scope):
