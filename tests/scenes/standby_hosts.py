@@ -38,12 +38,16 @@ class Clock:
 
 
 class Connection:
-    """One host's way to the ledger. reads, writes: cleared to hold blocks back; they pass when it is set."""
+    """One host's way to the ledger. reads, writes: cleared to hold blocks back; they pass when it is set.
+
+    held: the blocks that wait for `writes`.
+    """
 
     def __init__(self, ledger: MemoryLedger) -> None:
         self._ledger = ledger
         self.reads, self.writes = asyncio.Event(), asyncio.Event()
         self.appends = 0
+        self.held: list[bytes] = []
         self.check = ledger.check
         self.restore()
 
@@ -60,7 +64,11 @@ class Connection:
     async def append(self, block, message_id, read=None):
         """See Ledger."""
         self.appends += 1
-        await self.writes.wait()
+        self.held.append(block)
+        try:
+            await self.writes.wait()
+        finally:
+            self.held.remove(block)
         return await self._ledger.append(block, message_id, read)
 
     async def read(self, after):

@@ -101,10 +101,10 @@ async def test_a_host_that_was_cut_off_returns_and_counts_for_nothing(tmp_path: 
         a.link.away.add("broker")
         await a.arrives("broker", report("B-1"))
         await until(lambda: a.rows("SELECT 1 FROM delivery WHERE delivered IS NULL") and references(b))
-        a.ledger.cut()
+        a.ledger.writes.clear()  # reads go on, because the next block waits until the last is read back
         arriving = asyncio.create_task(a.arrives("broker", report("B-2")))
-        await until(lambda: a.rows("SELECT 1 FROM outbox WHERE kind = 'submission'"))
-        await until(lambda: a.rows("SELECT 1 FROM flight"))
+        await until(lambda: a.rows("SELECT 1 FROM outbox WHERE kind = 'submission'") and a.ledger.held)
+        a.ledger.cut()
 
         assert (await b.take_over()).done
         hosts.clock.now += 14
@@ -201,8 +201,9 @@ async def test_of_two_takeovers_at_once_only_the_first_counts(tmp_path: Path):
         for host in (b, c):
             host.ledger.writes.clear()
         asked = asyncio.gather(b.take_over(), c.take_over())
-        await until(lambda: b.ledger.appends and c.ledger.appends)
+        await until(lambda: b.ledger.held and c.ledger.held)
         c.ledger.restore()
+        await until(lambda: active_host(hosts.scene.sp3) == "c")
         b.ledger.restore()
         lost, won = await asked
         assert (lost.refused, len(won.done)) == (("host c has taken over first",), 1)

@@ -64,7 +64,7 @@ async def test_a_proposal_is_approved_and_sent_once(tmp_path: Path, *, is_approv
     async with investor_on_two_hosts(tmp_path) as hosts:
         await hosts.scene.sp2.arrives("broker", report("B1", order="T1"))
         await hosts.a.arrives("investor", file(block("A1", order="T1", commission="50000")))
-        await until(lambda: len(hosts.a.link.to("investor")) >= 3 and statuses(hosts))
+        await until(lambda: hosts.a.rows("SELECT 1 FROM outcome WHERE kind = 'result' AND status = 'MISM'"))
 
         async def approve(page: Page) -> None:
             colleague, _ = await opened(page, "suzuki", "A1")
