@@ -1,4 +1,6 @@
-"""Drop copies for third parties, such as trust banks: agreed trades only, with the agreed figures.
+"""Drop copies for third parties, such as trust banks: the messages and results of agreed trades.
+
+A copy has its author's figures. Where the sides match within tolerance, the result says which ones hold.
 
 A third party that holds only some funds gets their figures and nothing that reveals the others': no block
 totals, no messages only about other funds, no text about the whole trade. Fields are allow-listed, so those
@@ -13,6 +15,7 @@ from typing import NamedTuple
 
 from canonical.amounts import total
 from canonical.answer import Answer, answers, overheard
+from canonical.contracts.facade import figures_of
 from canonical.diagnosis.cause import Diagnosis
 from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.encoding import digest
@@ -25,14 +28,15 @@ from canonical.message import (
     Message,
     part_reference,
 )
-from canonical.result import BlockState, FundState, Outcome, Result, Source, TradeStatus
-from canonical.trade import BlockFigures
+from canonical.result import BlockState, FundState, Outcome, Result, Source, Status, TradeStatus
+from canonical.trade import BlockFigures, FundFigures
 from node.core.store import decrypted_table, outcome_table
 from node.core.store.internal_errors import raise_error_alarm
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope, get_access_rights
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
+from node.pipeline.outbound.fund_parts import PartValues, locate_parts
 
 WithFigures = Confirmation | InvestorCalculation
 _WITH_FIGURES = (Confirmation, InvestorCalculation)
@@ -70,7 +74,7 @@ def build_drop_copies(
             yield ThirdPartyCopy(name, message.kind.value, partial(client.copy, message))
     if _has_affirmed(connection, client, known):
         return  # it is answered
-    answer = _as_copied(build_third_party_answer(hears, known, network), agreed)
+    answer = _as_copied(build_third_party_answer(hears, known, network), known.funds, agreed)
     yield ThirdPartyCopy(answer.id, answer.status.value, partial(client.result_for_third_party, answer))
 
 
@@ -121,19 +125,37 @@ def restrict_answer(connection: sqlite3.Connection, client: Client, answer: Answ
     return with_finality(same, answer.finality).model_copy(update={"id": answer.id})
 
 
-def _as_copied(answer: Answer, agreed: Sequence[Message]) -> Answer:
-    """Make an answer cite each fund's confirmation by its copy's reference (per fund in FIX)."""
-    names: dict[FundAccount, list[str]] = {}
+def _as_copied(answer: Answer, states: Sequence[FundState], agreed: Sequence[Message]) -> Answer:
+    """Make an answer cite each fund's confirmation by its copy's reference (per fund's part in FIX).
+
+    states: those of the answer's funds, in the same order.
+    """
+    copied: dict[FundAccount, list[tuple[str, FundFigures]]] = {}
     for message in agreed:
         if isinstance(message, Confirmation):
             for number, fund in enumerate(message.funds, start=1):
                 name = part_reference(message.reference, number, len(message.funds))
-                names.setdefault(fund.account, []).append(name)
-    funds = tuple(
-        fund.model_copy(update={"theirs": tuple(names.get(fund.account, fund.theirs))})
-        for fund in answer.funds
-    )
-    return answer.model_copy(update={"funds": funds})
+                copied.setdefault(fund.account, []).append((name, fund))
+    places: dict[FundAccount, list[int]] = {}
+    for place, state in enumerate(states):
+        if state.status is not Status.UNMATCHED or state.awaits:  # a part just withdrawn has no copy
+            places.setdefault(state.account, []).append(place)
+    funds = list(answer.funds)
+    for account, parts in copied.items():
+        own = places.get(account, [])
+        for state_number, line in _locate([states[place] for place in own], parts).items():
+            place = own[state_number]
+            funds[place] = funds[place].model_copy(update={"theirs": (parts[line][0],)})
+    return answer.model_copy(update={"funds": tuple(funds)})
+
+
+def _locate(states: Sequence[FundState], parts: Sequence[tuple[str, FundFigures]]) -> dict[int, int]:
+    """Map the index of each state of one fund to that of the broker's part."""
+    known = [
+        PartValues({one.field: one.broker for one in state.differences}, state.broker_reference)
+        for state in states
+    ]
+    return locate_parts(known, [PartValues(figures_of(fund).values, fund.reference) for _, fund in parts])
 
 
 def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
