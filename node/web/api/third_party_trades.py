@@ -131,12 +131,17 @@ def _without_digest(said: SaidOfTrade) -> SaidOfTrade:
 def _listed(
     view: StoreReader, hears: DropCopyScope, name: str, told: ReleasedState, said: tuple[SaidOfTrade, ...]
 ) -> ListedTrade:
-    """Build a trade's list entry, with block figures only if a drop copy has them."""
+    """Build a trade's list entry, with block figures only if a drop copy has them.
+
+    A quantity or price that a result has reported as holding replaces the copy's.
+    """
     last = told.last
     terms = last.terms if last is not None else said[0].terms
     own, others = _references(hears, last)
     others = tuple(dict.fromkeys(one.message.reference for one in said)) or others
     block = next((one.block for one in said if one.block), None) or {}
+    if block and last is not None and is_agreed_by_both(last):
+        block = block | {one.field: one.holds for one in told.block_differences if one.holds}
     sides = find_parties(view, name)
     assert sides is not None, "something was heard of it"
     broker, investor = sides

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import zip_longest
 
 from canonical.amounts import FeeKind, plain
@@ -16,6 +16,7 @@ from canonical.fund_amounts import FUND_AMOUNTS, SINGLE_AMOUNTS
 from canonical.message import Kind, Role
 from canonical.result import Difference, parting
 from canonical.rules import SETTLEMENT_FIELDS
+from node.pipeline.outbound.fund_parts import PartValues, locate_parts
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_trade import OTHER
@@ -54,14 +55,20 @@ class FigureRow:
 
 @dataclass(frozen=True, slots=True)
 class FundComparison:
-    """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed."""
+    """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed.
+
+    agreed: the formatted figures that settle, by field; None unless the fund is matched.
+    """
 
     account: str | None
     rows: tuple[FigureRow, ...]
     matched: bool
+    agreed: Texts | None = None
 
     def figure(self, field: str) -> str:
-        """Return one figure as text: the user's side's value, or else the counterparty's."""
+        """Return one figure as text: the one that settles, else the user's side's, else the other's."""
+        if self.agreed is not None and field in self.agreed:
+            return self.agreed[field]
         row = next((row for row in self.rows if row.field == field), None)
         return "".join(piece.text for piece in row.yours or row.theirs) if row is not None else ""
 
@@ -71,15 +78,7 @@ class FundComparison:
         return any(row.calculated for row in self.rows)
 
 
-@dataclass(frozen=True, slots=True)
-class _Part:
-    """One side's values for a fund, or for its part at one price, with that part's reference."""
-
-    values: Texts
-    reference: str | None = None
-
-
-_NOTHING = _Part({})
+_NOTHING = PartValues({})
 
 
 def compare_funds(
@@ -91,7 +90,7 @@ def compare_funds(
     differences, is_bond = parting(shown.block_differences), shown.trade.bond is not None
     if differences or not any(one.funds for side in both for one in side):
         blocks = [
-            next((_Part({**one.block, **_bond_values(one)}) for one in side if one.block), _NOTHING)
+            next((PartValues({**one.block, **_bond_values(one)}) for one in side if one.block), _NOTHING)
             for side in both
         ]
         yield _sheet(None, blocks, differences, reader, is_bond=is_bond)
@@ -107,7 +106,8 @@ def _funds(
     *,
     is_bond: bool,
 ) -> Iterator[FundComparison]:
-    said, by_rules = [_parts(side) for side in both], _calculated(calculation)
+    step = 1 if reader is Role.BROKER else -1  # turns the reader's order into the broker's, and back
+    said, by_rules = [_parts(side) for side in both[::step]], _calculated(calculation)
     codes = {
         account_key(line.account): line.account.code for one in (*both[0], *both[1]) for line in one.funds
     }
@@ -116,44 +116,77 @@ def _funds(
         known[account_key(one.account)].append(one)
         codes.setdefault(account_key(one.account), one.account.code)
     for key, code in codes.items():
-        places: list[FundShown | None] = [*known[key]] or [None]
-        for number, state in enumerate(places):
-            names = _references(state, reader)
-            parts = [_part(side.get(key, ()), number, name) for side, name in zip(said, names, strict=True)]
-            rules = _part(by_rules.get(key, ()), number, None)
+        calculated = by_rules.get(key, [])
+        paired = _pair_parts(known[key], *(side.get(key, []) for side in said))
+        for number, (state, parts) in enumerate(paired):
+            rules = calculated[number] if number < len(calculated) else _NOTHING
             differences = parting(state.differences) if state is not None else ()
-            is_matched = state is not None and state.status.is_matched
-            yield _sheet(code, parts, differences, reader, rules, is_matched=is_matched, is_bond=is_bond)
+            sheet = _sheet(code, parts[::step], differences, reader, rules, is_bond=is_bond)
+            if state is not None and state.status.is_matched:
+                sheet = replace(sheet, matched=True, agreed=_agreed(state, parts, is_bond=is_bond))
+            yield sheet
 
 
-def _references(state: FundShown | None, reader: Role) -> tuple[str | None, str | None]:
-    """Return both sides' references for a fund's part, the user's side first."""
-    if state is None:
-        return None, None
-    both = state.broker_reference, state.investor_reference
-    return both if reader is Role.BROKER else (both[1], both[0])
+def _pair_parts(
+    states: Sequence[FundShown], broker: Sequence[PartValues], investor: Sequence[PartValues]
+) -> Iterator[tuple[FundShown | None, Sequence[PartValues]]]:
+    """Yield each state of one fund with the broker's and the investor's part; without states, all parts."""
+    if not states:
+        yield from ((None, pair) for pair in zip_longest(broker, investor, fillvalue=_NOTHING))
+        return
+
+    def located(known: Sequence[PartValues], lines: Sequence[PartValues]) -> list[PartValues]:
+        found = locate_parts(known, lines)
+        return [lines[found[number]] if number in found else _NOTHING for number in range(len(known))]
+
+    of_broker = located(
+        [PartValues({d.field: d.broker for d in one.differences}, one.broker_reference) for one in states],
+        broker,
+    )
+    prices = [{"price": part.values["price"]} if "price" in part.values else {} for part in of_broker]
+    of_investor = located(
+        [
+            PartValues(price | {d.field: d.investor for d in one.differences}, one.investor_reference)
+            for one, price in zip(states, prices, strict=True)
+        ],
+        investor,
+    )
+    yield from zip(states, zip(of_broker, of_investor, strict=True), strict=True)
 
 
-def _part(parts: Sequence[_Part], number: int, reference: str | None) -> _Part:
-    """Find a part by its reference, or else by its position."""
-    named = (part for part in parts if reference is not None and part.reference == reference)
-    return next(named, parts[number] if number < len(parts) else _NOTHING)
+def _agreed(state: FundShown, parts: Sequence[PartValues], *, is_bond: bool) -> Texts:
+    """Format a matched part's figures as they are instructed: those that hold, else the broker's.
+
+    parts: the broker's and the investor's. A rate is shown only with the amount that it was stated for.
+    """
+    broker, investor = ({name: value for name, value in one.values.items() if value} for one in parts)
+    values = investor | broker | {one.field: one.holds for one in state.differences if one.holds}
+    if amount := values.get("settlement_amount"):
+        rates = (
+            one.get("exchange_rate") for one in (broker, investor) if one.get("settlement_amount") == amount
+        )
+        values["exchange_rate"] = next(filter(None, rates), "")
+    return {
+        name: value and format_figure(name, value, is_bond=is_bond)
+        for name, value in values.items()
+        if name in _ORDER and name not in ("fees", "settlement_currency")
+    }
 
 
-def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[_Part]]:
+def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[PartValues]]:
     """Merge one side's values by fund: an instruction has only quantities, other messages have all."""
-    kinds: dict[Kind, dict[str, list[_Part]]] = defaultdict(lambda: defaultdict(list))
+    kinds: dict[Kind, dict[str, list[PartValues]]] = defaultdict(lambda: defaultdict(list))
     for one in said:
         for line in one.funds:
             kinds[one.message.kind][account_key(line.account)].append(
-                _Part({**line.values, **_bond_values(one)}, line.reference)
+                PartValues({**line.values, **_bond_values(one)}, line.reference)
             )
-    found: dict[str, list[_Part]] = {}
+    found: dict[str, list[PartValues]] = {}
     for of_kind in kinds.values():
         for key, parts in of_kind.items():
             pairs = zip_longest(found.get(key, ()), parts, fillvalue=_NOTHING)
             found[key] = [
-                _Part({**old.values, **new.values}, new.reference or old.reference) for old, new in pairs
+                PartValues({**old.values, **new.values}, new.reference or old.reference) for old, new in pairs
             ]
     return found
 
@@ -164,14 +197,14 @@ def _bond_values(said: SaidOfTrade) -> dict[str, str]:
     return {name: str(value) for name, value in stated.items()}
 
 
-def _calculated(calculation: Calculation | None) -> dict[str, list[_Part]]:
+def _calculated(calculation: Calculation | None) -> dict[str, list[PartValues]]:
     """Return the calculated figures by fund, each one's working under its name plus "*"."""
-    found: dict[str, list[_Part]] = defaultdict(list)
+    found: dict[str, list[PartValues]] = defaultdict(list)
     if calculation is not None:
         steps = steps_of_funds(calculation.working, [fund.account for fund in calculation.funds])
         for fund, of_fund in zip(calculation.funds, steps, strict=True):
             working = {f"{_STEPS[step.name]}*": _working(step) for step in of_fund if step.name in _STEPS}
-            found[account_key(fund.account)].append(_Part({**figures_of(fund).values, **working}))
+            found[account_key(fund.account)].append(PartValues({**figures_of(fund).values, **working}))
     return found
 
 
@@ -184,13 +217,12 @@ def _working(step: Step) -> str:
 
 def _sheet(
     account: str | None,
-    parts: Sequence[_Part],
+    parts: Sequence[PartValues],
     differences: Iterable[Difference],
     reader: Role,
-    rules: _Part = _NOTHING,
+    rules: PartValues = _NOTHING,
     *,
     is_bond: bool,
-    is_matched: bool = False,
 ) -> FundComparison:
     yours, theirs = (_spread(part.values) for part in parts)
     by_rules, parted = _spread(rules.values), set[str]()
@@ -208,7 +240,7 @@ def _sheet(
         )
         for name in names
     )
-    return FundComparison(account, rows, is_matched)
+    return FundComparison(account, rows, matched=False)
 
 
 def _spread(values: Texts) -> dict[str, str]:

@@ -1,0 +1,126 @@
+"""Results and the page give the figures that settle when the sides match within tolerance."""
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+from lxml import html
+from memory_ledger import MemoryLedger
+from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from page_users import person
+from page_views import viewing
+from scene import Node, Scene, in_folder, running
+from trades import message
+
+from canonical.encoding import canonical_bytes
+from node.consortium.setup.settings import ClientSettings
+from node.pipeline.clients.client import Client
+
+CANONICAL = {"format": "canonical", "mappings": "canonical", "reads": {"submission": "canonical"}}
+FIGURES = ("Quantity", "Price", "Commission", "Net amount")
+
+# The investor lists F1's parts in the other order, and its price of the first is one yen higher.
+STATED = {
+    "broker": [("F1", 100, 1000, 10), ("F1", 200, 1003, 20), ("F2", 100, 1000, 40)],
+    "investor": [("F1", 200, 1003, 22), ("F1", 100, 1001, 11), ("F2", 100, 1000, 47)],
+}
+PRICES = {"broker": "1001.5", "investor": "1001.75"}
+NETS = {"broker": [100_010, 200_620, 100_040], "investor": [100_111, 200_622, 100_047]}  # of C1/1 to C1/3
+
+
+def third_party(name: str, like: str, **said: Any) -> ClientSettings:
+    return client(like, reads={}, drop_copy="agreed", **said).model_copy(update={"name": name})
+
+
+FIX = third_party("fix", "fix", result="AU.agreed")
+MT = third_party(
+    "mt",
+    "mt",
+    format={"kind": "swift_mt", "own_codes": True},
+    copies={"confirmation": "MT518"},
+    result="MT509",
+)
+ROWS = third_party("rows", "investor", copies={}, result="result")
+RECORDS = third_party(
+    "records", "investor", format="fixed_width", mappings="fixed_width", copies={}, result="result"
+)
+COPIES_ONLY = third_party("copies", "fix")
+CLEARER = third_party("clearer", "mt-broker", result="MT509")
+
+
+def submission(side: str, **words: Any) -> bytes:
+    funds = ["{} {} price={} tax=0 commission={}".format(*part) for part in STATED[side]]
+    trade = {"links": {"common": "T1"}, "quantity": "400", "price": PRICES[side], "funds": funds}
+    stated = json.loads(canonical_bytes(message({"broker": BROKER, "investor": INVESTOR, **trade, **words})))
+    for fund in stated["funds"]:
+        del fund["account"]["scheme"]
+    return json.dumps({"messages": [stated]}).encode()
+
+
+async def agree(folder: Path, holds: str) -> Scene:
+    near = {"code": "PTOL", "percent": 20, "holds": holds}
+    compare = {"block": {"price": near}, "fund": dict.fromkeys(("price", "gross", "commission", "net"), near)}
+    scene = in_folder(folder, MemoryLedger(), {})
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, "matching/5", compare=compare)
+    scene.sp1.clients = (client("broker", **CANONICAL, copies={}), CLEARER)
+    scene.sp2.clients = (client("investor", **CANONICAL, copies={}), FIX, MT, ROWS, RECORDS, COPIES_ONLY)
+    async with running(scene):
+        await scene.sp1.arrives("broker", submission("broker", confirmation="C1"))
+        await scene.sp2.arrives("investor", submission("investor", calculation="K1"))
+        await scene.settled()
+    return scene
+
+
+def sent_to(node: Node, name: str) -> str:
+    return b"".join(raw for (raw,) in node.rows("SELECT bytes FROM delivery WHERE client = ?", name)).decode(
+        "cp932"
+    )
+
+
+async def read_page(node: Node, reader: str | ClientSettings) -> tuple[str, str, list[tuple[str, ...]]]:
+    """Return the heading of the trade's page, and the title and sorted rows of its table of funds."""
+    if isinstance(reader, str):
+        who = person("a", reader)
+    else:
+        who = person("a", client=Client(reader, node.network, "YKJOJPJT"))
+    async with viewing(node) as seen:
+        page = html.fromstring(await seen.text("/trades/C1", who))
+    head, *rows = (
+        [cell.text_content() for cell in row] for row in page.xpath("//table[@class='figures']//tr")
+    )
+    figures = sorted((row[0], *(row[head.index(name)] for name in FIGURES)) for row in rows)
+    return page.xpath("string(//h1)"), page.xpath("string(//details[.//table]/summary)"), figures
+
+
+def rows_of(side: str) -> list[tuple[str, ...]]:
+    return sorted(
+        (fund, *(f"{one:,}" for one in (quantity, price, commission, quantity * price + commission)))
+        for fund, quantity, price, commission in STATED[side]
+    )
+
+
+@pytest.mark.parametrize("holds", ["broker", "investor"])
+async def test_third_parties_are_told_what_holds_for_each_part(tmp_path: Path, holds: str):
+    node = (await agree(tmp_path, holds)).sp2
+    fix, mt = sent_to(node, "fix"), "".join(sent_to(node, "mt").split())
+    assert sorted(map(int, re.findall("\x01118=(\\d+)", fix))) == sorted(NETS["broker"])  # the copies
+    assert sorted(re.findall("35=AU\x01664=([^\x01]+)", fix)) == ["C1/1", "C1/2", "C1/3"]
+    assert all(f"{net:,}を採用" in sent_to(node, "rows") for net in NETS[holds])
+    cited = re.findall(r"TRRF//(C1/\d).*?net:broker\d+,investor\d+,withintolerance:(\d+)holds", mt)
+    assert sorted(cited) == [(f"C1/{number}", str(net)) for number, net in enumerate(NETS[holds], start=1)]
+    assert len(re.findall(r"F[12] .*MTOL", sent_to(node, "records"))) == 3
+
+
+@pytest.mark.parametrize("holds", ["broker", "investor"])
+async def test_a_trades_page_shows_the_figures_that_settle(tmp_path: Path, holds: str):
+    scene = await agree(tmp_path, holds)
+    readers = ((scene.sp1, BROKER), (scene.sp2, INVESTOR), (scene.sp1, CLEARER), (scene.sp2, FIX))
+    for node, reader in readers:
+        heading, title, rows = await read_page(node, reader)
+        assert (title, rows) == ("3 funds matched", rows_of(holds)), reader
+        assert heading.endswith(f"at {float(PRICES[holds]):,}"), reader
+    _, title, rows = await read_page(scene.sp2, COPIES_ONLY)
+    assert (title, rows) == ("Figures of Broker", rows_of("broker"))
