@@ -42,9 +42,9 @@ MT = third_party(
     copies={"confirmation": "MT518"},
     result="MT509",
 )
-ROWS = third_party("rows", "investor", copies={}, result="result")
+ROWS = third_party("rows", "investor", copies={}, result="result_fund")
 RECORDS = third_party(
-    "records", "investor", format="fixed_width", mappings="fixed_width", copies={}, result="result"
+    "records", "investor", format="fixed_width", mappings="fixed_width", copies={}, result="result_fund"
 )
 COPIES_ONLY = third_party("copies", "fix")
 CLEARER = third_party("clearer", "mt-broker", result="MT509")
