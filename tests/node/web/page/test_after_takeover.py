@@ -25,6 +25,7 @@ from node.web.uploads.saved_layouts import LayoutFolder
 
 SERVED = {"sp1": (INVESTOR, RIVAL), "sp2": (BROKER,), "sp3": ()}
 STAFF_MESSAGES = "SELECT 1 FROM raw WHERE client LIKE 'staff of %'"
+MISMATCH_REPORTED = "SELECT 1 FROM delivery WHERE status = 'funds_mismatched' AND delivered IS NOT NULL"
 
 
 @asynccontextmanager
@@ -64,7 +65,7 @@ async def test_a_proposal_is_approved_and_sent_once(tmp_path: Path, *, is_approv
     async with investor_on_two_hosts(tmp_path) as hosts:
         await hosts.scene.sp2.arrives("broker", report("B1", order="T1"))
         await hosts.a.arrives("investor", file(block("A1", order="T1", commission="50000")))
-        await until(lambda: hosts.a.rows("SELECT 1 FROM outcome WHERE kind = 'result' AND status = 'MISM'"))
+        await until(lambda: hosts.a.rows(MISMATCH_REPORTED))  # actions are offered once a result is final
 
         async def approve(page: Page) -> None:
             colleague, _ = await opened(page, "suzuki", "A1")
