@@ -38,6 +38,7 @@ async def test_a_flood_leaves_digests_and_hides_no_other_alarm(
     large = forged("sp2", 1, *(b"\x82\x19\x03\x84\x59\x20\x00" + bytes(0x2000) for _ in range(3)))
     with capture_logs() as logs:
         async with running(scene):
+            await scene.settled()  # ledger time has started, so the whole flood falls on one day
             begun = scene.sp1.head().sequence
             flood = [*FORGED, *GARBAGE, large, *[large] * 5]
             await applied(scene, *flood, forged("sp2", 1, NOTHING))
