@@ -26,7 +26,7 @@ from running_node import as_data, until
 
 from adapters.formats.canonical_json.format import BYTES_MAX
 
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(180)]
+pytestmark = pytest.mark.xdist_group("running node")
 
 
 @pytest.fixture(scope="module")

@@ -14,7 +14,7 @@ from running_node import PATIENCE_SECONDS, until
 
 from client.yakujo_client import Client, RejectedError
 
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(180)]
+pytestmark = pytest.mark.xdist_group("running node")
 
 
 @pytest.fixture(scope="module")

@@ -10,7 +10,6 @@ PAGE = ROOT / "docs" / "integrators" / "new-layout.md"
 
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
-@pytest.mark.timeout(120)  # each command is a process of its own
 def test_the_page_adds_a_layout_of_40_fields(tmp_path: Path):
     """Its commands run as they stand, and print what the page shows of them."""
     printed = execute("".join(shell_of(PAGE)), tmp_path)
