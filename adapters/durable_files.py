@@ -7,6 +7,7 @@ then renamed, then the folder is synced: a crash leaves the old file or the new 
 import contextlib
 import errno
 import os
+import secrets
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,7 @@ from typing import Final
 FILE_MODE: Final = 0o640
 _TEMPORARY_PREFIX: Final = ".yakujo-"
 _TEMPORARY_SUFFIX: Final = ".tmp"
+_RUN_ID: Final = secrets.token_hex(4)  # process ids repeat, above all in containers
 
 
 def replace_durably(part: Path, path: Path) -> None:
@@ -27,7 +29,7 @@ def replace_durably(part: Path, path: Path) -> None:
 
 def write_atomically(folder: Path, name: str, raw: bytes) -> None:
     """Write a file durably and atomically, replacing any file of that name."""
-    descriptor, temporary = tempfile.mkstemp(_TEMPORARY_SUFFIX, _TEMPORARY_PREFIX, folder)
+    descriptor, temporary = tempfile.mkstemp(_TEMPORARY_SUFFIX, _own_prefix(), folder)
     try:
         with os.fdopen(descriptor, "wb") as opened:
             os.fchmod(descriptor, FILE_MODE)
@@ -40,9 +42,14 @@ def write_atomically(folder: Path, name: str, raw: bytes) -> None:
 
 
 def remove_temporary(folder: Path) -> None:
-    """Remove what a crash during `write_atomically` left in `folder`."""
+    """Remove what a crash during `write_atomically` left in `folder`, but no file being written here."""
     for leftover in _temporary_in(folder):
-        leftover.unlink(missing_ok=True)
+        if not leftover.name.startswith(_own_prefix()):
+            leftover.unlink(missing_ok=True)
+
+
+def _own_prefix() -> str:
+    return f"{_TEMPORARY_PREFIX}{os.getpid()}-{_RUN_ID}-"
 
 
 def make_folder(folder: Path) -> None:
