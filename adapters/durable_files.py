@@ -42,7 +42,7 @@ def write_atomically(folder: Path, name: str, raw: bytes) -> None:
 
 
 def remove_temporary(folder: Path) -> None:
-    """Remove what a crash during `write_atomically` left in `folder`, but no file being written here."""
+    """Remove what a crash during `write_atomically` left in `folder`, but not this process's files."""
     for leftover in _temporary_in(folder):
         if not leftover.name.startswith(_own_prefix()):
             leftover.unlink(missing_ok=True)
