@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing
 from typing import Any
 
+from node.core.ledger.host_epoch import SUPERSEDED, is_takeover_number
 from node.core.store.file import connect_for_reading
 from node.core.store.migrations import FIRST_VERSION
 from node.core.store.store import fetch_all
@@ -39,6 +40,22 @@ def check_block_faults(providers: Iterable[DemoProvider], expected: Mapping[int,
             fault, due = found.get(sequence, "none"), expected.get(sequence, "none")
             if fault != due and (fault, due) != ("repeated", "none"):
                 yield f"{provider.sp} finds with the block at sequence {sequence}: {fault}; due is {due}"
+
+
+def find_superseded_blocks(provider: DemoProvider) -> dict[int, str]:
+    """Return the expected fault of each block that a takeover of its member has overtaken, by sequence.
+
+    A host's first epoch also begins with a takeover, which can overtake a block of the same host.
+    """
+    takeovers: dict[str, int] = {}
+    found: dict[int, str] = {}
+    query = "SELECT sequence, sp, seq FROM archive WHERE sp IS NOT NULL ORDER BY sequence"
+    for sequence, sp, number in query_store(provider, query):
+        if number <= takeovers.get(sp, 0):
+            found[sequence] = SUPERSEDED
+        elif is_takeover_number(number):
+            takeovers[sp] = number
+    return found
 
 
 def check_once_in_order(providers: Iterable[DemoProvider]) -> Iterator[str]:

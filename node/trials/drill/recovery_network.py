@@ -30,6 +30,7 @@ from node.trials.drill.invariants import (
     check_block_faults,
     check_entry_counts,
     check_once_in_order,
+    find_superseded_blocks,
 )
 from node.trials.drill.network import DrillNetwork
 from node.trials.drill.report import DrillLog, DrillParameters
@@ -180,7 +181,7 @@ class RecoveryNetwork(DrillNetwork):
             check_entry_counts(providers, self.times_sent),
             check_outcomes(providers),
             check_archives(providers),
-            check_block_faults(providers, {}),
+            check_block_faults(providers, find_superseded_blocks(providers[0])),
             check_once_in_order(providers),
             check_alarms(providers),
         ):

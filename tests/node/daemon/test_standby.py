@@ -2,6 +2,7 @@
 
 import asyncio
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from audits import audited, keys_of_node
@@ -21,6 +22,7 @@ from node.pipeline.publishing.host_state import HostSupersededError
 from node.reporting.audit.scrub import scrub
 from node.reporting.audit.scrub_verifier import build_verifier
 from node.reporting.inspection.host_status import read_host_status
+from node.trials.drill.invariants import find_superseded_blocks
 
 FIRST_TAKEOVER, SECOND_TAKEOVER = 1_000_000_000_001, 2_000_000_000_001
 
@@ -91,6 +93,32 @@ async def test_a_host_without_a_lease_is_never_taken_over(tmp_path: Path):
             vote_for_takeover(node)
         await until(lambda: len(hosts.b.rows("SELECT 1 FROM act")) == 5)
         assert "works without a lease" in (await hosts.b.take_over()).refused[0]
+
+
+async def test_a_block_that_its_own_hosts_first_takeover_overtakes_is_published_again(tmp_path: Path):
+    """The message counts once and is answered, and the drills expect exactly that block to be skipped."""
+    async with two_hosts(tmp_path) as hosts:
+        a, sp2, ledger = hosts.a, hosts.scene.sp2, hosts.scene.ledger
+        await until(lambda: len(sp2.rows("SELECT 1 FROM act")) == 3)
+        await hosts.scene.settled()
+        a.ledger.writes.clear()
+        arriving = asyncio.create_task(a.arrives("broker", report("B-1")))
+        await until(lambda: a.rows("SELECT 1 FROM outbox WHERE kind = 'submission'") and a.ledger.held)
+        for node in (sp2, hosts.scene.sp3):
+            vote_for_takeover(node)
+        await until(lambda: len(a.ledger.held) == 2)
+        overtaken, takeover = a.ledger.held
+        await ledger.append(takeover, "takeover")
+        late = await ledger.append(overtaken, "overtaken")
+        a.ledger.restore()
+        await arriving
+        await until(lambda: any(b"B-1" in one.raw for one in a.link.sent))
+        await agree_on_the_ledger(hosts)
+        assert active_host(sp2) == "a"
+        assert len(sp2.rows("SELECT 1 FROM said")) == 1
+        skipped = dict(sp2.rows("SELECT sequence, fault FROM archive WHERE fault <> 'repeated'"))
+        assert skipped[late] == "superseded"
+        assert find_superseded_blocks(SimpleNamespace(store=sp2.folder / STORE_FILE)) == skipped
 
 
 async def test_a_host_that_was_cut_off_returns_and_counts_for_nothing(tmp_path: Path):  # noqa: PLR0915 - one story
