@@ -57,13 +57,15 @@ class FigureRow:
 class FundComparison:
     """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed.
 
-    agreed: the formatted figures that settle, by field; None unless the fund is matched.
+    agreed: the formatted figures that settle, by field; None unless the fund is matched. tolerated: the
+    figures of a matched fund that differ within tolerance.
     """
 
     account: str | None
     rows: tuple[FigureRow, ...]
     matched: bool
     agreed: Texts | None = None
+    tolerated: tuple[FigureRow, ...] = ()
 
     def figure(self, field: str) -> str:
         """Return one figure as text: the one that settles, else the user's side's, else the other's."""
@@ -123,7 +125,10 @@ def _funds(
             differences = parting(state.differences) if state is not None else ()
             sheet = _sheet(code, parts[::step], differences, reader, rules, is_bond=is_bond)
             if state is not None and state.status.is_matched:
-                sheet = replace(sheet, matched=True, agreed=_agreed(state, parts, is_bond=is_bond))
+                within = (one for one in state.differences if one.within and one.holds)
+                tolerated = _sheet(code, (_NOTHING, _NOTHING), within, reader, is_bond=is_bond).rows
+                agreed = _agreed(state, parts, is_bond=is_bond)
+                sheet = replace(sheet, matched=True, agreed=agreed, tolerated=tolerated)
             yield sheet
 
 
@@ -157,10 +162,14 @@ def _pair_parts(
 def _agreed(state: FundShown, parts: Sequence[PartValues], *, is_bond: bool) -> Texts:
     """Format a matched part's figures as they are instructed: those that hold, else the broker's.
 
-    parts: the broker's and the investor's. A rate is shown only with the amount that it was stated for.
+    parts: the broker's and the investor's. A rate is shown only with the amount that it was stated for, and
+    a gross amount that one side left out only with the other side's net amount.
     """
     broker, investor = ({name: value for name, value in one.values.items() if value} for one in parts)
     values = investor | broker | {one.field: one.holds for one in state.differences if one.holds}
+    with_gross = [one for one in (broker, investor) if "gross" in one]
+    if len(with_gross) == 1 and "net" in broker and "net" in investor:
+        values["gross"] = values["gross"] if with_gross[0]["net"] == values["net"] else ""
     if amount := values.get("settlement_amount"):
         rates = (
             one.get("exchange_rate") for one in (broker, investor) if one.get("settlement_amount") == amount

@@ -93,7 +93,10 @@ class TradeScreen:
     def columns(self) -> tuple[FigureRow, ...]:
         """One row for each figure that a folded fund has above or below zero, for their table's header."""
         rows = {
-            row.field: row for sheet in self.folded for row in sheet.rows if sheet.figure(row.field) != "0"
+            row.field: row
+            for sheet in self.folded
+            for row in sheet.rows
+            if sheet.figure(row.field) not in ("", "0")
         }
         return tuple(sorted(rows.values(), key=lambda row: field_order(row.field)))
 

@@ -27,7 +27,7 @@ from canonical.message import (
     Message,
     Role,
 )
-from canonical.result import Source
+from canonical.result import Difference, Source
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
@@ -81,7 +81,7 @@ class PartyTradeState:
 
     parties: broker and investor. is_near_match: `said` belongs to a separate trade, the likely partner of
     this one. alleged: the counterparty's statements in this trade, those with a block first. requested: the
-    party's own change request.
+    party's own change request. tolerated: the funds' differences that match within tolerance.
     """
 
     trade: str
@@ -103,6 +103,7 @@ class PartyTradeState:
     responses: tuple[OwnResponse, ...] = ()
     requested: tuple[Message, ...] = ()
     partners: tuple[LikelyPartner, ...] = ()
+    tolerated: tuple[Difference, ...] = ()
 
     @property
     def has_sent(self) -> bool:

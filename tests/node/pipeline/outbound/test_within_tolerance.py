@@ -50,8 +50,9 @@ COPIES_ONLY = third_party("copies", "fix")
 CLEARER = third_party("clearer", "mt-broker", result="MT509")
 
 
-def submission(side: str, **words: Any) -> bytes:
-    funds = ["{} {} price={} tax=0 commission={}".format(*part) for part in STATED[side]]
+def submission(side: str, without_gross: str, **words: Any) -> bytes:
+    gross = " gross=none" if side == without_gross else ""
+    funds = ["{} {} price={} tax=0 commission={}".format(*part) + gross for part in STATED[side]]
     trade = {"links": {"common": "T1"}, "quantity": "400", "price": PRICES[side], "funds": funds}
     stated = json.loads(canonical_bytes(message({"broker": BROKER, "investor": INVESTOR, **trade, **words})))
     for fund in stated["funds"]:
@@ -59,7 +60,7 @@ def submission(side: str, **words: Any) -> bytes:
     return json.dumps({"messages": [stated]}).encode()
 
 
-async def agree(folder: Path, holds: str) -> Scene:
+async def agree(folder: Path, holds: str, without_gross: str = "") -> Scene:
     near = {"code": "PTOL", "percent": 20, "holds": holds}
     compare = {"block": {"price": near}, "fund": dict.fromkeys(("price", "gross", "commission", "net"), near)}
     scene = in_folder(folder, MemoryLedger(), {})
@@ -68,8 +69,8 @@ async def agree(folder: Path, holds: str) -> Scene:
     scene.sp1.clients = (client("broker", **CANONICAL, copies={}), CLEARER)
     scene.sp2.clients = (client("investor", **CANONICAL, copies={}), FIX, MT, ROWS, RECORDS, COPIES_ONLY)
     async with running(scene):
-        await scene.sp1.arrives("broker", submission("broker", confirmation="C1"))
-        await scene.sp2.arrives("investor", submission("investor", calculation="K1"))
+        await scene.sp1.arrives("broker", submission("broker", without_gross, confirmation="C1"))
+        await scene.sp2.arrives("investor", submission("investor", without_gross, calculation="K1"))
         await scene.settled()
     return scene
 
@@ -124,3 +125,34 @@ async def test_a_trades_page_shows_the_figures_that_settle(tmp_path: Path, holds
         assert heading.endswith(f"at {float(PRICES[holds]):,}"), reader
     _, title, rows = await read_page(scene.sp2, COPIES_ONLY)
     assert (title, rows) == ("Figures of Broker", rows_of("broker"))
+
+
+async def open_as_clerk(node: Node, institution: str) -> html.HtmlElement:
+    async with viewing(node) as seen:
+        return html.fromstring(await seen.text("/trades/C1", person("a", institution, "look", "act")))
+
+
+@pytest.mark.parametrize("holds", ["broker", "investor"])
+async def test_both_sides_see_what_differed_and_cancel_the_amount_that_settles(tmp_path: Path, holds: str):
+    scene = await agree(tmp_path, holds)
+    for node, reader, order in ((scene.sp1, BROKER, 1), (scene.sp2, INVESTOR, -1)):
+        page = await open_as_clerk(node, reader)
+        assert page.xpath("string(//details[@data-key='withdraw']//b)") == f"{sum(NETS[holds]):,} yen"
+        rows = page.xpath("//h2[.='Matched within tolerance']/following-sibling::div//tr[th='Net amount']")
+        stated = sorted(tuple(cell.text_content().strip() for cell in row.xpath("td")) for row in rows)
+        pairs = zip(NETS["broker"], NETS["investor"], strict=True)
+        assert stated == sorted(tuple(f"{net:,}" for net in pair[::order]) for pair in pairs)
+
+
+@pytest.mark.parametrize("holds", ["broker", "investor"])
+@pytest.mark.parametrize("without_gross", ["broker", "investor"])
+async def test_one_sides_gross_amount_is_shown_only_with_its_net_amount(
+    tmp_path: Path, holds: str, without_gross: str
+):
+    page = await open_as_clerk((await agree(tmp_path, holds, without_gross)).sp2, INVESTOR)
+    head, *rows = (
+        [cell.text_content() for cell in row] for row in page.xpath("//table[@class='figures']//tr")
+    )
+    shown = [dict(zip(head, row, strict=True)).get("Gross amount") for row in rows]
+    expected = [f"{quantity * price:,}" for _, quantity, price, _ in STATED[holds]]
+    assert sorted(filter(None, shown)) == ([] if holds == without_gross else sorted(expected))
