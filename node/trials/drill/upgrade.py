@@ -45,6 +45,7 @@ ROUNDS: Final = 36
 BLOCKS_PER_SECOND: Final = 5
 FRESH_SECONDS: Final = 1.0
 STEADY_SECONDS: Final = 2.0
+CATCH_UP_SECONDS_MAX: Final = 30.0
 FROM: Final = "matching/4"
 TO: Final = "matching/5"
 BEHIND: Final = "sp3"
@@ -85,7 +86,7 @@ async def run_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
         phases, enough = DrillPhases(account), asyncio.Event()
         async with asyncio.TaskGroup() as group:
             group.create_task(stage.play_until(enough, BLOCKS_PER_SECOND), name="load")
-            since = await _play(stage, phases, asked.seconds / 3)
+            since = await _play(stage, phases, asked.seconds / 3, enough)
             enough.set()
         await stage.wait_until_idle()
         await stage.wait_for_attestations(*PROVIDERS)
@@ -107,8 +108,8 @@ def _scenario(seed: int) -> Scenario:
     return script_trades(told, seed)
 
 
-async def _play(stage: DrillNetwork, phases: DrillPhases, seconds: float) -> int:
-    """Run the drill's phases; return the first position that the next contract decides."""
+async def _play(stage: DrillNetwork, phases: DrillPhases, seconds: float, enough: asyncio.Event) -> int:
+    """Run the drill's phases; return the next contract's first position. enough: ends the load."""
     phases.begin(BEFORE)
     await asyncio.sleep(seconds)
     phases.begin(VOTE)
@@ -127,7 +128,7 @@ async def _play(stage: DrillNetwork, phases: DrillPhases, seconds: float) -> int
     size = entries_applied(stage.providers[PROVIDERS[0]])
     await stage.start(BEHIND)
     phases.begin(CATCHES_UP)
-    await _caught_up(stage, size)
+    await _caught_up(stage, size, enough)
     phases.begin(AFTER)
     await asyncio.sleep(seconds)
     return since
@@ -141,17 +142,25 @@ async def _lead(stage: DrillNetwork) -> None:
     stage.account.tell(f"the server of {BEHIND} leads the ledger")
 
 
-async def _caught_up(stage: DrillNetwork, size: int) -> None:
-    """Wait until the node has decided its backlog and has answered promptly for a while."""
-    behind, since = stage.providers[BEHIND], time.monotonic()
+async def _caught_up(stage: DrillNetwork, size: int, enough: asyncio.Event) -> None:
+    """Wait until the node has decided its backlog and has answered promptly for a while.
+
+    If the machine is too slow for that under load, the load ends, so that the other checks still run.
+    """
+    behind = stage.providers[BEHIND]
+    began = since = time.monotonic()
 
     def is_steady() -> bool:
         nonlocal since
+        if time.monotonic() - began > CATCH_UP_SECONDS_MAX:
+            enough.set()
         if not _is_at_rest(stage, behind, size):
             since = time.monotonic()
         return time.monotonic() - since >= STEADY_SECONDS
 
-    await stage.wait_for(is_steady, f"{BEHIND} has caught up")
+    await stage.wait_for(is_steady, f"{BEHIND} has caught up", CATCH_UP_SECONDS_MAX + PATIENCE_SECONDS)
+    late = [f"only without load, after {time.monotonic() - began:.0f} s"] if enough.is_set() else []
+    stage.account.check(f"{BEHIND} catches up within {CATCH_UP_SECONDS_MAX:.0f} s", late, is_timed=True)
 
 
 def _is_at_rest(stage: DrillNetwork, behind: DemoProvider, size: int) -> bool:
