@@ -1,0 +1,158 @@
+"""The record of an agreed trade: the only source of agreed figures for instructions, copies and reports."""
+
+from collections.abc import Iterable
+from decimal import Decimal
+
+from canonical.amounts import Charge, Fee, Fees, Money, Price, total
+from canonical.base import Canonical, Term
+from canonical.identifiers import FundAccount, Lei, Reference
+from canonical.result import Source
+from canonical.trade import BlockFigures, FundFigures, SettlementAmount, Terms
+
+
+class Basis(Term):
+    """The origin of a part's figures."""
+
+    EQUAL = "equal"  # both sides stated them, and no compared figure differs; the broker's line is recorded
+    BROKER = "broker"  # the sides differ within tolerance, and the broker's line applies
+    INVESTOR = "investor"  # likewise, and the investor's line applies
+    CALCULATION = "calculation"  # the shared calculation by the signed rules
+    AFFIRMED = "affirmed"  # the broker's line, affirmed by the investor or, automatically, by the rules
+
+
+class AgreedPart(Canonical):
+    """One fund's allocation at one price, with all its figures from one source.
+
+    id: the account and the part's number within its fund, such as `proprietary:A/1`. figures: without
+    reference and settlement details. terms: those of the line that gave the figures; they can differ from the
+    block's. origin: the message that holds that line; None if the rules calculated it without a request.
+    sources: both sides' messages about the part when it was agreed, affirmations and consents included.
+    """
+
+    id: str
+    figures: FundFigures
+    basis: Basis
+    terms: Terms
+    origin: Source | None = None
+    sources: tuple[Source, ...] = ()
+    broker_reference: Reference | None = None
+    investor_reference: Reference | None = None
+
+
+class AgreedFund(Canonical):
+    """One fund's parts, which settle together. The properties are their totals.
+
+    settlement_currency: where a side states another than the trade's.
+    """
+
+    account: FundAccount
+    parts: tuple[AgreedPart, ...]
+    settlement_currency: str | None = None
+
+    @property
+    def terms(self) -> Terms:
+        """The terms of the first part."""
+        return self.parts[0].terms
+
+    @property
+    def quantity(self) -> Decimal:
+        """The quantity of all parts."""
+        return total(part.figures.quantity for part in self.parts)
+
+    @property
+    def price(self) -> Price | None:
+        """The price; None if the parts have several."""
+        prices = {part.figures.price for part in self.parts}
+        return prices.pop() if len(prices) == 1 else None
+
+    @property
+    def gross(self) -> Charge | None:
+        """The gross amount; None unless each part has one."""
+        amounts = [part.figures.gross for part in self.parts if part.figures.gross is not None]
+        return self._add_charges(amounts) if len(amounts) == len(self.parts) else None
+
+    @property
+    def commission(self) -> Charge:
+        """The commission of all parts."""
+        return self._add_charges(part.figures.commission for part in self.parts)
+
+    @property
+    def consumption_tax(self) -> Charge:
+        """The consumption tax of all parts."""
+        return self._add_charges(part.figures.consumption_tax for part in self.parts)
+
+    @property
+    def fees(self) -> Fees:
+        """The fees of all parts, one for each kind."""
+        fees = [fee for part in self.parts for fee in part.figures.fees]
+        return tuple(
+            Fee(kind=kind, charge=self._add_charges(fee.charge for fee in fees if fee.kind is kind))
+            for kind in dict.fromkeys(fee.kind for fee in fees)
+        )
+
+    @property
+    def accrued(self) -> Money | None:
+        """The accrued interest, which can be negative; None if no part has any."""
+        amounts = [part.figures.accrued.amount for part in self.parts if part.figures.accrued is not None]
+        if not amounts:
+            return None
+        amount = total(amounts)
+        return (Money if amount < 0 else Charge)(amount=amount, currency=self._currency)
+
+    @property
+    def net(self) -> Money:
+        """The net amount in the trade's currency."""
+        return Money(amount=total(part.figures.net.amount for part in self.parts), currency=self._currency)
+
+    @property
+    def settlement_amount(self) -> SettlementAmount | None:
+        """The stated amount in the settlement currency; None unless each part has one in it.
+
+        It has a rate only if all parts have the same. An amount is never calculated from a rate.
+        """
+        stated = (part.figures.settlement_amount for part in self.parts)
+        amounts = [one for one in stated if one is not None and one.net.currency == self.settlement_currency]
+        if len(amounts) < len(self.parts):
+            return None
+        net = Money(amount=total(one.net.amount for one in amounts), currency=amounts[0].net.currency)
+        rates = {one.rate for one in amounts}
+        return SettlementAmount(net=net, rate=rates.pop() if len(rates) == 1 else None)
+
+    @property
+    def paid(self) -> Money:
+        """The net amount in the currency in which it is paid."""
+        converted = self.settlement_amount
+        return converted.net if converted is not None else self.net
+
+    @property
+    def _currency(self) -> str:
+        return self.parts[0].figures.net.currency
+
+    def _add_charges(self, charges: Iterable[Money]) -> Charge:
+        return Charge(amount=total(one.amount for one in charges), currency=self._currency)
+
+
+class AgreedTrade(Canonical):
+    """One revision of an agreed trade. Only a change that both sides agree on starts another.
+
+    position: of the ledger entry that agreed this revision; a later revision has a higher one.
+    terms, block: the block's, as the broker states it, or as it applies within tolerance.
+    """
+
+    trade: str
+    position: int
+    broker: Lei
+    investor: Lei
+    terms: Terms
+    block: BlockFigures
+    funds: tuple[AgreedFund, ...]
+
+    @property
+    def parts(self) -> tuple[AgreedPart, ...]:
+        """The parts of all funds, in the order of the result's funds."""
+        return tuple(part for fund in self.funds for part in fund.parts)
+
+    def find_fund(self, account: FundAccount) -> AgreedFund | None:
+        """Return the fund with an account's scheme and code."""
+        wanted = (account.scheme, account.code)
+        return next((one for one in self.funds if (one.account.scheme, one.account.code) == wanted), None)
