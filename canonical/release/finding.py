@@ -1,0 +1,29 @@
+"""A reason why the release check holds an instruction."""
+
+from canonical.base import Canonical, Term
+
+
+class Supplier(Term):
+    """The party that can supply what a held instruction lacks."""
+
+    BROKER = "broker"
+    INVESTOR = "investor"
+    BOTH = "both"
+    OPERATOR = "operator"  # of the node that holds the instruction
+
+
+class Finding(Canonical):
+    """One fact that an instruction needs and that is not proven.
+
+    code: selects two texts of the message catalogue, `release_CODE` for what is missing and
+    `release_CODE_remedy` for what ends the hold. values: their parameters, by name.
+    """
+
+    code: str
+    supplier: Supplier
+    values: tuple[tuple[str, str], ...] = ()
+
+
+def build_finding(code: str, supplier: Supplier, /, **values: str) -> Finding:
+    """Build a finding with the parameters of its texts."""
+    return Finding(code=code, supplier=supplier, values=tuple(values.items()))
