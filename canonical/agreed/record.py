@@ -13,7 +13,7 @@ from canonical.trade import BlockFigures, FundFigures, SettlementAmount, Terms
 class Basis(Term):
     """The origin of a part's figures."""
 
-    EQUAL = "equal"  # both sides stated them, and no compared figure differs; the broker's line is recorded
+    EQUAL = "equal"  # both sides stated them or consented to them, and no compared figure differs
     BROKER = "broker"  # the sides differ within tolerance, and the broker's line applies
     INVESTOR = "investor"  # likewise, and the investor's line applies
     CALCULATION = "calculation"  # the shared calculation by the signed rules
@@ -137,6 +137,7 @@ class AgreedTrade(Canonical):
 
     position: of the ledger entry that agreed this revision; a later revision has a higher one.
     terms, block: the block's, as the broker states it, or as it applies within tolerance.
+    is_reconstructed: a release before 0.5.0 matched the revision, and stored no record.
     """
 
     trade: str
@@ -146,6 +147,7 @@ class AgreedTrade(Canonical):
     terms: Terms
     block: BlockFigures
     funds: tuple[AgreedFund, ...]
+    is_reconstructed: bool = False
 
     @property
     def parts(self) -> tuple[AgreedPart, ...]:

@@ -15,6 +15,7 @@ from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.identifiers import cancellation_reference, instruction_reference
 from canonical.settlement.instruction import Function, SettlementInstruction
 from canonical.settlement.lifecycle import Progress, State, progress_of
+from canonical.trade import TransactionType
 
 
 class Standing(Term):
@@ -54,7 +55,7 @@ def next_instruction(
     """
     last = before[-1] if before else None
     if last is not None and last.standing is not Standing.CANCELLED:
-        if due is not None and _says_the_same(due, last.instruction):
+        if due is not None and not _needs_replacement(due, last):
             return None
         if last.standing is Standing.INSTRUCTED or (last.standing is Standing.REFUSED and last.is_repairable):
             return taking_back(last.instruction)
@@ -86,16 +87,37 @@ def standing_at(progress: Progress, *, is_taken_back: bool) -> Standing:
     return Standing.REFUSED if progress.state is State.REJECTED else Standing.INSTRUCTED
 
 
-def _says_the_same(due: SettlementInstruction, told: SettlementInstruction) -> bool:
-    """Return whether two instructions are equal, ignoring reference, quantity type and parties' ids.
+def _needs_replacement(due: SettlementInstruction, last: Instructed) -> bool:
+    """Return whether an instruction is outdated. For a rejected one, price and charges count too."""
+    sent = last.instruction
+    if list_changes(due, sent) or due.claim != sent.claim:
+        return True
+    return last.standing in _REPLACEABLE and _explanation(due) != _explanation(sent)
 
-    A bond's terms and the exchange rate only explain the amounts: stating them later replaces nothing.
-    """
-    terms = replace(due.terms, bond=told.terms.bond)
-    sides = replace(
-        due, owner=told.owner, counterparty=told.counterparty, terms=terms, exchange_rate=told.exchange_rate
-    )
-    return replace(sides, reference=told.reference, quantity_type=told.quantity_type) == told
+
+def list_changes(due: SettlementInstruction, sent: SettlementInstruction) -> tuple[str, ...]:
+    """Name the fields that decide what settles, and in which two instructions for one fund differ."""
+    new, old = _settlement_terms(due), _settlement_terms(sent)
+    return tuple(name for name in new if new[name] != old[name])
+
+
+def _settlement_terms(one: SettlementInstruction) -> dict[str, object]:
+    terms = one.terms
+    return {
+        "security": terms.instrument.isin or terms.instrument.japan_code,
+        "side": one.movement,
+        "transaction_type": terms.transaction_type or TransactionType.TRADE,
+        "trade_date": terms.trade_date,
+        "settlement_date": terms.settlement_date,
+        "quantity": one.quantity,
+        "net": (one.net.amount, one.net.currency, one.settlement_currency),
+        "parties": (one.place, one.own, one.other),
+    }
+
+
+def _explanation(one: SettlementInstruction) -> tuple[object, ...]:
+    """Return the fields for which a custodian may reject an instruction, although they move no money."""
+    return one.price, one.commission, one.consumption_tax, one.terms.venue, one.common
 
 
 def _numbered(due: SettlementInstruction, number: int) -> SettlementInstruction:

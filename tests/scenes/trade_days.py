@@ -141,7 +141,7 @@ def _store(connection: sqlite3.Connection, outcome: AnyOutcome) -> None:
     told = (outcome.trade, outcome.status.value) if isinstance(outcome, Result) else (None, None)
     text = canonical_bytes(outcome).decode()
     row = (outcome.id, outcome.position, outcome.kind, *told, text)
-    connection.execute("INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?)", row)
+    connection.execute("INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?, NULL)", row)
 
 
 def by(text: str) -> time:

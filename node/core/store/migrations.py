@@ -305,6 +305,11 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
     slice_counts.create(connection)  # last: its triggers name other tables
 
 
+def _add_agreed_records(connection: sqlite3.Connection) -> None:
+    """Results carry the record of the agreed trade."""
+    connection.execute("ALTER TABLE outcome ADD COLUMN agreed TEXT DEFAULT NULL")
+
+
 # In order, starting from FIRST_VERSION.
 MIGRATIONS: tuple[Migration, ...] = (
     Migration(_shorten_references, _bytes_of_digests),
@@ -317,6 +322,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_index_consents),
     Migration(_index_attestations),
     Migration(_add_set_aside),
+    Migration(_add_agreed_records),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

@@ -9,20 +9,45 @@ from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.history import iter_range
 from node.core.store.store import fetch_all
 
+NO_REVISION = ""
+"""The column `agreed` of a result that starts no revision of an agreed trade."""
+NO_RECORD = "null"
+"""The column `agreed` of a revision whose figures are not available, as after destroying a day."""
+
 _REPLACES = "instr(submission, '\"replaces\":') > 0"  # in canonical JSON, quotes within text are escaped
 
 
-def insert(connection: sqlite3.Connection, outcome: AnyOutcome, text: bytes) -> None:
-    """Store an outcome. text: its canonical bytes."""
+def insert(
+    connection: sqlite3.Connection, outcome: AnyOutcome, text: bytes, agreed: str | None = None
+) -> None:
+    """Store an outcome. text: its canonical bytes. agreed: of a result, see the schema."""
     of_trade = (outcome.trade, outcome.status.value) if isinstance(outcome, Result) else (None, None)
     # A member's statement about a destroyed day may already have used this id.
-    query = "INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
-    connection.execute(query, (outcome.id, outcome.position, outcome.kind, *of_trade, text.decode()))
+    query = "INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
+    connection.execute(query, (outcome.id, outcome.position, outcome.kind, *of_trade, text.decode(), agreed))
+
+
+def set_agreed(connection: sqlite3.Connection, result_id: str, agreed: str) -> None:
+    """Add the record of an agreed trade to a result that an earlier release stored."""
+    connection.execute("UPDATE outcome SET agreed = ? WHERE id = ?", (agreed, result_id))
+
+
+def list_agreed(connection: sqlite3.Connection, trade: str, upto: int) -> list[tuple[str | None, str]]:
+    """List a trade's records up to a position, the latest first; of earlier releases, the results instead."""
+    query = """SELECT agreed, IIF(agreed IS NULL, outcome, ''), position, rowid FROM outcome
+        WHERE trade = ? AND position <= ? AND agreed IS NOT '' ORDER BY position DESC, rowid DESC"""
+    return [(record, text) for record, text, *_ in fetch_all(connection, query, trade, upto)]
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
-    """Delete the outcomes of the submissions listed in the temporary table `gone`."""
+    """Delete the outcomes of the submissions in the temporary table `gone`, and records of their figures."""
     connection.execute("DELETE FROM outcome WHERE position IN (SELECT position FROM gone)")
+    query = f"""UPDATE outcome SET agreed = '{NO_RECORD}' WHERE position > (SELECT MIN(position) FROM gone)
+        AND EXISTS (
+            SELECT 1 FROM json_each(NULLIF(agreed, ''), '$.groups') AS parts,
+                json_each(parts.value, '$.sources') AS message
+            WHERE message.value ->> 'raw' IN (SELECT source FROM gone))"""  # noqa: S608 - a constant
+    connection.execute(query)
 
 
 def find(connection: sqlite3.Connection, outcome_id: str) -> AnyOutcome | None:

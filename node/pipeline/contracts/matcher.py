@@ -48,6 +48,7 @@ class MatchedSubmission(NamedTuple):
     """A submission with the matching's decision, its serialized form and the digest to attest.
 
     is_attested: other nodes attested it, while they could read a day that has since been destroyed.
+    entry, rules: the matching's input.
     """
 
     submission: Submission
@@ -55,6 +56,8 @@ class MatchedSubmission(NamedTuple):
     written: SerializedDecision
     digest: str
     is_attested: bool
+    entry: Entry
+    rules: RulesOn
 
 
 class SubmissionMatcher:
@@ -102,8 +105,8 @@ class SubmissionMatcher:
         recall_archived(connection, [*changed, *sources])
         attested = map(SerializedDecision, outcomes, texts)
         decided = (
-            self._decided(one, entry.submission, made, kept, own)
-            for (one, entry, _), made, kept, own in zip(admitted, plain, stored, attested, strict=True)
+            self._decided(one, made, kept, own)
+            for one, made, kept, own in zip(admitted, plain, stored, attested, strict=True)
         )
         return [fault or next(decided) for fault in faults]
 
@@ -171,16 +174,16 @@ class SubmissionMatcher:
 
     def _decided(
         self,
-        opened: DecryptedEntry,
-        submission: Submission,
+        admitted: tuple[DecryptedEntry, Entry, RulesOn],
         plain: Decision,
         stored: Decision,
         attested: SerializedDecision,
     ) -> MatchedSubmission:
+        opened, entry, rules = admitted
         stood = self.stood.get(opened.position)
         digest = decision_digest(opened.contract.id, attested) if stood is None else stood.digest
         written = attested if stored is plain else _serialize(stored)
-        return MatchedSubmission(submission, stored, written, digest, is_attested=stood is not None)
+        return MatchedSubmission(entry.submission, stored, written, digest, stood is not None, entry, rules)
 
 
 def _serialize(decision: Decision) -> SerializedDecision:

@@ -28,6 +28,7 @@ from node.core.store.decrypted_table import DecryptedRow
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.set_aside import WorkItem, WorkKind, set_aside
 from node.pipeline.clients.trust_bank import strip_owner_suffix
+from node.pipeline.contracts.agreed_records import build_records
 from node.pipeline.contracts.copies import find_released_copies, is_change_request
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, collect_judgements
@@ -121,11 +122,14 @@ class SubmissionProcessor:
             row = DecryptedRow(position, submission.sender, submission.source, None, text, sp, secret.key_id)
             decrypted_table.insert(connection, row)
             copies = self._find_copies(connection, opened, decided, late=late)
+            agreed = build_records(connection, partial(self._records.get, connection), decided)
         except Exception as error:
             raise_if_fatal(error)
             decrypted_table.delete_at(connection, position)
             raise MatchingFailedError(error) from error
         self._note_route(connection, opened, submission, late=late)
+        for outcome, encoded in zip(decided.decision.outcomes, decided.written.outcomes, strict=True):
+            outcome_table.insert(connection, outcome, encoded, agreed.get(outcome.id))
         self._keep_decided(connection, opened, decided, copies, late=late)
 
     def adopt_judgements(
@@ -261,8 +265,6 @@ class SubmissionProcessor:
         submission, decision, written, *_ = decided
         self._records.change(decision.changes, written.changes)
         _store_references(connection, position, submission, secret)
-        for outcome, text in zip(decision.outcomes, written.outcomes, strict=True):
-            outcome_table.insert(connection, outcome, text)
         if copies is not None:
             copied, waited = copies
             for to, messages, source in copied:

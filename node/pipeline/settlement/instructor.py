@@ -17,7 +17,7 @@ from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import Role
 from canonical.result import OUTCOME, Result, TradeStatus
-from canonical.settlement.agreed import agreed_funds
+from canonical.settlement.agreed import AgreedFund, add_settlement_details
 from canonical.settlement.identifiers import instruction_reference, unique_trade_identifier
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
 from canonical.settlement.lifecycle import State
@@ -33,6 +33,7 @@ from node.core.store.set_aside import WorkItem
 from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.clients.served_clients import ServedClients
+from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import queue_public
@@ -119,10 +120,10 @@ class SettlementInstructor:
             return
         if told.position < instruction_table.latest_position(connection, lei, trade):
             return  # read late: custodians already have later instructions
-        said = _submissions(connection, told) if _is_agreed(told) else ()
-        if said is None:
+        funds = self._load_funds(connection, told) if _is_agreed(told) else ()
+        if funds is None:
             return  # depends on a destroyed day: the sent instructions stay in force
-        due = dict(self._due(lei, told, said, self._earlier_submissions(connection, told))) if said else {}
+        due = dict(self._due(lei, told, funds))
         for key in sorted(due.keys() | before.keys()):
             instruct = partial(
                 self._go_on_with_fund, connection, told, key, due.get(key), before.get(key, [])
@@ -196,6 +197,15 @@ class SettlementInstructor:
         elif self._dispatcher.send(connection, told, held.instruction):
             clear_hold(connection, reference)
 
+    def _load_funds(self, connection: sqlite3.Connection, result: Result) -> Sequence[AgreedFund] | None:
+        """Return the recorded funds with their settlement details; None if either is not available."""
+        record, current = load_agreed(connection, result), _submissions(connection, result)
+        if record is None or current is None:
+            return None
+        return add_settlement_details(
+            record.funds, result, current, self._earlier_submissions(connection, result)
+        )
+
     def _earlier_submissions(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
         """Return the still available submissions behind the trade's earlier results, in order."""
         raws = self._sources_before(connection, result)
@@ -211,13 +221,13 @@ class SettlementInstructor:
         return raws
 
     def _due(
-        self, lei: str, agreed: Result, said: Sequence[Submission], before: Sequence[Submission]
+        self, lei: str, agreed: Result, funds: Sequence[AgreedFund]
     ) -> Iterator[tuple[str, SettlementInstruction]]:
         """Yield one side's instruction for each agreed fund, with its account key."""
         role = Role.BROKER if lei == agreed.broker else Role.INVESTOR
         parties = {one: self._party(one) for one in (agreed.broker, agreed.investor)}
         other = agreed.investor if role is Role.BROKER else agreed.broker
-        for fund in agreed_funds(agreed, said, before):
+        for fund in funds:
             yield (
                 account_key(fund.account),
                 SettlementInstruction(

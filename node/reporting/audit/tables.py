@@ -5,7 +5,7 @@ Tables are read in key order, so that neither has to fit into memory.
 
 import sqlite3
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -20,6 +20,7 @@ class TableComparison:
     row: template that describes a row. many: plural noun for rows. leave_out: columns that do not follow from
     the archive. later: columns that later entries change. instead: SQL that replaces a column. where: the
     rows to compare. within: further filter if the replay stopped at :size; None skips the table then.
+    excuse: whether two differing rows count as equal.
     """
 
     name: str
@@ -30,6 +31,7 @@ class TableComparison:
     instead: Mapping[str, str] = field(default_factory=dict)
     where: str = "TRUE"
     within: str | None = None
+    excuse: Callable[["RowPair"], bool] | None = None
 
 
 class RowPair(NamedTuple):
@@ -53,6 +55,13 @@ class RowPair(NamedTuple):
             return "it is in the store, and nothing on the ledger gives it"
         differing = [name for name, value in self.own.items() if self.stored[name] != value]
         return f"its {' and '.join(differing)} in the store is not what the ledger gives" if differing else ""
+
+
+def _lacks_only_record(pair: RowPair) -> bool:
+    """Return whether an outcome differs only in that an earlier release stored it without a record."""
+    if pair.stored is None or pair.own is None or pair.stored | {"agreed": pair.own["agreed"]} != pair.own:
+        return False
+    return pair.stored["agreed"] is None or '"is_reconstructed":true' in pair.stored["agreed"]
 
 
 _BELOW = "position < :size"
@@ -120,7 +129,7 @@ READ = (
         instead=_FINALITY,
         within=_BELOW,
     ),
-    TableComparison("outcome", "the {kind} {id}", "outcomes", within=_BELOW),
+    TableComparison("outcome", "the {kind} {id}", "outcomes", within=_BELOW, excuse=_lacks_only_record),
     TableComparison("attested", "what {sp} attested", "attestations"),
     TableComparison("state", "the record {key}", "records of the contract"),
 )
@@ -147,10 +156,11 @@ def diff_table(
     values = {} if size is None else {"size": size}
     with closing(stored.execute(query, values)) as left, closing(own.execute(query, values)) as right:
         for one, other in _merged(left, right, places):
-            if one == other:
+            pair = None if one == other else RowPair(_named(names, one), _named(names, other))
+            if pair is None or (table.excuse is not None and table.excuse(pair)):
                 equal[table.many] += 1
             else:
-                yield RowPair(_named(names, one), _named(names, other))
+                yield pair
 
 
 def _merged(

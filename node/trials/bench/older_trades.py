@@ -86,7 +86,7 @@ def _write(connection: sqlite3.Connection, copies: list[tuple[list[Row], list[Ro
     state = (row for rows, _ in copies for row in rows)
     connection.executemany("INSERT INTO state VALUES (?, ?, ?)", state)
     told = (row for _, rows in copies for row in rows)
-    connection.executemany("INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?)", told)
+    connection.executemany("INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?, NULL)", told)
 
 
 def _days(number: int) -> tuple[str, str]:

@@ -35,7 +35,7 @@ SCANS = (
         AND said.source NOT IN (SELECT source FROM submission)""",
 )
 TRADE = "(SELECT trade FROM outcome WHERE status = 'MAGR')"
-CANCELLATION = f"INSERT INTO outcome SELECT '{{0}}', {{0}}, 'result', {TRADE}, '{{1}}', '{{{{}}}}'"
+CANCELLATION = f"INSERT INTO outcome SELECT '{{0}}', {{0}}, 'result', {TRADE}, '{{1}}', '{{{{}}}}', ''"
 CHANGES = (
     "UPDATE delivery SET delivered = queued - 1 WHERE number % 3 = 0",
     "UPDATE delivery SET delivered = NULL, number = number + 500 WHERE number % 4 = 1",
@@ -47,7 +47,7 @@ CHANGES = (
     f"UPDATE state SET value = json_set(value, '$.status', 'PEND')"
     f" WHERE key = 'half/' || {TRADE} || '/trade'",
     f"""INSERT INTO outcome SELECT 'w', 700, 'result', {TRADE}, 'PEND',
-        '{{"waiting":{{"of":"trust_bank"}}}}'""",
+        '{{"waiting":{{"of":"trust_bank"}}}}', NULL""",
     f"DELETE FROM state WHERE key = 'half/' || {TRADE} || '/trade'",
     "UPDATE decided SET finality = 'unknown'",
     CANCELLATION.format(800, "CANA"),

@@ -124,7 +124,8 @@ CHANGES = {
         "its status in the store is not what the ledger gives",
     ),
     "an outcome made up": (
-        "INSERT INTO outcome SELECT 'made up', position, kind, trade, status, outcome FROM outcome LIMIT 1",
+        "INSERT INTO outcome SELECT 'made up', position, kind, trade, status, outcome, agreed"
+        " FROM outcome LIMIT 1",
         "outcome",
         "the receipt made up: it is in the store, and nothing on the ledger gives it",
     ),

@@ -1,0 +1,50 @@
+"""Builds the records of agreed trades that are stored with an entry's results."""
+
+import sqlite3
+
+from pydantic import ValidationError
+
+from canonical.agreed.builder import build_agreed
+from canonical.agreed.revisions import find_amendment, is_locked, keep_unamended_funds
+from canonical.base import Canonical
+from canonical.contracts.state import View
+from canonical.result import Result
+from node.core.store.internal_errors import raise_error_alarm
+from node.core.store.outcome_table import NO_RECORD, NO_REVISION
+from node.pipeline.contracts.matcher import MatchedSubmission
+from node.pipeline.history.agreed_encoding import encode_agreed
+from node.pipeline.history.agreed_trades import load_last_revision, preserve_reconstruction, states_agreement
+
+
+def build_records(connection: sqlite3.Connection, before: View, matched: MatchedSubmission) -> dict[str, str]:
+    """Return the column `outcome.agreed` of an entry's results, by id. before: the state before the entry."""
+    records = {}
+    for result in matched.decision.outcomes:
+        if isinstance(result, Result):
+            try:
+                records[result.id] = _build_record(connection, before, matched, result)
+            except ValidationError as error:  # such as fees whose sum has too many digits; matching goes on
+                subject = f"recording the agreed figures of trade {result.trade}"
+                raise_error_alarm(connection, subject, "It is not instructed until it is amended", error)
+                records[result.id] = NO_RECORD
+    return records
+
+
+def _build_record(
+    connection: sqlite3.Connection, before: View, matched: MatchedSubmission, result: Result
+) -> str:
+    changes = matched.decision.changes
+
+    def after(key: str) -> Canonical | None:
+        return changes[key] if key in changes else before(key)
+
+    if was_agreed := is_locked(before, result.trade):
+        preserve_reconstruction(connection, result.trade, result.position)
+    amendment = find_amendment(before, after, result.trade) if was_agreed else None
+    if not states_agreement(result) or (was_agreed and amendment is None):
+        return NO_REVISION
+    if (record := build_agreed(after, result, matched.entry, matched.rules)) is None:
+        return NO_RECORD
+    if amendment is not None and (previous := load_last_revision(connection, result.trade, result.position)):
+        record = keep_unamended_funds(record, previous, (*amendment.messages, *matched.submission.messages))
+    return encode_agreed(record)
