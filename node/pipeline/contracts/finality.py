@@ -92,7 +92,7 @@ class FinalityTracker:
         acted for a party; for later ones it may be that party's only attester.
         """
         position, secret, contract = opened.position, opened.secret, opened.contract.id
-        _, decision, written, digest, is_attested = decided
+        _, decision, written, digest, is_attested, *_ = decided
         due = (
             not is_attested
             and self._is_attested_here(secret)
