@@ -1,13 +1,15 @@
 """Loads the field classes of a standard format: `mappings/FORMAT.fields.toml`.
 
-Every field of every message that a node reads is in one of three classes:
+Every field of every message that a node reads is in one of four classes:
 
     read      the shipped mappings read it, and no money is misstated by a mapping that does not
     harmless  ignoring it changes nothing about the trade
     material  it changes quantity, money or the kind of transaction
+    condition it changes how the trade settles, and instructions cannot carry it
 
-`material_fields` rejects messages by the third class. The first two lists record the decision for all other
-fields, so that a test can show that none was overlooked.
+`material_fields` rejects messages by the third class, and `settlement_annotations` has instructions held by
+the fourth. The first two lists record the decision for all other fields, so that a test can show that none
+was overlooked.
 """
 
 import tomllib
@@ -60,6 +62,33 @@ class MaterialFields(MappingModel):
     even_if_read: bool = False
 
 
+class ConditionFields(MappingModel):
+    """Fields that state a condition of settlement. A FIX tag also counts in an account or a side.
+
+    values: only these are conditions. neutral: all but these are. neutral_for_bonds: a bond's accrued
+    interest already reflects these. own: the condition binds only its sender's instruction.
+    """
+
+    at: Words
+    within: Words = ("",)
+    values: Words = ()
+    neutral: Words = ()
+    neutral_for_bonds: Words = ()
+    own: bool = False
+
+    @property
+    def places(self) -> list[str]:
+        """The fields' paths from the message."""
+        return [f"{holder}/{at}".lstrip("/") for holder in self.within for at in self.at]
+
+    def binds(self, value: str, *, is_bond: bool) -> bool:
+        """Return whether a value asks for other than ordinary settlement."""
+        code = (value.lstrip("0") or "0") if value.isdecimal() else value.upper()
+        if not code or (is_bond and code in self.neutral_for_bonds):
+            return False
+        return code in self.values if self.values else code not in self.neutral
+
+
 class CustodianFields(MappingModel):
     """The classes of the fields in custodians' answers. No answer is rejected for a material field."""
 
@@ -75,6 +104,7 @@ class FieldClasses(MappingModel):
     read: Words = ()
     harmless: Words = ()
     material: tuple[MaterialFields, ...] = ()
+    condition: tuple[ConditionFields, ...] = ()
     custodian: CustodianFields = CustodianFields()
 
     def places(self, fields: MaterialFields) -> list[tuple[str, str]]:

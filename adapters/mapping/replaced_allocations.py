@@ -2,7 +2,10 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
+from typing import Any
 
+from canonical.message import Message
+from canonical.settlement.annotations import list_parts
 from canonical.trade import Allocation, FundFigures
 
 Parts = Sequence[Allocation | FundFigures]
@@ -40,3 +43,8 @@ def _at_price(part: Allocation | FundFigures) -> Hashable:
 
 def _of_fund(part: Allocation | FundFigures) -> Hashable:
     return part.account
+
+
+def dump_accounts(message: Message) -> list[Any]:
+    """Return the accounts of a message's funds as dictionaries, for mappings."""
+    return [part.account.model_dump(mode="python", exclude_none=True) for part in list_parts(message)]

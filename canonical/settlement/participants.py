@@ -5,7 +5,7 @@ settlement implies the scheme, so that it compares with formats that have none; 
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
@@ -58,6 +58,25 @@ def parse_participant(text: str, place: str | None) -> Participant | None:
 def format_participant(participant: Participant, place: str | None) -> str:
     """Return the value of `SettlementSide.participant` for a number that came with its scheme."""
     return participant.number if participant.scheme == _scheme_at(place) else "/".join(participant)
+
+
+def is_bic(text: str | None) -> bool:
+    """Return whether a text has the form of a BIC."""
+    return _BIC.fullmatch(text or "") is not None
+
+
+def list_details(side: SettlementSide | None) -> list[str | None]:
+    """List a side's parties and accounts as a message may state them: a number also without its scheme."""
+    if side is None:
+        return []
+    number = side.participant and side.participant.partition("/")[2]
+    return [side.agent, side.participant, number, side.account, side.cash_agent, side.cash_account]
+
+
+def is_among(value: str, known: Iterable[str | None]) -> bool:
+    """Return whether a party or an account is one of `known`. A BIC may have the branch code XXX or none."""
+    forms = (value, value.removesuffix("XXX"), f"{value}XXX") if is_bic(value) else (value,)
+    return any(one and one.strip() in forms for one in known)
 
 
 def _scheme_at(place: str | None) -> str | None:

@@ -122,6 +122,7 @@ class ClientSettings(SettingsModel):
     party that a trade is agreed, or no longer is. instructions: the mappings that write a settlement
     instruction per fund of an agreed trade; only with drop_copy = "agreed". securities: which of them such a
     custodian settles by face amount, and which in units. price_units: the units of prices in copies.
+    bic: such a custodian's, the receiver of its instructions.
 
     missing_after_seconds: how long a trade's messages wait for each other before the missing ones are
     reported. backup: the institution's fallback when its other SP is down. From its first message here, it
@@ -148,6 +149,7 @@ class ClientSettings(SettingsModel):
     funds: tuple[Annotated[str, Field(min_length=1, max_length=64)], ...] = ()
     result: str = ""
     instructions: tuple[str, ...] = ()
+    bic: Bic | None = None
     securities: SecurityList = SecurityList()
     price_units: tuple[Literal["GBX", "GBp", "ZAC", "ZAc", "ILA", "percent"], ...] = ()
     link: Annotated[LinkSettings, OneOf({kind: row.settings for kind, row in LINKS.items()})]
@@ -195,6 +197,8 @@ class ClientSettings(SettingsModel):
             raise ValueError(
                 "securities: the list belongs in the file of a custodian, which has instructions"
             )
+        if self.bic and not self.instructions:
+            raise ValueError("bic: it belongs in the file of a custodian, which has instructions")
         if self.instructions and self.format.unmapped:
             text = 'give the custodian a format with mappings, such as "iso20022", "swift_mt" or "json"'
             raise ValueError(f'instructions: format "{self.format.kind}" has none: {text}')

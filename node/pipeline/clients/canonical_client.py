@@ -24,6 +24,7 @@ from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import CLASSES, Kind, Message
 from canonical.problems import Problem
+from canonical.settlement.annotations import without_annotations
 from canonical.submission import Submission
 from canonical.trade import Terms
 from node.consortium.network.network_file import Network
@@ -161,7 +162,7 @@ class CanonicalClient(Client):
         earlier: Message | None = None,
     ) -> list[bytes]:
         """Encode the message as canonical JSON, if the client wants copies of its kind."""
-        return [canonical_bytes(message)] if message.kind in self.settings.copies else []
+        return [canonical_bytes(without_annotations(message))] if message.kind in self.settings.copies else []
 
     @override
     def can_copy_cancellation(self, earlier: Message) -> bool:

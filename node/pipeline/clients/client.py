@@ -33,21 +33,24 @@ from adapters.mapping.objections import find_relevant_doubts
 from adapters.mapping.paths import get_first
 from adapters.mapping.price_units import PERCENT, writes_percent
 from adapters.mapping.reconstruct import reconstruct_native
-from adapters.mapping.replaced_allocations import Parts, match_replaced_allocations
+from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
 from adapters.mapping.write import COPY, PLACES, REPLACED, TAKEN_BACK, write_tree
 from adapters.sections import FileSurvey, SectionedFormat, unpack_section
 from canonical.answer import Answer, AnswerStatus, with_plain_id
 from canonical.encoding import digest
-from canonical.message import Cancellation, Confirmation, Kind, Message, Role
+from canonical.message import Cancellation, Confirmation, Kind, Message, Role, Said
 from canonical.problems import Problem, Rule
 from canonical.result import Difference
+from canonical.settlement.annotations import list_parts, without_annotations
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import Submission
 from node.consortium.network.network_file import Network
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
+from node.pipeline.clients.addressing import address_instruction
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
 from node.pipeline.clients.instruction_values import prepare_values
+from node.pipeline.clients.native_copies import adjust_copies
 from node.pipeline.clients.read_back import check_instruction
 
 _IN_SHADOW = 'this network is a shadow and answers nobody: the client needs a link of kind "copies"'
@@ -370,7 +373,7 @@ class Client:
         beside: dict[str, Any] = {COPY: digest(message)[:ID_CHARACTERS], "@echo": dict(echo)}
         if earlier is not None:
             beside[REPLACED] = dump_accounts(earlier)
-            beside[PLACES] = match_replaced_allocations(get_fund_lines(message), get_fund_lines(earlier))
+            beside[PLACES] = match_replaced_allocations(list_parts(message), list_parts(earlier))
         return self._written(self._writers(self.settings.copies[message.kind]), message, beside)
 
     def can_copy_cancellation(self, earlier: Message) -> bool:
@@ -406,6 +409,7 @@ class Client:
 
         Raises ValueError if no mapping writes it, or the bytes do not read back as agreed.
         """
+        instruction = address_instruction(instruction, self.settings.bic)
         extra = {"@client": self._beside, **prepare_values(instruction, self.instructions)}
         written = self._written(self.settings.instructions, instruction, extra)
         if not written:
@@ -439,13 +443,16 @@ class Client:
         """
         beside = {"@now": datetime.now(self._zone), "@client": self._beside, **extra}
         messages: list[NativeMessage] = []
-        tree = value.model_dump(mode="python", exclude_none=True)
+        shown = without_annotations(value) if isinstance(value, Said) else value
+        tree = shown.model_dump(mode="python", exclude_none=True)
         if not isinstance(value, SettlementInstruction):
             tree = with_client_prices(tree, extra, self.settings.price_units)
         for number, name in enumerate(names):
             if COPY in extra:
                 beside[COPY] = f"{extra[COPY]}-{number}"
             messages += write_tree(self.mapping(name), tree, beside)
+        if isinstance(value, Said):
+            messages = adjust_copies(self.format.kind, value, messages)
         if chosen is not None:
             messages = [messages[number] for number in chosen]
         if not messages:
@@ -464,17 +471,6 @@ class Client:
             except (YakujoError, ValueError) as error:
                 raise MappingError(f"client {self.name}, {message}: {error}") from error
         return self._codecs[message]
-
-
-def get_fund_lines(message: Message) -> Parts:
-    """Return a message's allocations or per-fund figures, in order."""
-    parts: Parts = getattr(message, "allocations", ()) or getattr(message, "funds", ())
-    return parts
-
-
-def dump_accounts(message: Message) -> list[Any]:
-    """Return the accounts of a message's funds as dictionaries, for mappings."""
-    return [part.account.model_dump(mode="python", exclude_none=True) for part in get_fund_lines(message)]
 
 
 def mappings_folder(settings: ClientSettings) -> Path:

@@ -1,6 +1,6 @@
 """Prepare the extra values that a mapping needs to write a settlement instruction."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
@@ -16,6 +16,9 @@ from node.pipeline.clients.standard_instructions import find_reader
 _PARTS: Final = ("gross", "commission", "consumption_tax", "accrued")
 _EX_COUPON: Final = "@ex_coupon"  # present if the listed accrued interest is negative
 _RATE_DIGITS_MAX: Final = {"swift_mt": 14, "iso20022": 11}
+_PRICE_DIGITS_MAX: Final = {"swift_mt": 14, "iso20022": 14}
+_OFF_EXCHANGE: Final = "@off_exchange"
+_NO_EXCHANGE: Final = ("XOFF", "XXXX", "SINT", "BILT")  # these codes stand in the place of a market's
 _ISSUER_CHARACTERS: Final = 4  # ISO 20022 splits a data source scheme into its issuer and the rest
 
 
@@ -34,18 +37,28 @@ def prepare_values(instruction: SettlementInstruction, mappings: Sequence[Mappin
     if any(find_reader(one.message) for one in mappings):
         values |= {name: money(getattr(parts, name, None)) for name in _PARTS}
         values |= {} if parts else {"fees": ()}
-        values |= {} if _fits_rate(instruction, mappings) else {"exchange_rate": None}
+        values |= dict.fromkeys(_list_overlong(instruction, mappings))
+        if instruction.terms.venue in _NO_EXCHANGE:
+            values["terms"] = instruction.terms.model_dump(exclude_none=True, exclude={"venue"})
+            values[_OFF_EXCHANGE] = "true"
     if parts is not None and parts.accrued is not None and parts.accrued < 0:
         values[_EX_COUPON] = "true"
     return values
 
 
-def _fits_rate(instruction: SettlementInstruction, mappings: Sequence[MappingFile]) -> bool:
-    """Return whether the standard has room for the exchange rate. It is left out rather than rounded."""
-    if instruction.exchange_rate is None:
-        return True
-    digits = sum(map(str.isdigit, plain(instruction.exchange_rate.value)))
-    return all(digits <= _RATE_DIGITS_MAX.get(one.format, digits) for one in mappings)
+def _list_overlong(instruction: SettlementInstruction, mappings: Sequence[MappingFile]) -> Iterator[str]:
+    """Yield the optional figures for which the standard has no room. They are left out, not rounded."""
+    figures = []
+    if instruction.exchange_rate is not None:
+        figures.append(("exchange_rate", instruction.exchange_rate.value, _RATE_DIGITS_MAX))
+    if instruction.price is not None and instruction.quantity_type is QuantityType.FACE_AMOUNT:
+        figures.append(("price", instruction.price.value * 100, _RATE_DIGITS_MAX))
+    elif instruction.price is not None:
+        figures.append(("price", instruction.price.value, _PRICE_DIGITS_MAX))
+    for name, value, limits in figures:
+        digits = sum(map(str.isdigit, plain(value)))
+        if any(digits > limits.get(one.format, digits) for one in mappings):
+            yield name
 
 
 def _parties(instruction: SettlementInstruction) -> dict[str, str]:

@@ -12,12 +12,14 @@ from adapters.mapping.mapping import MappingResult
 from adapters.mapping.paths import find, parse_path
 from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
 from adapters.mapping.rules import MappingFile
+from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.sections import unpack_section
 from canonical.contracts import NEWEST
 from canonical.identifiers import Party
-from canonical.message import Message
+from canonical.message import Message, Role
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.settlement.answer import CustodianAnswer
+from canonical.settlement.participants import is_among
 from canonical.settlement.quantity_type import KindStatement
 from canonical.settlement.reconciliation import ConfirmedDetails
 from canonical.submission import Submission
@@ -284,6 +286,9 @@ class MessageParser:
             every = (*said.problems, *(problem for problem in unknown if problem.field not in fields))
             return (), every[:PROBLEMS_PER_MESSAGE_MAX]
         messages, problems = self._resolved(said)
+        if not problems and (mapping := find_mapping(client, name)) is not None:
+            keeps = self.all_fields_known
+            messages = annotate_settlement(mapping, parts, messages, self._is_firm, keeps_details=keeps)
         if not problems:
             messages, problems = apply_sender_role(client, messages, is_known=self.all_fields_known)
             if not self.all_fields_known and any(map(cancels_one_fund, messages)):
@@ -291,6 +296,11 @@ class MessageParser:
         problems = problems or fit_to_version(messages, self._contract()).problems
         problems = problems or tuple(_unknown_parties(messages, client.institution))
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
+
+    def _is_firm(self, message: Message, role: Role, name: str) -> bool:
+        firm = self._directory.institution(getattr(message, role.value))
+        names = (firm.lei, firm.bic, *firm.names, *(one.code for one in firm.codes)) if firm else ()
+        return is_among(name.upper(), (one.upper() for one in names if one))
 
     def _resolved(self, said: MappingResult) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
         """Resolve codes to their ledger form; problems keep their canonical paths."""

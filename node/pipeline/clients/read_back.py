@@ -9,8 +9,11 @@ from adapters.mapping.paths import Tree, find, get_first
 from adapters.mapping.rules import FieldRule, MappingFile
 from adapters.mapping.write import native_text
 from canonical.amounts import total
+from canonical.release.parties import find_stated_custodian
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
-from canonical.trade import Side, TransactionType
+from canonical.settlement.participants import identify_agent, is_among, list_details
+from canonical.trade import SettlementSide, Side, TransactionType
+from node.pipeline.clients.addressing import sets_account, takes_receiver
 from node.pipeline.clients.standard_instructions import Reading, find_reader
 
 _OPTIONAL: Final = frozenset(
@@ -20,12 +23,11 @@ _OPTIONAL: Final = frozenset(
     )
 )
 """The standards let a firm's mapping leave these out."""
-_OWN_ACCOUNT: Final = ("FIAC/97SAFE/account", "QtyAndAcctDtls/SfkpgAcct/Id", "SfkpgAcct/Id")
 _CHECKED: Final = frozenset(
     (
         *("reference", "cancels", "function", "movement", "terms", "account", "quantity", "quantity_type"),
         *("price", "gross", "commission", "consumption_tax", "accrued", "net", "place", "own", "other"),
-        *("settlement_currency", "original_net", "exchange_rate"),
+        *("settlement_currency", "original_net", "exchange_rate", "owner", "counterparty", "@parties"),
     )
 )
 """The fields of an instruction that are compared in a firm's own layout."""
@@ -72,7 +74,7 @@ def check_instruction(
 def _compare(instruction: SettlementInstruction, reading: Reading, mapping: MappingFile) -> Iterator[str]:
     """Yield the fields of a standard message that differ."""
     agreed = _agreed(instruction)
-    if not (instruction.own and instruction.own.account) and _sets_account(mapping):
+    if not (instruction.own and instruction.own.account) and sets_account(mapping):
         del agreed["own account"]  # the custodian's mapping is the only one that knows it
     if not (instruction.own and instruction.own.cash_account):
         del agreed["own cash account"]
@@ -81,8 +83,30 @@ def _compare(instruction: SettlementInstruction, reading: Reading, mapping: Mapp
     for name, value in reading.items():
         if name in agreed and value != agreed[name] and not (value is None and name in _OPTIONAL):
             yield name
+    if instruction.function is Function.NEW:  # a cancellation repeats its original, even a wrong one
+        yield from _compare_parties(instruction, reading, mapping)
     if reading.get("amounts") and instruction.function is Function.NEW:  # a cancellation moves no money
         yield from _compare_amounts(instruction, reading["amounts"])
+
+
+def _compare_parties(
+    instruction: SettlementInstruction, reading: Reading, mapping: MappingFile
+) -> Iterator[str]:
+    """Yield the parties that differ. A mapping may leave out the counterparty itself and its account."""
+    own, other, firm = instruction.own, instruction.other, instruction.counterparty
+    bank, custodian = (reading["receiver"] or "")[:8], ((own and own.agent) or "")[:8]
+    if bank and bank != custodian:
+        is_party = bank in ((instruction.owner.bic or "")[:8], (firm.bic or "")[:8])
+        if find_stated_custodian(instruction) or (is_party and not takes_receiver(mapping)):
+            yield "receiver"
+    if other is not None and identify_agent(other, instruction.place) is not None:
+        names = list_details(SettlementSide(agent=other.agent, participant=other.participant))
+        if not is_among(reading["counterparty's agent"] or "", names):
+            yield "counterparty's agent"
+    if firm.bic and (name := reading["counterparty"]) and not is_among(name, (firm.bic, firm.lei)):
+        yield "counterparty"
+    if other is not None and other.account and reading["counterparty's account"] not in (None, other.account):
+        yield "counterparty's account"
 
 
 def _agreed(instruction: SettlementInstruction) -> Reading:
@@ -132,13 +156,6 @@ def _compare_amounts(
     net = instruction.trade_net
     if listed != net.amount or {one for _, one, _ in amounts} != {net.currency}:
         yield "the sum of its listed amounts"
-
-
-def _sets_account(mapping: MappingFile) -> bool:
-    """Return whether a mapping itself gives the firm's account, as a constant or by a table of codes."""
-    constants = (one.at for one in mapping.constant)
-    coded = (one.at[0] for one in mapping.field if one.native_codes)
-    return any(at in _OWN_ACCOUNT for at in (*constants, *coded))
 
 
 def _writes_paid_currency(mapping: MappingFile) -> bool:

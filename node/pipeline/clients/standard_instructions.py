@@ -18,6 +18,7 @@ _MT_MOVEMENTS: Final = {"541": "receive", "543": "deliver"}
 _ISO_MOVEMENTS: Final = {("RECE", "APMT"): "receive", ("DELI", "APMT"): "deliver"}
 _MT_AMOUNTS: Final = {"19DEAL": "gross", "19ACRU": "accrued", "19EXEC": "commission"}
 _MT_SETTLED: Final = ("19SETT", "19OCMT", "19RESU")
+_ISO_RECEIVER: Final = "AppHdr/To/FIId/FinInstnId/BICFI"
 _ISO_AMOUNTS: Final = {"TradAmt": "gross", "AcrdIntrstAmt": "accrued", "ExctgBrkrAmt": "commission"}
 
 
@@ -53,11 +54,26 @@ def _read_mt(decoded: NativeMessage) -> Reading:
         "days accrued": _number(at("TRADDET/99DAAC/number")),
         "factor": _number(at("TRADDET/FIA/92CUFC/rate")),
         "place of settlement": at("SETDET/SETPRTY/95PSET/bic"),
+        "receiver": at("header/receiver"),
+        **_read_mt_parties(decoded, is_receipt=movement == "receive"),
         "amounts": [
             (_MT_AMOUNTS.get(name, name), part.get("currency"), _number(part.get("amount")))
             for name, part in amounts
             if name not in _MT_SETTLED
         ],
+    }
+
+
+def _read_mt_parties(decoded: NativeMessage, *, is_receipt: bool) -> Reading:
+    entries = list(compile_all_getter(parse_path("SETDET/SETPRTY"))(decoded.fields))
+    agent, firm = ("95DEAG", "95SELL") if is_receipt else ("95REAG", "95BUYR")
+    parties = {name: entry[name] for entry in entries for name in (agent, firm) if name in entry}
+    names = {name: one.get("bic") or one.get("party") or one.get("name") for name, one in parties.items()}
+    accounts = {name: entry.get("97SAFE", {}).get("account") for entry in entries for name in entry}
+    return {
+        "counterparty's agent": names.get(agent),
+        "counterparty": names.get(firm),
+        "counterparty's account": accounts.get(firm) or accounts.get(agent),
     }
 
 
@@ -71,6 +87,7 @@ def _read_iso_instruction(decoded: NativeMessage) -> Reading:
     sign = 1 if at("SttlmAmt/CdtDbtInd") == usual else -1  # else cash and securities move the same way
     original, exchange = "SttlmAmt/OrgnlCcyAndOrdrdAmt", "SttlmAmt/FXDtls"
     chain = "DlvrgSttlmPties" if movement == "receive" else "RcvgSttlmPties"
+    firm = next(filter(at, (f"{chain}/Pty{number}" for number in (5, 4, 3))), f"{chain}/Pty2")
     return {
         "function": "new",
         "reference": at("TxId"),
@@ -91,6 +108,12 @@ def _read_iso_instruction(decoded: NativeMessage) -> Reading:
         "days accrued": _number(at("TradDtls/NbOfDaysAcrd")),
         "factor": _number(at("FinInstrmAttrbts/CurFctr")),
         "place of settlement": at(f"{chain}/Dpstry/Id/AnyBIC"),
+        "receiver": at(_ISO_RECEIVER),
+        "counterparty's agent": at(f"{chain}/Pty1/Id/AnyBIC") or at(f"{chain}/Pty1/Id/PrtryId/Id"),
+        "counterparty": at(f"{firm}/Id/AnyBIC")
+        or at(f"{firm}/Id/PrtryId/Id")
+        or at(f"{firm}/Id/NmAndAdr/Nm"),
+        "counterparty's account": at(f"{firm}/SfkpgAcct/Id") or at(f"{chain}/Pty1/SfkpgAcct/Id"),
         "amounts": [
             (_ISO_AMOUNTS.get(name, name), part["Amt"].get("@Ccy"), _iso_amount(name, part, usual))
             for name, part in (at("OthrAmts") or {}).items()

@@ -17,7 +17,7 @@ from decimal import Decimal
 from functools import partial
 from typing import NamedTuple
 
-from adapters.mapping.replaced_allocations import match_replaced_allocations
+from adapters.mapping.replaced_allocations import dump_accounts, match_replaced_allocations
 from canonical.amounts import Charge, Money, Price, plain
 from canonical.answer import Answer, AnswerStatus, Finality, FundAnswer
 from canonical.contracts.facade import OfAccount, account_key
@@ -32,9 +32,10 @@ from canonical.message import (
     part_reference,
 )
 from canonical.result import Source, Status
+from canonical.settlement.annotations import list_parts
 from canonical.trade import FundFigures
 from node.core.store import decrypted_table
-from node.pipeline.clients.client import Client, dump_accounts, get_fund_lines
+from node.pipeline.clients.client import Client
 from node.pipeline.history.by_reference import find_ledger_submissions, has_same_parties
 
 _ENDED = (AnswerStatus.CANCELLED, AnswerStatus.UNMATCHED)
@@ -152,7 +153,7 @@ def build_cancellation_copies(
         return
     before = find_replaced_message(connection, message, sender)
     if before is not None and client.can_copy_cancellation(before):
-        kept = match_replaced_allocations(get_fund_lines(message), get_fund_lines(before))
+        kept = match_replaced_allocations(list_parts(message), list_parts(before))
         gone = [number for number in _copied_fund_numbers(before, waited) if number not in kept]
         if gone:
             yield _build_cancellation_copy(client, before, message, gone)

@@ -86,6 +86,8 @@ def _find_entry(
 
 def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
     """Add the known accounts that are left out by details with the same agent, and no other account."""
+    if known is not None and stated.agent is None and _lacks_only_bic(stated, known):
+        stated = replace(stated, agent=known.agent)
     if known is None or not is_same_place(stated.agent or "", known.agent or ""):
         return stated
     if stated.account not in (None, known.account):
@@ -95,6 +97,11 @@ def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> Sett
         bank = stated.cash_agent or known.cash_agent
         stated = replace(stated, cash_agent=bank, cash_account=known.cash_account)
     return replace(stated, account=known.account)
+
+
+def _lacks_only_bic(stated: SettlementSide, known: SettlementSide) -> bool:
+    """Return whether details without an agent's BIC have no other number and account than the known ones."""
+    return stated.participant in (None, known.participant) and stated.account in (None, known.account)
 
 
 def list_disputes(connection: sqlite3.Connection, reference: str) -> tuple[Dispute, ...]:

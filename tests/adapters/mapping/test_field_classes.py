@@ -58,7 +58,8 @@ def fix_classified() -> set[str]:
 
 @pytest.mark.parametrize("version", FIX_DICTIONARIES)
 def test_every_fix_field_has_a_class(version: str):
-    classified, fields = fix_classified(), fix_fields(version)
+    conditions = {at.partition("/")[0] for each in field_classes("fix").condition for at in each.places}
+    classified, fields = fix_classified() | conditions, fix_fields(version)
     assert len(fields) > 20
     assert sorted({field[-1] for field in fields if classified.isdisjoint(field)}) == []
 
@@ -121,7 +122,8 @@ def classified_places(kind: str, *, custodian: bool) -> set[str]:
     material = {
         f"{holder}/{at}".lstrip("/") for each in classes.material for holder, at in classes.places(each)
     }
-    return {*classes.read, *classes.harmless, *material}
+    conditions = (place for each in classes.condition for place in each.places)
+    return {*classes.read, *classes.harmless, *material, *conditions}
 
 
 def is_within(inner: str, outer: str) -> bool:

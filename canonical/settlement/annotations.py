@@ -1,0 +1,159 @@
+"""Annotations: what a message states about settlement, where the canonical layout has no field for it.
+
+Messages travel on the ledger to nodes of earlier releases, which reject unknown fields. An annotation is
+therefore a line at the end of a message's remarks, which no matching version compares:
+
+    YKJO/["condition","22STCO","NPAR",null,["F1"]]
+
+So every provider of both sides reads the same annotations, also after a restore or a takeover.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple, TypeVar
+
+from pydantic import TypeAdapter, ValidationError
+
+from canonical.base import Term
+from canonical.identifiers import REMARK_CHARACTERS_MAX, FundAccount, Reference
+from canonical.message import ExecutionNotice, Message, Role, Said
+from canonical.trade import Allocation, FundFigures, Settlement, SettlementSide
+
+
+class AnnotationKind(Term):
+    """The meaning of an annotation for the two sides' instructions."""
+
+    CONDITION = "condition"  # binds both instructions, such as "no partial settlement"
+    OWN_CONDITION = "own_condition"  # binds the instruction of `side`, such as "do not instruct"
+    DETAIL = "detail"  # a party, account or place that no rule has read: instructions must have it anyway
+    CHAIN = "chain"  # a further party or account of `side`, which its counterparty's instruction needs
+    CUSTODIAN = "custodian"  # the custodian of `side`, whose `agent` is that custodian's local agent
+    SSI = "ssi"  # a field of the broker's SSI, in an execution notice
+    SHORT_SALE = "short_sale"  # for copies: "short" or "short_exempt"
+    OVERFLOW = "overflow"  # annotations that have no room, or cannot be read
+
+
+class Annotation(NamedTuple):
+    """One stated value. field: its native name. side: whose it is. funds: their codes; all if empty."""
+
+    kind: AnnotationKind
+    field: Reference
+    value: Reference
+    side: Role | None = None
+    funds: tuple[str, ...] = ()
+
+
+class StatedAnnotation(NamedTuple):
+    """An annotation with the side whose message has it."""
+
+    author: Role
+    annotation: Annotation
+
+
+_PREFIX: Final = "YKJO/"
+_LINE: Final = TypeAdapter(Annotation)
+_OVERFLOW: Final = Annotation(AnnotationKind.OVERFLOW, "remarks", "-")
+_OF_PARTIES: Final = (AnnotationKind.DETAIL, AnnotationKind.CHAIN, AnnotationKind.CUSTODIAN)
+_Message = TypeVar("_Message", bound=Said)
+
+
+def annotate(message: _Message, annotations: Iterable[Annotation]) -> _Message:
+    """Set a message's annotations. Its own remarks are cut short if there is no room for both."""
+    funds_of: dict[Annotation, dict[str, None]] = {}
+    every = dict.fromkeys(part.account.code for part in list_parts(message))
+    for one in annotations:
+        funds_of.setdefault(one._replace(funds=()), {}).update(dict.fromkeys(one.funds) or every)
+    merged = (one if funds == every else one._replace(funds=tuple(funds)) for one, funds in funds_of.items())
+    lines = "\n".join(map(_format_line, merged))
+    if len(lines) >= REMARK_CHARACTERS_MAX:
+        lines = _format_line(_OVERFLOW)
+    text = (without_annotations(message).remarks or "")[: REMARK_CHARACTERS_MAX - len(lines) - bool(lines)]
+    return message.model_copy(update={"remarks": "\n".join(filter(None, (text, lines))) or None})
+
+
+def _format_line(annotation: Annotation) -> str:
+    return _PREFIX + _LINE.dump_json(annotation).decode()
+
+
+def read_annotations(message: Said, account: FundAccount | None = None) -> Iterator[Annotation]:
+    """Yield a message's annotations, or only those that concern one fund."""
+    for line in message.remarks.split("\n") if message.remarks else ():
+        if line.startswith(_PREFIX):
+            try:
+                found = _LINE.validate_json(line.removeprefix(_PREFIX))
+            except ValidationError:  # of a later release
+                found = _OVERFLOW
+            if account is None or not found.funds or account.code in found.funds:
+                yield found
+
+
+def without_annotations(message: _Message) -> _Message:
+    """Return a message with only the remarks that its author wrote."""
+    if not message.remarks or _PREFIX not in message.remarks:
+        return message
+    lines = (line for line in message.remarks.split("\n") if not line.startswith(_PREFIX))
+    return message.model_copy(update={"remarks": "\n".join(lines) or None})
+
+
+def list_parts(message: Said) -> Sequence[Allocation | FundFigures]:
+    """Return a message's allocations or fund figures."""
+    return getattr(message, "allocations", ()) or getattr(message, "funds", ())
+
+
+def find_annotations(
+    earlier: Sequence[Message], current: Sequence[Message], account: FundAccount
+) -> tuple[StatedAnnotation, ...]:
+    """Return the annotations in force for a fund. earlier: the trade's messages before the current ones.
+
+    An annotation outlasts an affirmation or a consent, and ends when its author corrects the message. A
+    correction that leaves out a side's parties keeps them, and so their annotations.
+    """
+    if not any(one.remarks for one in (*earlier, *current)):
+        return ()
+    messages = [one for one in (*earlier, *current) if _concerns(one, account)]
+    replaced = {(one.author, one.replaces) for one in messages if one.replaces != one.reference}
+    latest = {(one.kind, getattr(one, "block", None) is None): one for one in messages}
+    in_force = [*current, *(one for one in latest.values() if (one.author, one.reference) not in replaced)]
+    sources: dict[tuple[Role | None, Role | None], Message] = {
+        (one.author, side): one
+        for one in messages
+        for part in list_parts(one)
+        for side in Role
+        if part.account == account and getattr(part.settlement, side.value, None)
+    }
+    found = (
+        StatedAnnotation(message.author, one)
+        for message in messages
+        if message.author is not None
+        for one in read_annotations(message, account)
+        if message in in_force
+        or (one.kind in _OF_PARTIES and sources.get((message.author, one.side)) is message)
+    )
+    return tuple(dict.fromkeys(found))
+
+
+def _concerns(message: Message, account: FundAccount) -> bool:
+    return isinstance(message, ExecutionNotice) or any(one.account == account for one in list_parts(message))
+
+
+def with_custodians(details: Settlement, message: Message, account: FundAccount) -> Settlement:
+    """Put the custodians that a message names in the place of their local agents."""
+    for one in read_annotations(message, account):
+        if one.kind is AnnotationKind.CUSTODIAN and one.side is not None:
+            side = getattr(details, one.side.value) or SettlementSide()
+            details = details.model_copy(
+                update={one.side.value: side.model_copy(update={"agent": one.value})}
+            )
+    return details
+
+
+def read_notice_ssi(messages: Iterable[Message]) -> Settlement | None:
+    """Return the broker's SSI as its latest execution notice states it, if it does."""
+    notices = [one for one in messages if isinstance(one, ExecutionNotice)]
+    for notice in reversed(notices):
+        if ssi := {
+            one.field: one.value for one in read_annotations(notice) if one.kind is AnnotationKind.SSI
+        }:
+            agent, participant, account = map(ssi.get, ("agent", "participant", "account"))
+            side = SettlementSide(agent=agent, participant=participant, account=account)
+            return Settlement(place=ssi.get("place"), broker=side)
+    return None

@@ -1,0 +1,47 @@
+"""Address a settlement instruction to its custodian."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from adapters.mapping.rules import MappingFile
+from canonical.release.parties import Recipient, find_stated_custodian
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.trade import SettlementSide
+from node.consortium.setup.settings import ClientSettings
+
+_RECEIVER: Final = ("header/receiver", "AppHdr/To/FIId/FinInstnId/BICFI")
+_OWN_ACCOUNT: Final = ("FIAC/97SAFE/account", "QtyAndAcctDtls/SfkpgAcct/Id", "SfkpgAcct/Id")
+
+
+def address_instruction(instruction: SettlementInstruction, bic: str | None) -> SettlementInstruction:
+    """Make the BIC of the custodian's file the owner's agent, which mappings write as the receiver.
+
+    Another bank stays: the release check holds such an instruction, and a cancellation follows its original.
+    """
+    stated = find_stated_custodian(instruction)
+    if bic is None or (stated is not None and stated[:8] != bic[:8]):
+        return instruction
+    return replace(instruction, own=replace(instruction.own or SettlementSide(), agent=bic))
+
+
+def describe_recipient(settings: ClientSettings, mappings: Sequence[MappingFile]) -> Recipient:
+    """Describe a custodian's file for the release check."""
+    needs_bic, knows_account = any(map(takes_receiver, mappings)), any(map(sets_account, mappings))
+    return Recipient(settings.name, settings.bic, needs_bic, knows_account)
+
+
+def takes_receiver(mapping: MappingFile) -> bool:
+    """Return whether a mapping takes the receiver from the instruction, and has none of its own."""
+    return not any(one.at in _RECEIVER for one in mapping.constant) and any(
+        (rule.at[0] in _RECEIVER or {"own/agent", "@client/bic"} <= set(rule.to)) and not rule.native_codes
+        for rule in mapping.fields_written
+    )
+
+
+def sets_account(mapping: MappingFile) -> bool:
+    """Return whether a mapping itself gives the firm's account, as a constant or by a table of codes."""
+    return any(one.at in _OWN_ACCOUNT for one in mapping.constant) or any(
+        rule.native_codes and (rule.at[0] in _OWN_ACCOUNT or "account/code" in rule.to)
+        for rule in mapping.field
+    )
