@@ -15,12 +15,20 @@ class Recipient(NamedTuple):
     """A custodian's client file. bic: its setting, if any.
 
     needs_bic: its mappings take the receiver from the instruction. knows_account: they give the account.
+    is_fixed: they write `bic` as a constant, so another agent in the details is its local agent.
     """
 
     name: str
     bic: str | None = None
     needs_bic: bool = True
     knows_account: bool = False
+    is_fixed: bool = False
+
+    def differs_from(self, agent: str | None) -> bool:
+        """Return whether an agent's BIC is that of another bank than this custodian."""
+        return (
+            bool(agent and self.bic and agent[:_BIC_OF_BANK] != self.bic[:_BIC_OF_BANK]) and not self.is_fixed
+        )
 
 
 def check_receiver(
@@ -32,7 +40,7 @@ def check_receiver(
     """
     owner, own = Supplier(instruction.role.value), instruction.own
     stated = find_stated_custodian(instruction)
-    if stated and recipient.bic and stated[:_BIC_OF_BANK] != recipient.bic[:_BIC_OF_BANK]:
+    if stated and recipient.bic and recipient.differs_from(stated):
         yield build_finding("other_custodian", owner, stated=stated, bic=recipient.bic)
     elif recipient.needs_bic and not (stated or recipient.bic):
         if own and (own.agent or own.participant):

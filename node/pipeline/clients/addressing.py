@@ -7,6 +7,7 @@ from typing import Final
 from adapters.mapping.rules import MappingFile
 from canonical.release.parties import Recipient, find_stated_custodian
 from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.participants import is_among
 from canonical.trade import SettlementSide
 from node.consortium.setup.settings import ClientSettings
 
@@ -14,21 +15,23 @@ _RECEIVER: Final = ("header/receiver", "AppHdr/To/FIId/FinInstnId/BICFI")
 _OWN_ACCOUNT: Final = ("FIAC/97SAFE/account", "QtyAndAcctDtls/SfkpgAcct/Id", "SfkpgAcct/Id")
 
 
-def address_instruction(instruction: SettlementInstruction, bic: str | None) -> SettlementInstruction:
+def address_instruction(instruction: SettlementInstruction, recipient: Recipient) -> SettlementInstruction:
     """Make the BIC of the custodian's file the owner's agent, which mappings write as the receiver.
 
     Another bank stays: the release check holds such an instruction, and a cancellation follows its original.
     """
-    stated = find_stated_custodian(instruction)
-    if bic is None or (stated is not None and stated[:8] != bic[:8]):
+    if recipient.bic is None or recipient.differs_from(find_stated_custodian(instruction)):
         return instruction
-    return replace(instruction, own=replace(instruction.own or SettlementSide(), agent=bic))
+    return replace(instruction, own=replace(instruction.own or SettlementSide(), agent=recipient.bic))
 
 
 def describe_recipient(settings: ClientSettings, mappings: Sequence[MappingFile]) -> Recipient:
     """Describe a custodian's file for the release check."""
     needs_bic, knows_account = any(map(takes_receiver, mappings)), any(map(sets_account, mappings))
-    return Recipient(settings.name, settings.bic, needs_bic, knows_account)
+    fixed = (one.value for mapping in mappings for one in mapping.constant if one.at in _RECEIVER)
+    return Recipient(
+        settings.name, settings.bic, needs_bic, knows_account, is_among(settings.bic or "", fixed)
+    )
 
 
 def takes_receiver(mapping: MappingFile) -> bool:

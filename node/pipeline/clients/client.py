@@ -47,7 +47,7 @@ from canonical.submission import Submission
 from node.consortium.network.network_file import Network
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
-from node.pipeline.clients.addressing import address_instruction
+from node.pipeline.clients.addressing import address_instruction, describe_recipient
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
 from node.pipeline.clients.instruction_values import prepare_values
 from node.pipeline.clients.native_copies import adjust_copies
@@ -109,6 +109,7 @@ class Client:
         self.reads = {native: self.mapping(name) for native, name in settings.reads.items()}
         self.copies = {kind: self.mapping(name) for kind, name in settings.copies.items()}
         self.instructions = tuple(self.mapping(name) for name in settings.instructions)
+        self.recipient = describe_recipient(settings, self.instructions)
         results = [self.mapping(settings.result)] if settings.result else []
         self._told = [*self.instructions, *self.copies.values(), *results]
         self._codecs: dict[str, Format] = {}
@@ -409,7 +410,7 @@ class Client:
 
         Raises ValueError if no mapping writes it, or the bytes do not read back as agreed.
         """
-        instruction = address_instruction(instruction, self.settings.bic)
+        instruction = address_instruction(instruction, self.recipient)
         extra = {"@client": self._beside, **prepare_values(instruction, self.instructions)}
         written = self._written(self.settings.instructions, instruction, extra)
         if not written:
