@@ -14,7 +14,7 @@ sys.path[:0] = [str(ROOT), str(ROOT / "tests" / "canonical"), str(ROOT / "tests"
 from replay import BONDS, ENTRIES, decisions  # noqa: E402 - after the paths
 from scenarios import FOLDER as SCENARIOS  # noqa: E402 - after the paths
 from scenarios import calendars_of, rules_of, steps  # noqa: E402 - after the paths
-from test_contract_simulation import market  # noqa: E402 - after the paths
+from simulated_market import market  # noqa: E402 - after the paths
 
 from canonical.contracts import CONTRACTS, WITH_BONDS  # noqa: E402 - after the paths
 from canonical.encoding import canonical_bytes  # noqa: E402 - after the paths

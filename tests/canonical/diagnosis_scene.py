@@ -2,6 +2,7 @@
 
 import tomllib
 from collections.abc import Mapping
+from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -117,3 +118,13 @@ def _ways(view: View) -> list[str]:
     return [f"{c.aspect.value}={c.value.replace(' ', '+')}{'' if c.agreed else '!'}" for c in choices] or [
         "as_agreed"
     ]
+
+
+def mirrored(sides: Sides) -> Sides:
+    """The same trade, the sides exchanged."""
+    funds = tuple(FundSides(fund.account, fund.investor, fund.broker) for fund in sides.funds)
+    return replace(sides, broker=sides.investor, investor=sides.broker, funds=funds)
+
+
+def mirror(cause: Cause) -> Cause:
+    return cause.model_copy(update={"broker": cause.investor, "investor": cause.broker})

@@ -4,9 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
-from test_worked import PATHS
 from trades import BROKER, INVESTOR, Replica, message, submission
-from worked_examples import FOLDER, results, worked
+from worked_examples import FOLDER, PATHS, results, worked
 
 from canonical.answer import Answer, answers
 from canonical.answer_text import figures_text, problem_text

@@ -6,7 +6,7 @@ from itertools import chain
 from typing import Any
 
 import pytest
-from test_contract_simulation import hangs_together, hear, market
+from simulated_market import hangs_together, hear, market
 from trades import CONTRACT, MORNING, Replica, submission
 
 from canonical.contracts import REMINDING

@@ -8,13 +8,14 @@ from decimal import Decimal
 from random import Random
 
 import pytest
+from diagnosis_scene import mirror, mirrored
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from pydantic import TypeAdapter
 
 from canonical.calculation.calculation import Calculation, calculate
 from canonical.calculation.deal import Deal
-from canonical.diagnosis import Cause, Diagnosis, FundSides, Kind, Sides, diagnose
+from canonical.diagnosis import Diagnosis, Kind, Sides, diagnose
 from canonical.diagnosis.cause import ACCOUNTS_NAMED_MAX, CAUSES_MAX
 from canonical.diagnosis.english import in_english
 from canonical.diagnosis.japanese import in_japanese
@@ -41,16 +42,6 @@ ADAPTER = TypeAdapter(Diagnosis)
 def pair_of(seed: int) -> MismatchedPair:
     """A pair with a convention or an error, alike often."""
     return (draw_convention_pair if seed % 2 else draw_error_pair)(Random(seed))
-
-
-def mirrored(sides: Sides) -> Sides:
-    """The same trade, the sides exchanged."""
-    funds = tuple(FundSides(fund.account, fund.investor, fund.broker) for fund in sides.funds)
-    return replace(sides, broker=sides.investor, investor=sides.broker, funds=funds)
-
-
-def mirror(cause: Cause) -> Cause:
-    return cause.model_copy(update={"broker": cause.investor, "investor": cause.broker})
 
 
 @given(SEEDS)

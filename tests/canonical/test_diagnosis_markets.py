@@ -5,8 +5,8 @@ from decimal import Decimal
 from random import Random
 
 import pytest
+from diagnosis_scene import mirror, mirrored
 from pydantic import TypeAdapter
-from test_diagnosis_laws import mirror, mirrored
 
 from canonical.diagnosis import Diagnosis, FundSides, Kind, diagnose
 from canonical.diagnosis.english import in_english

@@ -5,8 +5,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from detail_markets import market
 from running_node import as_data, yakujo
-from test_settlement_details import market
 from trades import message
 
 from canonical.calendar import Calendar

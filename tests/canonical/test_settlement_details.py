@@ -1,15 +1,11 @@
 """What a market needs and both sides leave out, and unlike details: told, and never in the way."""
 
-import datetime
-from typing import Any
-
 import pytest
+from detail_markets import LINKS, OF_BLOCK, agreed, fund, market
 from trades import BROKER, INVESTOR, Replica, message, submission
 
-from canonical.answer import answers
-from canonical.market import DETAILS, Market
-from canonical.message import Role
-from canonical.result import Rejection, Result, TradeStatus
+from canonical.market import DETAILS
+from canonical.result import Rejection, TradeStatus
 
 ALL = {
     "settlement_place": "JJSDJPJT",
@@ -19,43 +15,6 @@ ALL = {
         for name in ("agent", "participant", "account", "account_name", "cash_agent", "cash_account")
     },
 }
-OF_BLOCK = {"venue": "XTKS", "transaction_type": "trade"}
-LINKS = {"common": "T1"}
-
-
-def market(*needs: str, **changes: Any) -> Market:
-    """Tokyo, which asks for these details."""
-    since = datetime.date(2026, 1, 1)
-    whole = {
-        "name": "Tokyo",
-        "from_trade_date": since,
-        "securities": ("JP",),
-        "time_zone": "Asia/Tokyo",
-        "clock": ({"day": since, "at": datetime.time(0), "minutes": 540},),
-        "calendar": "JPX",
-        "cycles": ({"since": since, "days": 2},),
-        "needs": needs,
-    }
-    return Market.model_validate({**whole, **changes})
-
-
-def fund(details: dict[str, str]) -> str:
-    return " ".join(["F1 30000", *(f"{name}={value}" for name, value in details.items())])
-
-
-def agreed(
-    replica: Replica, broker: dict[str, str], investor: dict[str, str], **terms: str
-) -> tuple[Result, list[str]]:
-    """The result of two equal sides, and what each of them reads."""
-    terms = {**OF_BLOCK, **terms}
-    ours = [
-        message({"notice": "B1", "links": LINKS, **terms}),
-        message({"confirmation": "B1", "links": LINKS, "funds": [fund(broker)], **terms}),
-    ]
-    theirs = message({"calculation": "J1", "links": LINKS, "funds": [fund(investor)], **terms})
-    told = [*replica.apply(submission(BROKER, *ours)), *replica.apply(submission(INVESTOR, theirs))]
-    [*_, result] = [outcome for outcome in told if isinstance(outcome, Result)]
-    return result, [" ".join(one.text for one in answers(result, role)) for role in Role]
 
 
 def test_a_whole_trade_hears_of_nothing():

@@ -3,9 +3,7 @@
 from pathlib import Path
 
 import pytest
-from worked_examples import FOLDER, native, results, shown, worked
-
-PATHS = sorted(FOLDER.glob("*.toml"))
+from worked_examples import PATHS, native, results, shown, worked
 
 
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: path.stem)

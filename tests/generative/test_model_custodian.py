@@ -23,12 +23,12 @@ from hypothesis.stateful import (
     rule,
     run_state_machine_as_test,
 )
+from instructed_custodians import status
 from messages import fix, report
 from native_messages import broker_cancellation, response, split
 from page_views import viewing
 from scene import running
-from test_instructing import status
-from test_settling_view import confirmation, with_custodian
+from settlement_views import confirmation, with_custodian
 
 QUANTITY = 20_000
 CHOICES = st.integers(0, 11)

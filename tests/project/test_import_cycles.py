@@ -3,7 +3,7 @@
 from graphlib import CycleError, TopologicalSorter
 
 import pytest
-from test_tidy import sources
+from project_sources import sources
 from tidy import LAYERS, Source
 
 

@@ -1,11 +1,10 @@
 """What keeps the project tidy. Everyone may change a rule in tidy.py, with its reason beside it."""
 
 import re
-import subprocess
-from functools import cache
 from pathlib import Path
 
 import pytest
+from project_sources import ROOT, project_files, sources
 from tidy import (
     FILE_LINES,
     FUNCTION_LINES,
@@ -20,6 +19,7 @@ from tidy import (
     direction,
     empty_name,
     import_order,
+    imported_test_module,
     indeterminate,
     owned_library,
     past_the_facade,
@@ -28,20 +28,6 @@ from tidy import (
     unexplained,
     words,
 )
-
-ROOT = Path(__file__).parent.parent.parent
-
-
-def project_files() -> list[str]:
-    """Tracked files and new ones that are not ignored."""
-    listed = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
-    names = subprocess.run(listed, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
-    return [name for name in sorted(set(names)) if (ROOT / name).is_file()]
-
-
-@cache
-def sources() -> tuple[Source, ...]:
-    return tuple(Source(name, (ROOT / name).read_text()) for name in project_files() if name.endswith(".py"))
 
 
 @pytest.mark.parametrize("rule", PACKAGE_RULES + RULES, ids=lambda rule: rule.__name__)
@@ -126,6 +112,9 @@ BAD: list[tuple[Rule, str, str]] = [
     (indeterminate, "canonical/a.py", "key = hash(name)"),
     (too_long, "node/a.py", "\n" * (FILE_LINES + 1)),
     (too_long, "node/a.py", "def f():\n" + "    x = 1\n" * FUNCTION_LINES),
+    (imported_test_module, "tests/test_a.py", "from test_b import scene"),
+    (imported_test_module, "tests/test_a.py", "from . import test_b"),
+    (imported_test_module, "scripts/a.py", "def f():\n    import test_b"),
     (empty_name, "node/string_utils.py", ""),
     (unexplained, "node/a.py", "def f(): ..."),
     (unexplained, "tests/a.py", "x = y  # no" + "qa: F821"),
@@ -166,6 +155,7 @@ GOOD: list[tuple[Rule, str, str]] = [
         "CODES = {1: 2}\ndef f(x):\n    found = []\n    found.append(CODES[x])",
     ),
     (indeterminate, "canonical/contracts/a.py", "def f(x): return x // 2, x.f()"),
+    (imported_test_module, "tests/test_a.py", "from aiohttp.test_utils import TestServer"),
     (too_long, "node/a.py", "\n" * FILE_LINES),
     (unexplained, "node/a.py", "def _f(): ...\nx = y  # no" + "qa: F821 - made by the loader"),
 ]

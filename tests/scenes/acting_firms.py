@@ -14,10 +14,10 @@ import pytest_asyncio
 from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, Page, served_page
+from page_forms import asking_of
 from page_users import let_in, person
 from page_views import sources_of
 from scene import Node, Scene, in_folder, running
-from test_acts import asking_of
 
 from adapters.links.http.call import HttpRequest
 from canonical.message import Kind

@@ -7,8 +7,8 @@ from typing import Any
 
 from api_scene import ApiDaemon
 from conversations import CHANGING, status_at_rest
+from manual_shell import execute, move_ports
 from running_node import free_ports, until
-from test_docs import execute, move_ports
 
 REFERENCE = Path(__file__).parent.parent.parent / "docs" / "integrators" / "api.md"
 PAGE = REFERENCE.parent / "conversations" / "api.md"

@@ -13,7 +13,7 @@ from typing import Literal
 
 from adapters.link import Arrival, ClientUnreachableError, Delivery, LargeFile, OversizedInput
 from adapters.links.fix.link import EngineReject, FixLink
-from adapters.links.fix.settings import FixSession
+from adapters.links.fix.settings import FixLinkSettings, FixSession
 from node.trials.ports import claim_ports
 
 PATIENCE_SECONDS = 50.0
@@ -195,3 +195,10 @@ class BareClient:
                 if self.is_awake and value(self.heard[-1], 35) == "1":
                     self.write(self.framed("0", (112, value(self.heard[-1], 112))))
         self.closed = True
+
+
+def settings_of(*sessions: FixSession) -> dict[str, FixLinkSettings]:
+    """The sessions as clients' files give them."""
+    return {
+        each.client: FixLinkSettings.model_validate(each.model_dump(exclude={"client"})) for each in sessions
+    }

@@ -11,13 +11,13 @@ from decimal import Decimal
 from typing import Any
 
 from mapping_scene import GIVEN, codec, given_for, mapping, written_bytes
-from test_mappings_golden import EXAMPLE_CONTEXT
 
 from adapters.format import NativeMessage
 from adapters.formats.canonical_json.format import Submitted
 from adapters.mapping.mapping import read_native, write_native
 from canonical.amounts import plain
 from canonical.message import MESSAGE, InvestorCalculation, Message
+from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT
 
 Trade = dict[str, Any]
 PARTIES = {

@@ -10,6 +10,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from node.consortium.network.act import AdmitMember, GovernanceAct, RemoveMember, ReplaceMemberKey, encode_act
@@ -163,3 +164,13 @@ if __name__ == "__main__":
     write_toml(GOLDEN / "network.toml", NETWORK)
     (GOLDEN / "founders.tlog-proof").write_bytes(write_proof(small_proof()))
     (GOLDEN / "members-changed.tlog-proof").write_bytes(write_proof(changed_proof()))
+
+
+def flipped(raw: bytes, place: int) -> ProofFault:
+    """Why a proof with one bit flipped does not hold."""
+    altered = bytearray(raw)
+    altered[place // 8] ^= 1 << place % 8
+    with pytest.raises(ProofInvalidError) as caught:
+        verify(read_proof(bytes(altered)), NETWORK)
+    assert len(str(caught.value)) > 20
+    return caught.value.reason

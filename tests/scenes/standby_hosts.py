@@ -235,3 +235,8 @@ def _host(like: Node, ledger: MemoryLedger, clock: Clock, name: str, **standby) 
         today=like.today,
         lease_clock=clock,
     )
+
+
+def waiting(host: Host, client: str = "*") -> list[str]:
+    query = "SELECT id FROM delivery WHERE delivered IS NULL AND client GLOB ? ORDER BY number"
+    return [one for (one,) in host.rows(query, client)]

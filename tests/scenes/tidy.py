@@ -299,6 +299,13 @@ def unexplained(source: Source) -> Iterator[str]:
             yield f"line {number}: an exception without its reason"
 
 
+def imported_test_module(source: Source) -> Iterator[str]:
+    """Code that tests share is in helper modules: no file imports a test module."""
+    for name in source.imports:
+        if re.fullmatch(r"(tests\.(\w+\.)*)?test_\w+", name):
+            yield f"imports {name}: move the shared code into a helper module"
+
+
 Rule = Callable[[Source], Iterator[str]]
 PACKAGE_RULES: list[Rule] = [
     direction,
@@ -310,7 +317,7 @@ PACKAGE_RULES: list[Rule] = [
     past_the_facade,
     indeterminate,
 ]
-RULES: list[Rule] = [too_long, empty_name, unexplained]
+RULES: list[Rule] = [too_long, empty_name, unexplained, imported_test_module]
 
 
 def words(text: str) -> list[str]:

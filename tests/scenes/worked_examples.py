@@ -9,7 +9,6 @@ from typing import Any
 
 from lxml import etree
 from mapping_scene import mapping, written_bytes
-from test_mappings_golden import EXAMPLE_CONTEXT
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from adapters.mapping.mapping import write_native
@@ -21,8 +20,10 @@ from canonical.message import Role
 from canonical.result import Difference, Result
 from canonical.rules import Rules
 from canonical.submission import Submission
+from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT
 
 FOLDER = Path(__file__).parent.parent / "golden" / "worked"
+PATHS = sorted(FOLDER.glob("*.toml"))
 _PLAIN = Difference(field="net", broker="", investor="")
 LINKS = {"links": {"client_order": "O1"}}
 

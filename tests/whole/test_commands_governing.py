@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import test_pkcs11
+import softhsm_token
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
 from node.consortium.encryption.cipher import DaySecret, decrypt_grant
@@ -21,7 +21,7 @@ from node.core.ledger.entry import GrantEntry, KeyEntry, decode_entry
 from node.core.store.store import fetch_all
 from node.reporting.inspection.store_reader import open_reader
 
-token = test_pkcs11.place  # a token of its own, with a key that this test does not use
+token = softhsm_token.place  # a token of its own, with a key that this test does not use
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 LONG_AGO = "2026-01-05"
 pytestmark = pytest.mark.xdist_group("running node")

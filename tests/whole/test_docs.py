@@ -1,7 +1,6 @@
 """What README, docs and conf show is what happens: commands are executed, pages compared, examples used."""
 
 import asyncio
-import os
 import re
 import shutil
 import subprocess
@@ -12,7 +11,8 @@ from typing import Any
 import pytest
 from fix_peers import BareClient, value
 from fix_peers import until as eventually
-from running_node import YAKUJO, Daemon, as_data, free_ports, yakujo
+from manual_shell import CONF, ROOT, execute, move_ports, shell_of
+from running_node import Daemon, as_data, free_ports, yakujo
 from typer.main import get_command
 
 from node.cli import put_together
@@ -24,42 +24,10 @@ from node.core.base.exit_codes import NOT_DONE, STOPPED
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.settings_files import paths_named_in
 
-ROOT = Path(__file__).parent.parent.parent
-CONF = ROOT / "conf"
 OPERATORS = ROOT / "docs" / "operators"
 NO_COMMANDS = {"yakujo canonical 1"}  # what the layout's digests begin with
 SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
 pytestmark = pytest.mark.xdist_group("running node")
-
-
-def shell_of(page: Path) -> list[str]:
-    """The commands that a page asks its reader to type."""
-    return re.findall(r"^```sh\n(.*?)^```$", page.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
-
-
-def execute(commands: str, folder: Path) -> str:
-    """Type them into a shell whose PATH has `yakujo`; fail at the first that fails."""
-    path = f"{Path(YAKUJO).parent}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "YAKUJO_CONF": str(CONF)}
-    done = subprocess.run(
-        ["sh", "-eux"],
-        input=commands,
-        cwd=folder,
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-def move_ports(node: Path, first: int) -> None:
-    """Give a node ports that are free here, in place of those that the page shows."""
-    text = (node / "node.toml").read_text()
-    for number, name in enumerate(("client_port", "cluster_port", "monitor_port")):
-        text = re.sub(rf"^{name} = \d+", f"{name} = {first + number}", text, flags=re.MULTILINE)
-    (node / "node.toml").write_text(text)
 
 
 def test_the_commands_page_is_their_help():

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 import pytest
-from test_docs import ROOT, execute, shell_of
+from manual_shell import ROOT, execute, shell_of
 
 PAGE = ROOT / "docs" / "integrators" / "new-layout.md"
 

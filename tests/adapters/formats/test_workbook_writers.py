@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 import pytest
-from test_workbooks import EXPECTED, SHEET, edited, put, read, rows_in, saved
+from workbook_samples import EXPECTED, SHEET, edited, put, read, rows_in, saved
 
 BOOK, STYLES, RELATED = "xl/workbook.xml", "xl/styles.xml", "xl/_rels/workbook.xml.rels"
 QUANTITY = '<c r="D2".*?</c>'  # 100

@@ -5,18 +5,20 @@ import socket
 from pathlib import Path
 
 import pytest
-from fix_peers import BareClient, Inbox, deliver, free_port, report, running, session, until, value
-
-from adapters.links.fix.settings import FixLinkSettings, FixSession
+from fix_peers import (
+    BareClient,
+    Inbox,
+    deliver,
+    free_port,
+    report,
+    running,
+    session,
+    settings_of,
+    until,
+    value,
+)
 
 pytest.importorskip("quickfix")
-
-
-def settings_of(*sessions: FixSession) -> dict[str, FixLinkSettings]:
-    """The sessions as clients' files give them."""
-    return {
-        each.client: FixLinkSettings.model_validate(each.model_dump(exclude={"client"})) for each in sessions
-    }
 
 
 async def test_sessions_come_change_and_go_while_others_speak(tmp_path: Path) -> None:

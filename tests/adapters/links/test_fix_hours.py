@@ -6,8 +6,7 @@ from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import pytest
-from fix_peers import BareClient, Inbox, free_port, running, session, until, value
-from test_fix_changes import settings_of
+from fix_peers import BareClient, Inbox, free_port, running, session, settings_of, until, value
 
 from adapters.links.fix.schedule import WEEKDAYS, FixSchedule
 

@@ -3,14 +3,14 @@
 from pathlib import Path
 
 import pytest
+from differing_results import heard
 from fix_peers import Inbox, deliver, free_port, running, session, until, value
 from mapping_scene import SAMPLES, codec, fix_bytes, mapping, written_bytes
-from test_many_differences import heard
-from test_mappings_golden import EXAMPLE_CONTEXT
 
 from adapters.format import Fields, NativeMessage
 from adapters.mapping.mapping import write_native
 from canonical.message import Role
+from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT
 
 pytest.importorskip("quickfix")
 ASKED = ["J/calculation-asked-of-a-named-message", "J/calculation-adopted", "AT/calculation-accepted"]

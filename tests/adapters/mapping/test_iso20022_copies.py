@@ -5,10 +5,10 @@ from typing import Any
 from hypothesis import given, settings
 from layouts import documents
 from mapping_scene import codec, mapping
-from test_mappings_golden import EXAMPLE_CONTEXT
 
 from adapters.mapping.mapping import write_native
 from canonical.message import MESSAGE, Kind
+from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT
 
 COPIED = {
     Kind.EXECUTION_NOTICE: "setr.027",

@@ -9,27 +9,18 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from mapping_scene import TESTS, codec, mapping, native_bytes, said, settings_of, written_bytes
-from pydantic import BaseModel
+from golden_mappings import GOLDEN, WRITE, name_of, pieces_of, written
+from mapping_scene import codec, native_bytes, said, settings_of
 
 from adapters.format import merge_files
-from adapters.mapping.mapping import write_native
-from canonical.answer import Answer
-from canonical.message import MESSAGE
 from canonical.problems import Rule
-from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT, to_example_json
+from node.onboarding.mapping_tools.examples import to_example_json
 
-GOLDEN = TESTS / "golden" / "mapping"
 READ = sorted(GOLDEN.glob("read/*/*/*"))
-WRITE = sorted(GOLDEN.glob("write/*/*/*"))
 
 
 def named(case: Path) -> str:
     return "-".join(case.parts[-3:])
-
-
-def name_of(case: Path) -> str:
-    return f"{case.parts[-3]}/{case.parts[-2]}"
 
 
 @pytest.mark.parametrize("case", READ, ids=named)
@@ -70,19 +61,6 @@ def without_lines(told: Any) -> Any:
     if isinstance(told, dict):
         return {name: without_lines(each) for name, each in told.items() if name != "@line"}
     return told
-
-
-def pieces_of(case: Path) -> list[bytes]:
-    """What goes out to a client for a canonical object."""
-    told = (case / "object.json").read_bytes()
-    is_answer = "status" in json.loads(told)
-    value: BaseModel = Answer.model_validate_json(told) if is_answer else MESSAGE.validate_json(told)
-    return written_bytes(name_of(case), write_native(mapping(name_of(case)), value, EXAMPLE_CONTEXT))
-
-
-def written(case: Path) -> bytes:
-    """All of it together."""
-    return b"".join(pieces_of(case))
 
 
 @pytest.mark.parametrize("case", WRITE, ids=named)

@@ -3,9 +3,9 @@
 from typing import Any
 
 import pytest
+from detail_markets import agreed, market
 from format_round_trips import told
 from mapping_scene import GIVEN, codec, given_for, mapping
-from test_settlement_details import agreed, market
 from trades import Replica
 
 from adapters.mapping.mapping import read_native

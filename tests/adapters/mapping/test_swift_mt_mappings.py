@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 from format_round_trips import confirmation_of
+from golden_mappings import WRITE
 from mapping_scene import TESTS, codec, mapping, said
 from swift_mt_checker import faults
-from test_mappings_golden import EXAMPLE_CONTEXT, WRITE
 
 from adapters.formats.swift_mt.settings import SwiftMtSettings
 from adapters.mapping.losses import find_losses
@@ -18,6 +18,7 @@ from canonical.answer import Answer
 from canonical.base import Canonical
 from canonical.message import MESSAGE
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX
+from node.onboarding.mapping_tools.examples import EXAMPLE_CONTEXT
 
 UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
 ANSWERS = ("MT509", "MT509.fund", "MT509.affirmation")

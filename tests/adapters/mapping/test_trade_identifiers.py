@@ -3,8 +3,8 @@
 import re
 
 import pytest
+from answer_samples import BESIDE, answer
 from mapping_scene import codec, mapping, written_bytes
-from test_mapping_answers import BESIDE, answer
 
 from adapters.mapping.write import write_native
 from canonical.answer import Answer, AnswerStatus

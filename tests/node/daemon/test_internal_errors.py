@@ -11,15 +11,15 @@ import pytest
 from custodians import custodian_settings
 from forged_blocks import say
 from inline_workers import judged_by
+from instructed_custodians import found, status
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR, RIVAL
 from releases import finality, kinds, told
 from scene import DAY, Node, Scene, in_folder, running, until
+from shredded_days import shred
 from store_reader import seen
-from test_instructing import found, status
-from test_shredding import shred
 from versions import read, restarted, traded, waiting
 
 from canonical import difference_words

@@ -3,8 +3,8 @@
 import asyncio
 from pathlib import Path
 
+from reload_operator import served
 from running_node import yakujo
-from test_reload import served
 
 FIRM = "YAKUJOTRIALFUNDS0017"
 DETAILS = (

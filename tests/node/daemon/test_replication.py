@@ -9,7 +9,7 @@ import pytest
 from messages import block, file, fix, report
 from network_setup import BROKER, client
 from scene import until
-from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts
+from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts, waiting
 
 from adapters.link import FileLinkSettings
 from node.core.ledger.block import parse_archived_block
@@ -23,11 +23,6 @@ def on_ledger(hosts: TwoHosts) -> list[str]:
     """The broker's references, once for each entry."""
     query = "SELECT reference FROM reference WHERE reference LIKE 'B-_' GROUP BY position ORDER BY position"
     return [one for (one,) in hosts.scene.sp2.rows(query)]
-
-
-def waiting(host: Host, client: str = "*") -> list[str]:
-    query = "SELECT id FROM delivery WHERE delivered IS NULL AND client GLOB ? ORDER BY number"
-    return [one for (one,) in host.rows(query, client)]
 
 
 def fragment(fund: str, quantity: int, *, is_last: bool) -> bytes:

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 from fix_peers import free_port
 from network_setup import client, keys_of
+from reload_operator import Operator, served
 from running_node import yakujo
 from scene import Node, until
 from standby_hosts import Clock
-from test_reload import Operator, served
 
 from node.consortium.setup.settings import ApiSettings, NodeSettings, SettingsError, load_settings
 from node.consortium.setup.standby_settings import StandbySettings

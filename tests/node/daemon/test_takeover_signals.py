@@ -20,8 +20,7 @@ from messages import block, file, report
 from native_messages import split
 from network_setup import BROKER, client, network
 from scene import in_folder, until
-from standby_hosts import TwoHosts, active_host, enabled, take_over, two_hosts, vote_for_takeover
-from test_replication import waiting
+from standby_hosts import TwoHosts, active_host, enabled, take_over, two_hosts, vote_for_takeover, waiting
 
 from adapters.links.http.access import token_digest
 from node.consortium.network_state.state import NetworkState

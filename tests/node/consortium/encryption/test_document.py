@@ -3,39 +3,26 @@
 import os
 import random
 import stat
-from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from cryptography.hazmat.primitives.hpke import MLKEM768X25519PrivateKey
 from hypothesis import given
 from hypothesis import strategies as st
+from sealed_document import BROKER, BYTES, DOCUMENT, INVESTOR, NETWORK, READERS, keys, notice_flipped
 
 from node.consortium.encryption.cipher import EncryptionError
 from node.consortium.encryption.document import (
     TEXT_BYTES_MAX,
     DocumentDisclosure,
     DocumentKind,
-    PrivateDocument,
     decrypt_document,
     encrypt_document,
     new_document,
 )
 from node.consortium.setup.cards import SetupError
-from node.core.keys.node_keys import EncryptionKey, encryption_key
-from node.core.ledger.entry import DocumentEntry, EntryInvalidError, decode_entry, encode_entry
+from node.core.ledger.entry import DocumentEntry, decode_entry, encode_entry
 from node.operations.governance.statements import read_opening, write_opening
-
-NETWORK = bytes(range(32))
-BROKER, INVESTOR = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
-READERS = [encryption_key(bytes([number]) * 32) for number in range(1, 4)]
-DOCUMENT = PrivateDocument(NETWORK, BROKER, INVESTOR, DocumentKind.RULES, b"0.0010", b"\x07" * 32)
-BYTES = 5_765  # of it, sealed for one reader
-
-
-def keys(*readers: EncryptionKey) -> dict[str, list[MLKEM768X25519PrivateKey]]:
-    return {f"reader {number}": [reader.private] for number, reader in enumerate(readers)}
 
 
 @given(st.binary(min_size=1, max_size=5_000), st.sampled_from(DocumentKind))
@@ -80,25 +67,6 @@ def test_an_id_is_of_one_document_alone(other: dict[str, object]):
 def test_flipped_bits_are_noticed():
     """Some of them, others in each run. tests/whole/test_every_bit.py flips many more."""
     notice_flipped(range(random.randrange(97), 8 * BYTES, 97))
-
-
-def notice_flipped(places: Iterable[int]) -> None:
-    """Fail where a document with one bit flipped reads as another one."""
-    raw = encode_entry(encrypt_document(DOCUMENT, [READERS[0].public]))
-    assert len(raw) == BYTES
-    for place in places:
-        altered = bytearray(raw)
-        altered[place // 8] ^= 1 << place % 8
-        try:
-            entry = decode_entry(bytes(altered))
-            found = (
-                decrypt_document(entry, NETWORK, keys(READERS[0]))
-                if isinstance(entry, DocumentEntry)
-                else None
-            )
-        except (EncryptionError, EntryInvalidError):
-            continue
-        assert found in (None, DOCUMENT)  # a box of nobody, or the kind, was altered
 
 
 def test_a_maker_cannot_give_two_readers_different_texts():

@@ -7,13 +7,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import golden_mappings as golden
 import mapping_scene
 import pytest
-import test_mappings_golden as golden
 from released_nodes import unpacked
 from running_node import as_data
 
 from adapters.mapping.file import load_mapping
+from node.onboarding.mapping_tools.examples import to_example_json
 
 RELEASED = sorted((Path(__file__).parents[3] / "released").glob("*/shipped.tar.xz"))
 
@@ -55,8 +56,8 @@ def test_mappings_read_what_they_read(samples: Path):
     for case in cases:
         [file] = case.glob("message.*")
         found = [
-            golden.to_example_json(read)
-            for read in golden.said(golden.name_of(case), golden.native_bytes(file))
+            to_example_json(read)
+            for read in mapping_scene.said(golden.name_of(case), mapping_scene.native_bytes(file))
         ]
         expected = json.loads((case / "said.json").read_text(encoding="utf-8"))
         for now, then in zip(found, expected, strict=True):

@@ -7,10 +7,10 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from json_client import calculation, speaking_json
 from memory_ledger import MemoryLedger
 from messages import report
 from scene import in_folder, running
-from test_canonical_client import calculation, speaking_json
 
 from node.core.store import connections
 

@@ -5,8 +5,8 @@ import shutil
 from pathlib import Path
 
 import pytest
+from fix_logs import SPOKEN, lines, message
 from running_node import as_data, yakujo
-from test_fix_learn import SPOKEN, lines, message
 
 CLIENT = "manager-cp932"
 OWN_WORDS = """

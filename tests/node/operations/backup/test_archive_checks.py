@@ -9,8 +9,8 @@ from archiving import Archiver, count_live
 from memory_ledger import MemoryLedger
 from rich.console import Console
 from scene import Node, in_folder, running
+from shredded_days import traded
 from store_reader import seen
-from test_shredding import traded
 
 from node.cli.market_clock import MarketClock
 from node.cli.status import print_status

@@ -10,12 +10,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from archiving import Archiver, count_live, whole
+from late_trade_messages import EVERYTHING, MATCHED
 from memory_ledger import MemoryLedger
 from native_messages import broker_cancellation
 from scene import Node, in_folder, running
-from test_archived_matching import MATCHED
-from test_archived_trades import EVERYTHING
-from test_shredding import traded
+from shredded_days import traded
 
 from node.core.store import locator
 from node.core.store.store import STORE_FILE

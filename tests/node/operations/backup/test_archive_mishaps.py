@@ -12,13 +12,14 @@ from zoneinfo import ZoneInfo
 import pytest
 from archives import founded, traffic
 from archiving import Archiver
+from day_file_faults import LATER
+from forged_blocks import say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
 from network_setup import INVESTOR
 from scene import in_folder, running, until
-from test_old_days import LATER
-from test_shredding import OLD, say, shred, traded
+from shredded_days import OLD, shred, traded
 
 from adapters.links.http.call import HttpError
 from node.consortium.setup.data_folder import save_archive_folder

@@ -9,16 +9,16 @@ from typing import Any
 
 import pytest
 from archiving import Archiver, count_live, whole
+from day_file_faults import KilledError, killed_after
+from forged_blocks import say
+from late_trade_messages import EVERYTHING, MATCHED, changed, waiting
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR
 from scene import Scene, in_folder, running, until
+from shredded_days import OLD, restarted, shred, traded
 from store_reader import seen
-from test_archived_matching import MATCHED, OWN, changed
-from test_awaited_files import waiting
-from test_old_days import KilledError, killed_after
-from test_shredding import OLD, restarted, say, shred, traded
 
 from node.core.store import decrypted_table, delivery_table, raw_table
 from node.core.store.archived_days import ArchivedDayError
@@ -33,7 +33,6 @@ from node.operations.recovery.salvage import ArchivedDayFiles
 from node.reporting.inspection.trades import find_trade_ids, list_trades
 from node.reporting.trade_index.store_snapshot import outcomes_back_from
 
-EVERYTHING = (*MATCHED, *OWN, "SELECT number, id, bytes, queued, delivered FROM delivery ORDER BY number")
 STEPS = ("write_closed_trades", "_published", "_record", "_update_locator", "_read_bundles", "move_bundles")
 
 

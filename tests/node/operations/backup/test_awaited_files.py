@@ -5,23 +5,18 @@ from pathlib import Path
 import pytest
 from archiving import Archiver, count_live, whole
 from inline_workers import judged_by
+from late_trade_messages import MATCHED, changed, waiting
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
-from scene import Node, in_folder, running, until
-from test_archived_matching import MATCHED, changed
-from test_shredding import restarted, traded
+from scene import in_folder, running, until
+from shredded_days import restarted, traded
 
 from node.daemon import retries
 from node.pipeline.inbound import intake
 from node.pipeline.replica import lookahead
 
 AGREED = "SELECT 1 FROM outcome JOIN decided USING (position) WHERE status = 'MAGR' AND finality = 'final'"
-
-
-def waiting(node: Node) -> list[str]:
-    """The alarms about waiting work. That about the file itself follows within a minute."""
-    return [text for key, text in node.alarms().items() if key != "old days/files"]
 
 
 @pytest.fixture(autouse=True)

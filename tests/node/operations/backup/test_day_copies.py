@@ -13,17 +13,18 @@ from zoneinfo import ZoneInfo
 import pytest
 from archives import StoppedNode, founded, traffic
 from archiving import Archiver
+from day_file_faults import READER, flip
+from forged_blocks import say
 from memory_ledger import MemoryLedger
 from memory_link import MemoryLink
 from network_setup import INVESTOR
 from running_node import yakujo
 from scene import Node, first_answers, in_folder, outcomes, running
-from test_shredding import OLD, restarted, say, shred, traded
+from shredded_days import OLD, restarted, shred, traded
 
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
 from node.consortium.setup.settings import ArchivedDaysSettings, NodeSettings, load_settings
-from node.core.keys.node_keys import new_encryption_key
 from node.core.store.archived_days import ArchivedDayError
 from node.core.store.store import STORE_FILE, Store, read_store
 from node.operations.backup.create import take_backup
@@ -35,7 +36,6 @@ from node.reporting.audit.day_range import audit_days
 from node.reporting.audit.scrub import ScrubReport, ScrubRotation, scrub
 from node.reporting.audit.scrub_verifier import build_verifier
 
-READER = new_encryption_key()
 LATER = datetime.now(UTC).date() + timedelta(days=40)
 ARCHIVED = [f"1970-01-{day:02}" for day in range(1, 11)]
 
@@ -65,13 +65,6 @@ def member(tmp_path: Path) -> StoppedNode:
 
     asyncio.run(age())
     return member
-
-
-def flip(path: Path, at: int) -> None:
-    content = bytearray(path.read_bytes())
-    content[at] ^= 1
-    path.chmod(0o600)
-    path.write_bytes(content)
 
 
 def day_file(folder: Path, day: int) -> Path:

@@ -7,12 +7,13 @@ from pathlib import Path
 
 import pytest
 from archiving import Archiver
+from day_file_faults import READER, flip
+from forged_blocks import say
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR
 from scene import Node, Scene, in_folder, running
+from shredded_days import OLD, shred, traded
 from store_reader import seen
-from test_day_copies import READER, flip
-from test_shredding import OLD, say, shred, traded
 
 from node.operations.backup import locator_copies
 from node.operations.backup.create import LOCATOR_PATH, read_manifest, take_backup

@@ -4,7 +4,7 @@ import asyncio
 import sqlite3
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -12,11 +12,13 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from archives import founded, traffic
+from day_file_faults import LATER, KilledError, killed_after
+from forged_blocks import say
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR, opener
 from running_node import yakujo
 from scene import Node, Scene, in_folder, running, until
-from test_shredding import OLD, restarted, say, shred, traded
+from shredded_days import OLD, restarted, shred, traded
 
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
@@ -28,7 +30,6 @@ from node.core.store.history import include_archived
 from node.core.store.locator import LOCATOR_FILE
 from node.core.store.store import STORE_FILE, Store, close_store, open_store, read_store, save_setting
 from node.daemon.preflight import check_destinations
-from node.operations.backup import day_archiving
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.day_archiving import ArchiveFolderMissingError, archive_next_day
 from node.operations.backup.nightly_archiving import archive_nightly
@@ -40,16 +41,11 @@ from node.reporting.audit.keys import no_keys
 from node.reporting.audit.nightly import REPORT_FILE
 from node.reporting.audit.scrub import scrub
 
-LATER = datetime.now(UTC).date() + timedelta(days=40)
 CONTENTS = (
     "SELECT id, bytes FROM raw",
     "SELECT number, bytes FROM delivery",
     "SELECT sequence, block FROM archive",
 )
-
-
-class KilledError(Exception):
-    """The node ends here."""
 
 
 def contents(node: Node) -> list[list[tuple[Any, ...]]]:
@@ -85,17 +81,6 @@ async def nightly(node: Node, folder: Path, store: Store) -> AsyncIterator[None]
         task.cancel()
     await asyncio.wait(tasks)
     assert all(task.cancelled() for task in tasks)
-
-
-def killed_after(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    """Have the node end right after a step is done."""
-    step = getattr(day_archiving, name)
-
-    def ending(*values: Any, **named: Any) -> None:
-        step(*values, **named)
-        raise KilledError
-
-    monkeypatch.setattr(day_archiving, name, ending)
 
 
 def is_sealed(node: Node) -> bool:

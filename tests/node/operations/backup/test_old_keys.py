@@ -8,12 +8,13 @@ from typing import Any
 
 import pytest
 from archiving import Archiver, count_live, whole
+from forged_blocks import say
 from memory_ledger import MemoryLedger
 from messages import report
 from network_setup import INVESTOR, keys_of
 from scene import Node, Scene, in_folder, running
+from shredded_days import OLD, restarted, shred, traded
 from store_reader import seen
-from test_shredding import OLD, restarted, say, shred, traded
 
 from node.consortium.encryption.cipher import decrypt_grant
 from node.consortium.encryption.held_secrets import read_key_entry

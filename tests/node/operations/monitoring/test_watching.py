@@ -13,12 +13,12 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
+from detail_markets import market
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, client
 from scene import PACE, Node, Scene, in_folder, running, until
 from structlog.testing import capture_logs
-from test_settlement_details import market
 
 from node.consortium.network_state.ledger_time import machine_clock, to_microseconds
 from node.consortium.setup.settings import ApiSettings, MetricsSettings

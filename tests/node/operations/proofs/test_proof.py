@@ -15,6 +15,7 @@ from proof_scene import (
     ORIGIN,
     Ledger,
     changed_proof,
+    flipped,
     founded,
     key_of,
     refused,
@@ -83,16 +84,6 @@ def test_flipped_bits_in_the_votes_fail_with_a_reason():
     raw = (GOLDEN / "members-changed.tlog-proof").read_bytes()
     reasons = {flipped(raw, 8 * at + random.randrange(8)) for at in range(random.randrange(5), len(raw), 5)}
     assert ProofFault.ACTS in reasons
-
-
-def flipped(raw: bytes, place: int) -> ProofFault:
-    """Why a proof with one bit flipped does not hold."""
-    altered = bytearray(raw)
-    altered[place // 8] ^= 1 << place % 8
-    with pytest.raises(ProofInvalidError) as caught:
-        verify(read_proof(bytes(altered)), NETWORK)
-    assert len(str(caught.value)) > 20
-    return caught.value.reason
 
 
 @given(st.data())

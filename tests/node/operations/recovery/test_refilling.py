@@ -1,43 +1,17 @@
 """A node's start: the stream goes on exactly where the archives end, or the node does not run."""
 
 import asyncio
-from contextlib import aclosing
 from pathlib import Path
 
 import pytest
 from archives import StoppedNode, begin, founded, traffic
-from memory_ledger import MemoryLedger
+from refilled_stream import Stream, now, starts
 
 from node.core.ledger.ledger import LedgerGapError, LedgerUnavailableError, LedgerUnsafeError
 from node.core.store.store import close_store, open_store, save_setting
 from node.operations.recovery import stream_refill
-from node.operations.recovery.generation import Generation, load_current_generation
 from node.operations.recovery.stream_refill import LedgerRewoundError, may_create_stream, prepare_stream
 from node.pipeline.publishing.publisher import RESTORING
-
-
-class Stream(MemoryLedger):
-    """A new stream, in memory. lost: sequences whose first append is not answered."""
-
-    def __init__(self, *lost: int) -> None:
-        super().__init__()
-        self.lost = set(lost)
-
-    async def append_after(self, sequence: int, block: bytes) -> None:
-        """See JetStreamLedger."""
-        await asyncio.sleep(0)
-        if await self.head() != sequence or sequence in self.lost:
-            self.lost.discard(sequence)
-            raise LedgerUnavailableError(f"wrong last sequence: {await self.head()}")
-        await self.append(block, f"filled {sequence}")
-
-    async def holds(self) -> list[bytes]:
-        """All of it."""
-        found = list[bytes]()
-        async with aclosing(self.read(0)) as blocks:
-            while len(found) < await self.head():
-                found.append((await anext(blocks))[1])
-        return found
 
 
 @pytest.fixture(autouse=True)
@@ -58,17 +32,6 @@ def members(tmp_path: Path) -> dict[str, StoppedNode]:
         made[sp].has(blocks[:count])
     begin(made, tmp_path / "statement.toml")
     return made
-
-
-def now(member: StoppedNode) -> Generation | None:
-    """The generation that a node is in."""
-    return load_current_generation(member.settings.network_file, member.network)
-
-
-async def starts(stream: Stream, *members: StoppedNode) -> None:
-    """All of them at the same time."""
-    async with asyncio.timeout(20):
-        await asyncio.gather(*(prepare_stream(stream, one.store, now(one)) for one in members))
 
 
 @pytest.mark.parametrize("lost", [(), (0, 1, 9, 36)])

@@ -5,6 +5,7 @@ import re
 from decimal import Decimal
 
 import pytest
+from client_reading import read
 from iso_trade import text_of
 from messages import block, file, fix
 from mt_messages import confirmation
@@ -14,21 +15,11 @@ from one_fund_trade import allocation
 from canonical.problems import Problem
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
-from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.direct_replies import DirectReply
-from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.scale import find_scale_problems
 from node.pipeline.clients.security_kind import KIND
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
 from node.reporting.breaks.japanese_problems import translate_problem
-
-
-def read(sender: str | Client, raw: bytes) -> ParsedSubmission | DirectReply:
-    own = build_client(client(sender), network(), "YKJOJPJT") if isinstance(sender, str) else sender
-    parser, digest = MessageParser(MasterDataIndex(network())), "a" * 64
-    [decoded] = own.decode(raw)
-    [item] = parser.read(own, own.mapping_name(decoded.message), (decoded,), digest, None)
-    return item
 
 
 def problems(sender: str | Client, raw: bytes) -> tuple[Problem, ...]:

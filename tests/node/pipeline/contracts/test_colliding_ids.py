@@ -11,12 +11,12 @@ from archiving import Archiver, count_live, whole
 from audits import own
 from custodians import custodian_settings
 from inline_workers import judged_by
+from late_trade_messages import changed, corrected, late_messages, new_trade
 from memory_ledger import MemoryLedger
 from messages import fix
 from network_setup import BROKER, INVESTOR, RIVAL
 from scene import Scene, in_folder, running
 from store_reader import seen
-from test_archived_matching import changed, corrected, late_messages, new_trade
 
 from canonical.contracts.matching.v1 import grouping
 from canonical.encoding import canonical_bytes

@@ -3,16 +3,12 @@
 from pathlib import Path
 
 import pytest
+from change_requests import HEADER, amended, answer, heard
 from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
-from messages import block, file, fix, report
+from messages import block, file, report
 from network_setup import SERVED, founded
-from scene import Node, Scene, in_folder, running
-
-HEADER = (
-    "取引参照番号,処理区分,元参照番号,注文番号,証券会社コード,銘柄コード,売買区分,約定日,受渡日,合計数量,平均単価,"
-    "ファンドコード,数量,約定代金,手数料,消費税,受渡金額\r\n"
-)
+from scene import Scene, in_folder, running
 
 
 @pytest.fixture
@@ -27,22 +23,6 @@ async def agreed(scene: Scene) -> None:
     await scene.settled()
 
 
-def amended(reference: str, replaces: str, tax: int) -> bytes:
-    """The investor's trade with another consumption tax of F2."""
-    head = f"{reference},訂正,{replaces},B-1,19999,7203,買,2026/11/20,2026/11/25,30000,2845.5,"
-    rows = ("F1,20000,56910000,56910,5691,56972601", f"F2,10000,28455000,28455,{tax},{28483455 + tax}")
-    return (HEADER + "".join(f"{head}{row}\r\n" for row in rows)).encode("cp932")
-
-
-def answer(reference: str, code: str) -> bytes:
-    """A broker's AllocationInstructionAck (FIX P)."""
-    return fix(
-        ("35", "P"), ("49", "BROKER"), ("56", "YAKUJO"), ("34", "9"), ("52", "20261120-07:00:00.000"),
-        ("70", reference), ("75", "20261120"), ("60", "20261120-07:00:00.000"), ("87", code),
-        *((("88", "7"),) if code == "1" else ()),
-    )  # fmt: skip
-
-
 def confirmation(name: str, account: str, quantity: int, commission: int, replaces: str = "") -> bytes:
     """A broker's Confirmation (FIX AK) of one fund."""
     gross, tax = quantity * 28455 // 10, quantity * 28455 // 100_000
@@ -53,12 +33,6 @@ def confirmation(name: str, account: str, quantity: int, commission: int, replac
     money = f"12={commission}|13=3|118={gross + commission + tax}|136=1|137={tax}|138=JPY|139=9"
     session = "35=AK|49=BROKER|56=YAKUJO|34=5|52=20261120-07:00:00.000"
     return fix_bytes(f"{session}|{head}|{terms}|{dates}|{fund}|{money}|")
-
-
-def heard(node: Node, client: str) -> str:
-    """The last answer that a client has had, as text."""
-    rows = node.rows("SELECT bytes FROM delivery WHERE client = ? ORDER BY number", client)
-    return rows[-1][0].decode("cp932" if client == "investor" else "utf-8").replace("\x01", "|")
 
 
 async def test_an_amendment_holds_with_one_message_of_the_other_side(scene: Scene):

@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from contextlib import closing
 
 import pytest
+from iso_messages import NOTED, own, trade
 from mt_messages import cancelled, execution
 from native_messages import instruction
 from network_setup import client, network
 from released_nodes import RELEASED, unpacked
 from scene import digest
-from test_iso_door import NOTED, own, trade
 
 from canonical.answer import AnswerStatus
 from node.core.store.seal import seal_path

@@ -2,13 +2,12 @@
 
 from pathlib import Path
 
+from change_requests import amended as amended_by_investor
+from change_requests import answer, heard
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
-from native_messages import response, split
+from native_messages import amended, response, split
 from scene import in_folder, running
-from test_agreed_change import amended as amended_by_investor
-from test_agreed_change import answer, heard
-from test_native_consent import amended
 
 RESULTS = (
     "SELECT status, outcome LIKE '%\"settlement_date\":\"2026-11-26\"%' FROM outcome WHERE kind = 'result'"

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from json_client import speaking_json
 from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
 from mt_messages import FIGURES, cancelled, confirmation
@@ -28,7 +29,6 @@ from single_funds import (
     split_in_mt,
     split_in_mt_taken_back,
 )
-from test_canonical_client import speaking_json
 
 from node.consortium.setup.settings import ClientSettings
 

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 from iso_trade import text_of
+from json_client import speaking_json
 from memory_ledger import MemoryLedger
 from native_messages import cancellation, heard, response, split, statuses
 from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scene import Scene, in_folder, running, until
 from single_funds import canonical
-from test_canonical_client import speaking_json
 
 from node.pipeline.inbound import part_assembly
 

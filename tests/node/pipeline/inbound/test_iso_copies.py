@@ -6,10 +6,9 @@ from pathlib import Path
 import pytest
 from memory_ledger import MemoryLedger
 from messages import report
-from native_messages import broker_cancellation, heard, instruction, response, split, statuses
+from native_messages import amended, broker_cancellation, heard, instruction, response, split, statuses
 from network_setup import client
 from scene import Scene, in_folder, running
-from test_native_consent import amended
 
 from adapters.formats.iso20022.format import Iso20022Format
 

@@ -5,10 +5,10 @@ All of them speak in one network, each about a trade of its own.
 
 import re
 from contextlib import closing
-from datetime import date, timedelta
 from pathlib import Path
 from xml.sax.saxutils import escape
 
+from iso_messages import NOTED, SPACE, header, own, trade
 from memory_ledger import MemoryLedger
 from native_messages import heard
 from network_setup import client
@@ -19,35 +19,7 @@ from node.core.store.store import STORE_FILE
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace
 
-SPACE = "urn:iso:std:iso:20022:tech:xsd:"
 XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
-
-
-def header(version: str = "02", more: str = "", message: str = "setr.027.001.05") -> str:
-    return (
-        f'<AppHdr xmlns="{SPACE}head.001.001.{version}">'
-        "<Fr><FIId><FinInstnId><BICFI>ASMGJPJT</BICFI></FinInstnId></FIId></Fr>"
-        "<To><FIId><FinInstnId><BICFI>YKJOJPJT</BICFI></FinInstnId></FIId></To>"
-        f"<BizMsgIdr>H@</BizMsgIdr><MsgDefIdr>{message}</MsgDefIdr>"
-        f"<CreDt>2026-11-20T06:30:00Z</CreDt>{more}</AppHdr>"
-    )
-
-
-def trade(version: str = "05", remark: str = "約定") -> str:
-    """One fund's whole trade."""
-    return (
-        f'<Document xmlns="{SPACE}setr.027.001.{version}"><SctiesTradConf><Id><TxId>@</TxId></Id>'
-        "<Refs><Ref><BlckId>@</BlckId></Ref></Refs><TradDtls><Sd>BUYI</Sd>"
-        "<TradDt><Dt><Dt>DAY</Dt></Dt></TradDt><SttlmDt><Dt><Dt>LATER</Dt></Dt></SttlmDt>"
-        "<ConfQty><Qty><Unit>600</Unit></Qty></ConfQty>"
-        '<DealPric><Val><Amt Ccy="JPY">500</Amt></Val></DealPric>'
-        f"<AddtlTradInstrPrcgInf>{remark}</AddtlTradInstrPrcgInf></TradDtls>"
-        "<FinInstrmId><ISIN>JP3633400001</ISIN></FinInstrmId>"
-        "<ConfPties><Sellr><Id><AnyBIC>BRKAJPJT</AnyBIC></Id></Sellr></ConfPties>"
-        '<SttlmAmt><Amt Ccy="JPY">300000</Amt></SttlmAmt>'
-        "<OthrBizPties><Invstr><SfkpgAcct>F1</SfkpgAcct></Invstr></OthrBizPties>"
-        "</SctiesTradConf></Document>"
-    )
 
 
 READ = {
@@ -90,16 +62,6 @@ REFUSED = {
     "header-of-a-cancellation": header(message="setr.029.001.02") + trade(),
 }
 SETS = {"Shift_JIS": "cp932", "EUC-JP": "euc_jp", "UTF-16": "utf-16", "ISO-2022-JP": "iso2022_jp"}
-NOTED = {
-    "copy": header(more="<CpyDplct>COPY</CpyDplct>") + trade(),
-    "copy-and-duplicate": header("04", more="<CpyDplct>CODU</CpyDplct>") + trade(),
-}
-
-
-def own(text: str, name: str, number: int) -> str:
-    """The same with a reference and days of its own."""
-    day = date(2027, 1, 4) + timedelta(days=7 * number)
-    return text.replace("@", name).replace("DAY", f"{day}").replace("LATER", f"{day + timedelta(days=2)}")
 
 
 def files() -> dict[str, bytes]:

@@ -7,6 +7,7 @@ from itertools import permutations
 from pathlib import Path
 
 import pytest
+from iso_messages import fund, head
 from memory_ledger import MemoryLedger
 from network_setup import client
 from scene import Scene, in_folder, running, until
@@ -20,8 +21,6 @@ from node.pipeline.inbound import part_assembly
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.store_reader import StoreReader
-
-GOLDEN = Path(__file__).parents[3] / "golden" / "iso20022"
 
 
 @pytest.fixture
@@ -37,30 +36,6 @@ def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
 def soon(scene: Scene, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: ARG001 - after it
     """Funds do not wait for the message about their block."""
     monkeypatch.setattr(part_assembly, "HEAD_SECONDS", 0)
-
-
-def head(name: str = "K1") -> bytes:
-    """The message about the block."""
-    return _about(name, GOLDEN / "block" / "message.xml", {})
-
-
-def fund(number: int, name: str = "K1", **changes: str) -> bytes:
-    """The message about one of two funds. changes: by element, of amounts that above."""
-    figures = [("F1", "20000", "56910000", "56910", "5691", "56972601")]
-    figures.append(("F2", "10000", "28455000", "28455", "2845", "28486300"))
-    account, quantity, gross, commission, tax, net = figures[number - 1]
-    said = {
-        "CurInstrNb": f"{number:03}", "SfkpgAcct": account, "Unit": quantity, "GrssTradAmt": gross,
-        "ExctgBrkrAmt": commission, "CsmptnTax": tax, "SttlmAmt": net, "TxId": f"{name}-{number}",
-    }  # fmt: skip
-    return _about(name, GOLDEN / "fund-1-of-2" / "message.xml", {**said, **changes})
-
-
-def _about(name: str, path: Path, said: dict[str, str]) -> bytes:
-    text = path.read_text()
-    for tag, value in {"TxId": f"{name}-0", "BlckId": name, **said}.items():
-        text = re.sub(rf"(<{tag}>(?:\s*<Amt Ccy=\"JPY\">)?)[^<]+", rf"\g<1>{value}", text)
-    return text.replace("<BICFI>BRKAJPJT", "<BICFI>ASMGJPJT").encode()  # from the manager itself
 
 
 def told(raw: bytes) -> tuple[str, str, str]:

@@ -5,10 +5,9 @@ from pathlib import Path
 import pytest
 from memory_ledger import MemoryLedger
 from messages import report
-from native_messages import broker_cancellation, response, split
+from native_messages import amended, broker_cancellation, response, split
 from network_setup import client
 from scene import Scene, in_folder, running
-from test_native_consent import amended
 
 BANKS = {
     "iso": {"copies": {"confirmation": "setr.027"}, "result": "setr.044"},

@@ -12,9 +12,9 @@ from audits import own
 from forged_blocks import NOTHING, OTHER_KEY, applied, forged
 from memory_ledger import MemoryLedger
 from network_setup import network, opener
+from refilled_stream import Stream, starts
 from scene import Scene, in_folder, running
 from structlog.testing import capture_logs
-from test_refilling import Stream, starts
 
 from node.core.ledger.block import block_digest, make_placeholder
 from node.core.store.store import STORE_FILE, read_store

@@ -7,7 +7,8 @@ from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
-from forged_blocks import act, applied, entries, forged, public_state, queue, say, stated
+from forged_blocks import act, applied, entries, forged, public_state, queue, say
+from iso_messages import fund, head
 from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
@@ -15,14 +16,14 @@ from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR, RIVAL, client, identity_of, keys_of
 from releases import finality, kinds
 from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running, until
+from shredded_days import OLD, restarted, shred, traded
 from store_reader import seen
-from test_parts import fund, head
 
 from node.consortium.encryption.cipher import encrypt_secret, new_secret
 from node.consortium.network.act import DestroyDay
 from node.consortium.network_state.state import NetworkState
 from node.core.keys.identity import sign_statement
-from node.core.ledger.entry import ActEntry, KeyEntry, SealedEntry
+from node.core.ledger.entry import KeyEntry, SealedEntry
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.day_shredder import DayShredder
@@ -31,7 +32,6 @@ from node.reporting.stats.report_builder import StatsQuery, build_report
 from node.web.uploads.preview import Upload
 from node.web.uploads.storage import load_upload, save_upload
 
-OLD = date(2020, 1, 6)  # before any day on which these tests may run
 CLEAR = ("said", "outcome", "reference")
 
 
@@ -41,24 +41,6 @@ def scene(tmp_path: Path) -> Scene:
     for node in made.nodes.values():
         node.today = OLD
     return made
-
-
-def shred(lei: str, day: date = OLD, number: int = 1) -> ActEntry:
-    return stated(DestroyDay(institution=lei, number=number, day=day), identity_of(lei))
-
-
-async def traded(scene: Scene, number: int) -> None:
-    await scene.settled()  # a secret that is made before the keys of its day are announced outlives that day
-    await scene.sp1.arrives("broker", report(f"BROKERS-{number}"))
-    await scene.settled()
-    await scene.sp2.arrives("investor", file(block(f"INVESTORS-{number}", order=f"BROKERS-{number}")))
-    await scene.settled()
-
-
-async def restarted(*nodes: Node) -> None:
-    for node in nodes:
-        await node.stop()
-        await node.start()
 
 
 def in_clear(node: Node) -> list[int]:

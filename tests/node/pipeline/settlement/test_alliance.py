@@ -21,17 +21,14 @@ from alliance_files import (
     transmission_report,
 )
 from custodians import custodian_settings
+from instructed_custodians import answered, settled, status, told
+from instructed_trade import F1, consented, to_do
 from memory_ledger import MemoryLedger
 from messages import report
 from mt_messages import allocation
-from native_messages import broker_cancellation, split
+from native_messages import amended, broker_cancellation, split
 from network_setup import INVESTOR, client
 from scene import PACE, Node, Scene, in_folder, running, until
-from test_funds_of_custodians import settled, told
-from test_instructing import status
-from test_instruction_exceptions import answered
-from test_native_consent import amended
-from test_settled_parts import F1, consented, to_do
 
 from adapters.link import ClientUnreachableError
 from node.core.store.delivery_table import queue_again

@@ -8,13 +8,11 @@ import pytest
 from access_grants import grants
 from custodians import custodian_settings
 from forged_blocks import delegate, say
+from instructed_custodians import Custodians, agreed, found, status
 from memory_ledger import MemoryLedger
-from messages import report
-from native_messages import broker_cancellation, response, split
+from native_messages import amended, broker_cancellation, response
 from network_setup import INVESTOR, keys_of
 from scene import Node, Scene, in_folder, running, until
-from test_instructing import Custodians, found, status
-from test_native_consent import amended
 
 from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.cards import SetupError
@@ -39,13 +37,6 @@ HOUR = SILENT_MINUTES_MAX * 60_000_000
 def scene(tmp_path: Path) -> Scene:
     """Nobody has a custodian yet."""
     return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
-
-
-async def agreed(scene: Scene, order: str) -> None:
-    """Have both sides agree on a trade."""
-    await scene.sp1.arrives("broker", report(order))
-    await scene.sp2.arrives("iso", split("block-and-two-funds", order).replace(b">K1", f">K{order}".encode()))
-    await scene.settled()
 
 
 async def with_custodian(node: Node) -> None:

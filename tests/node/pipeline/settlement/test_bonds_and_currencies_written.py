@@ -7,8 +7,8 @@ from decimal import Decimal
 
 import pytest
 from custodians import custodian_of
+from instruction_samples import assert_valid, instruction
 from lxml import etree
-from test_instructions_written import assert_valid, instruction
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.amounts import Charge, Money, Price

@@ -4,13 +4,13 @@ from dataclasses import replace
 from decimal import Decimal
 
 import pytest
+from custodian_receipts import PART, read
+from instructed_trade import F1
+from instructed_trade import scene as scene  # noqa: PLC0414 - a fixture
+from instruction_samples import instruction
 from network_setup import INVESTOR
 from scene import Scene
-from test_custodian_answers import PART, read
-from test_instructions_written import instruction
-from test_settled_parts import F1
-from test_settled_parts import scene as scene  # noqa: PLC0414 - a fixture
-from test_settling_view import confirmation
+from settlement_views import confirmation
 
 from canonical.settlement.answer import CustodianAnswer, SettledPart
 from canonical.settlement.instruction import Movement

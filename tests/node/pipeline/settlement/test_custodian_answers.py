@@ -4,37 +4,15 @@ from datetime import date
 from decimal import Decimal
 
 import pytest
-from custodians import custodian_of
-from network_setup import network
+from custodian_receipts import DOCUMENT, PART, read
 
-from canonical.settlement.answer import CustodianAnswer, Reason, Stage
-from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
+from canonical.settlement.answer import Reason, Stage
 
-READS = {
-    "mt": {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"},
-    "iso": {
-        "sese.024.001.14": "sese.024",
-        "sese.024.002.12": "sese.024",
-        "sese.025.002.11": "sese.025",
-        "sese.027.001.09": "sese.027",
-    },
-}
-DOCUMENT = '<Document xmlns="urn:iso:std:iso:20022:tech:xsd:{}">{}</Document>'
 UNMATCHED = DOCUMENT.format(
     "sese.024.002.12",
     "<SctiesSttlmTxStsAdvc><TxId><AcctOwnrTxId>Y1</AcctOwnrTxId></TxId><MtchgSts><Umtchd><Rsn>"
     "<Cd><Cd>DMON</Cd></Cd><AddtlRsnInf>THEY HAVE EUR 1</AddtlRsnInf></Rsn></Umtchd></MtchgSts>"
     "</SctiesSttlmTxStsAdvc>",
-)
-PART = DOCUMENT.format(
-    "sese.025.002.11",
-    "<SctiesSttlmTxConf><TxIdDtls><AcctOwnrTxId>Y1</AcctOwnrTxId><SctiesMvmntTp>DELI</SctiesMvmntTp>"
-    "<Pmt>APMT</Pmt></TxIdDtls><TradDtls><SttlmDt><Dt><Dt>2026-12-22</Dt></Dt></SttlmDt><FctvSttlmDt><Dt>"
-    "<Dt>2026-12-22</Dt></Dt></FctvSttlmDt></TradDtls><FinInstrmId><ISIN>DE0007236101</ISIN></FinInstrmId>"
-    "<QtyAndAcctDtls><SttldQty><Qty><Unit>300</Unit></Qty></SttldQty><RmngToBeSttldQty><Unit>200</Unit>"
-    "</RmngToBeSttldQty><SfkpgAcct><Id>1</Id></SfkpgAcct></QtyAndAcctDtls><SttlmParams><SctiesTxTp><Cd>TRAD"
-    "</Cd></SctiesTxTp></SttlmParams></SctiesSttlmTxConf>",
 )
 MT_UNMATCHED = """{1:F01AMGRJPJTAXXX0000000000}{2:O5481815261218CUSTDEFFAXXX00010000012612181815N}{4:
 :16R:GENL
@@ -52,13 +30,6 @@ MT_UNMATCHED = """{1:F01AMGRJPJTAXXX0000000000}{2:O5481815261218CUSTDEFFAXXX0001
 :16S:STAT
 :16S:GENL
 -}"""
-
-
-def read(name: str, text: str) -> CustodianAnswer:
-    custodian = custodian_of(name, READS[name])
-    [item] = MessageParser(MasterDataIndex(network())).items(custodian, "0" * 64, text.encode())
-    assert isinstance(item, ParsedCustodianResponse), item
-    return item.answer
 
 
 @pytest.mark.parametrize(("name", "text"), [("mt", MT_UNMATCHED), ("iso", UNMATCHED)])

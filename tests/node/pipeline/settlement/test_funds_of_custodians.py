@@ -1,51 +1,20 @@
 """Where several custodians share the funds, each hears of its own, and none is left out."""
 
-from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
-from custodians import custodian_settings
+from instructed_custodians import agreed, custodian, settled, status, told, with_custodians
 from memory_ledger import MemoryLedger
-from native_messages import response
+from native_messages import amended, response
 from network_setup import INVESTOR, network
-from scene import Node, Scene, in_folder, running, until
-from test_beginning_to_instruct import agreed
-from test_instructing import found, status
-from test_native_consent import amended
+from scene import Scene, in_folder, running, until
 
-from node.consortium.setup.settings import ClientSettings
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
-from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
 
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
-
-
-def custodian(name: str, held: Iterable[str]) -> ClientSettings:
-    """One of the asset manager's."""
-    made = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR, name=name)
-    return made.model_copy(update={"funds": tuple(held)})
-
-
-async def with_custodians(node: Node, **funds: Iterable[str]) -> None:
-    """Give the asset manager these custodians, each with its funds."""
-    await node.stop()
-    node.clients = (node.clients[0], *(custodian(name, held) for name, held in funds.items()))
-    await node.start()
-
-
-def told(node: Node, name: str, pattern: str = r":23G:(\S+)") -> list[str]:
-    """What a custodian was told, in order."""
-    rows = node.rows("SELECT bytes FROM delivery WHERE client = ? ORDER BY number", name)
-    return found(pattern, [raw.decode() for (raw,) in rows])
-
-
-def settled(node: Node) -> tuple[FundSettlementStatus, ...]:
-    """How the funds settle, as the asset manager reads it."""
-    [(trade,)] = node.rows("SELECT DISTINCT trade FROM instruction")
-    return list_settlement_statuses(node.reading(), INVESTOR, trade)
 
 
 async def test_an_instruction_for_a_fund_that_no_custodian_holds_waits_for_one(scene: Scene):

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
+from instructed_custodians import Custodians, found, status
 from memory_ledger import MemoryLedger
 from messages import report
-from native_messages import broker_cancellation, response, split
+from native_messages import amended, broker_cancellation, response, split
 from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from scene import Scene, in_folder, running
-from test_native_consent import amended
 from trades import message
 
 from canonical.identifiers import FundAccount
@@ -33,37 +33,6 @@ def scene(tmp_path: Path) -> Scene:
         custodian = custodian_settings("mt", reads, institution=client(name).institution)
         node.clients = (*node.clients, custodian)
     return scene
-
-
-class Custodians:
-    """What each custodian has got since it was last asked."""
-
-    def __init__(self, scene: Scene) -> None:
-        self._scene = scene
-        self._seen = {"sp1": 0, "sp2": 0}
-
-    async def told(self, sp: str) -> list[str]:
-        """The new messages, once the nodes have nothing more to do."""
-        await self._scene.settled()
-        query = "SELECT number, bytes FROM delivery WHERE client = 'custodian' AND number > ? ORDER BY number"
-        rows = self._scene.nodes[sp].rows(query, self._seen[sp])
-        self._seen[sp] = max((number for number, _ in rows), default=self._seen[sp])
-        return [raw.decode() for _, raw in rows]
-
-
-def status(about: str, told: str) -> bytes:
-    """What a custodian says of an instruction (MT548)."""
-    lines = (
-        "{1:F01ASMGJPJTAXXX0000000000}{2:O5481815261218CUSTJPJTAXXX00010000012612181815N}{4:",
-        *(":16R:GENL", f":20C::SEME//C{about[1:]}", ":23G:INST"),
-        *(":16R:LINK", f":20C::RELA//{about}", ":16S:LINK"),
-        *(":16R:STAT", f":25D::{told}", ":16S:STAT", ":16S:GENL", "-}"),
-    )
-    return "\r\n".join(lines).encode()
-
-
-def found(pattern: str, texts: list[str]) -> list[str]:
-    return [match for text in texts for match in re.findall(pattern, text)]
 
 
 def utis(scene: Scene) -> list[set[str | None]]:

@@ -4,22 +4,20 @@ import json
 from pathlib import Path
 
 import pytest
+from break_views import day_of, viewed
+from custodian_receipts import receipt
 from custodians import custodian_settings
+from instructed_custodians import answered, settled, status, told, with_custodians
+from instructed_trade import F1, TWO_INSTRUCTIONS, consented, to_do
+from instructed_trade import scene as scene  # noqa: PLC0414 - a fixture
 from memory_ledger import MemoryLedger
 from messages import report
-from native_messages import broker_cancellation, split
+from native_messages import amended, broker_cancellation, split
 from network_setup import INVESTOR, SERVED, founded
 from page_views import viewing
 from scene import Scene, in_folder, running, until
-from test_funds_of_custodians import settled, told, with_custodians
-from test_instructing import status
-from test_lifecycle import receipt
-from test_native_consent import amended
-from test_settled_parts import F1, TWO_INSTRUCTIONS, consented, to_do
-from test_settled_parts import scene as scene  # noqa: PLC0414 - a fixture
-from test_settling_view import cash, confirmation, with_custodian
-from test_standing_details_book import WITH_BACKUP
-from test_telling import day_of, viewed
+from settlement_views import cash, confirmation, with_custodian
+from ssi_proposals import WITH_BACKUP
 
 from canonical.encoding import canonical_bytes
 from canonical.settlement.reason_words import discrepancy_in_words, in_words
@@ -28,12 +26,6 @@ from canonical.trade import SettlementSide
 from node.reporting.inspection.trade_trace import trace
 
 SEME = r":20C::SEME//(\S+)"
-
-
-async def answered(scene: Scene, *messages: bytes, client: str = "custodian"):
-    for raw in messages:
-        await scene.sp2.arrives(client, raw)
-        await scene.settled()
 
 
 async def agree(scene: Scene):

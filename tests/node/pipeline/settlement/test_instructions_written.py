@@ -1,70 +1,20 @@
 """An instruction is valid in the standard that the custodian reads, and says all of the trade."""
 
-import os
 from dataclasses import replace
-from datetime import date
 from decimal import Decimal
 from itertools import product
-from pathlib import Path
 
 import pytest
 from custodians import custodian_of, custodian_settings
+from instruction_samples import assert_valid, instruction
 from lxml import etree
-from network_setup import BROKER, INVESTOR, network
+from network_setup import INVESTOR, network
 
-from canonical.amounts import Charge, Money, Price
-from canonical.identifiers import FundAccount, Instrument, Party
-from canonical.message import Role
-from canonical.settlement.identifiers import instruction_reference, unique_trade_identifier
-from canonical.settlement.instruction import Function, Movement, QuantityType, SettlementInstruction
+from canonical.amounts import Charge, Price
+from canonical.identifiers import Party
+from canonical.settlement.instruction import Function, Movement, QuantityType
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
-from canonical.trade import SettlementSide, Side, Terms
 from node.pipeline.clients.client import Client
-
-SCHEMAS = Path(os.environ.get("YAKUJO_SHARED", "/nowhere")) / "xsd"
-
-
-def instruction(movement: Movement) -> SettlementInstruction:
-    """An asset manager's purchase or sale of 500 shares on T2S."""
-    account = FundAccount(code="F1")
-    uti = unique_trade_identifier("00", BROKER, "e6146e666bb7cdf3", account)
-
-    def euro(amount: str) -> Charge:
-        return Charge(amount=Decimal(amount), currency="EUR")
-
-    return SettlementInstruction(
-        function=Function.NEW,
-        reference=instruction_reference(uti, INVESTOR, 1),
-        uti=uti,
-        common="C2026121800099",
-        role=Role.INVESTOR,
-        movement=movement,
-        owner=Party(lei=INVESTOR, bic="ASMGJPJT"),
-        counterparty=Party(lei=BROKER, bic="BRKAJPJT"),
-        terms=Terms(
-            side=Side.BUY if movement is Movement.RECEIVE else Side.SELL,
-            instrument=Instrument(isin="DE0007236101"),
-            trade_date=date(2026, 12, 18),
-            settlement_date=date(2026, 12, 22),
-            venue="XETR",
-        ),
-        account=account,
-        quantity=Decimal(500),
-        price=Price(value=Decimal("231.15"), currency="EUR"),
-        gross=euro("115575"),
-        commission=euro("57.79"),
-        consumption_tax=euro("0"),
-        net=Money(amount=Decimal("115517.21"), currency="EUR"),
-        place="DAKVDEFF",
-        own=SettlementSide(
-            agent="CUSTDEFF",
-            account="DE7788990",
-            account_name="ファンド One",
-            cash_agent="BANKDEFF",
-            cash_account="DE-1",
-        ),
-        other=SettlementSide(agent="AGNTDEFF", account="DE1"),
-    )
 
 
 def test_a_firm_with_another_bic_is_not_instructed_anew():
@@ -123,14 +73,6 @@ def test_a_negative_net_amount_is_paid_the_other_way(movement: Movement, flow: s
     [raw] = custodian_of("iso", {}).instruct(told)
     amount = next(etree.fromstring(raw).iter("{*}SttlmAmt"))
     assert (Decimal(amount.findtext("{*}Amt")), amount.findtext("{*}CdtDbtInd")) == (5, flow)
-
-
-def assert_valid(raw: bytes, standard: str) -> None:
-    """By the standard's schema, where that is there."""
-    if SCHEMAS.is_dir() and standard == "iso":
-        document = next(etree.fromstring(raw).iter("{*}Document"))
-        name = document.nsmap[None].rpartition(":")[2]
-        etree.XMLSchema(etree.parse(SCHEMAS / f"{name}.xsd")).assertValid(document)
 
 
 def test_an_instruction_that_no_mapping_writes_is_not_lost_in_silence():

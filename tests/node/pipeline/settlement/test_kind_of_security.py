@@ -3,16 +3,15 @@
 from pathlib import Path
 
 import pytest
+from client_reading import read
 from custodians import custodian_settings
+from instructed_custodians import settled, status, told
 from memory_ledger import MemoryLedger
 from native_messages import affirmed
 from network_setup import INVESTOR, client
 from one_fund_trade import allocation, report
 from pydantic import ValidationError
 from scene import Node, Scene, in_folder, running, until
-from test_funds_of_custodians import settled, told
-from test_instructing import status
-from test_self_check import read
 
 from adapters.formats.canonical_json.format import CANONICAL
 from canonical.identifiers import Instrument

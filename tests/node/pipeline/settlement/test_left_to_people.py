@@ -5,22 +5,13 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
+from instructed_custodians import Custodians, found, status
 from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import split
 from network_setup import INVESTOR, founded
 from scene import Scene, in_folder, running
-from test_instructing import Custodians, found, status
-from test_standing_details_book import (
-    JONES,
-    OF_BROKER,
-    SMITH,
-    SUZUKI,
-    TANAKA,
-    WITH_BACKUP,
-    asked,
-    proposed,
-)
+from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 
 from node.consortium.network_state.ledger_time import machine_clock
 from node.operations.recovery.restore import restore_store

@@ -7,28 +7,20 @@ from itertools import permutations
 from pathlib import Path
 
 import pytest
+from custodian_receipts import CANCEL, OWN, SENT, receipt
 from custodians import custodian_of
 from network_setup import network
-from test_instructions_written import instruction
 
 from adapters.formats.swift_mt.format import SwiftMtFormat
 from adapters.mapping.custodian import read_receipt
 from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import TRANSITIONS, State, progress_of
-from canonical.settlement.next_step import taking_back
 from canonical.settlement.reconciliation import with_discrepancies
 from canonical.trade import SettlementSide
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedCustodianResponse
 from node.pipeline.clients.network_reports import ParsedNetworkReport
 
-SENT = replace(
-    instruction(Movement.RECEIVE),
-    own=SettlementSide(account="7001", cash_account="C1"),
-    quantity_type=QuantityType.UNITS,
-)
-"""500 shares at 231.15 for EUR 115,517.21, traded on 2026-12-18 for 2026-12-22."""
-OWN, CANCEL = SENT.reference, taking_back(SENT).reference
 CUSTODIANS = {
     "mt": custodian_of("mt", {"MT548": "MT548", **{f"MT{n}": "MT545" for n in range(544, 548)}}),
     "iso": custodian_of("iso", {f"sese.02{n}.001.09": f"sese.02{n}" for n in (4, 5, 7)}),
@@ -70,13 +62,6 @@ def advice(body: str):
     return (
         '<Document xmlns="urn:iso:std:iso:20022:tech:xsd:sese.024.001.14"><SctiesSttlmTxStsAdvc>'
         f"<TxId><AcctOwnrTxId>{OWN}</AcctOwnrTxId></TxId>{body}</SctiesSttlmTxStsAdvc></Document>"
-    )
-
-
-def receipt(answer: str, about: str = OWN, kind: str = "541"):
-    return (
-        f"{{1:F21SPAAJPJTAXXX0001000001}}{{4:{{177:2612181815}}{answer}}}{{1:F01SPAAJPJTAXXX0000000000}}"
-        f"{{2:I{kind}CUSTDEFFXXXXN}}{{4:\n:16R:GENL\n:20C::SEME//{about}\n:23G:NEWM\n:16S:GENL\n-}}"
     )
 
 

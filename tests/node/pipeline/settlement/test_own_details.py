@@ -8,14 +8,13 @@ from pathlib import Path
 
 import pytest
 from custodians import custodian_settings
+from instructed_custodians import settled, status, told
 from memory_ledger import MemoryLedger
 from native_messages import affirmed
 from network_setup import BROKER, INVESTOR, founded
 from one_fund_trade import allocation, report
 from scene import Scene, in_folder, running
-from test_funds_of_custodians import settled, told
-from test_instructing import status
-from test_standing_details_book import SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
+from ssi_proposals import SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 
 from canonical.encoding import canonical_bytes
 from canonical.settlement.instruction import SettlementInstruction

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 from custodians import custodian_of, custodian_settings
+from instruction_samples import assert_valid, instruction
 from network_setup import BROKER, network
-from test_instructions_written import assert_valid, instruction
 
 from canonical.amounts import Charge, Fee, FeeKind, Money
 from canonical.identifiers import Party

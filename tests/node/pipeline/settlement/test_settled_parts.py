@@ -1,19 +1,16 @@
 """What has settled does not settle a second time, and people hear where it is not what is agreed."""
 
-from collections.abc import AsyncIterator
 from datetime import UTC, date, datetime, timedelta
-from pathlib import Path
 
 import pytest
-import pytest_asyncio
-from messages import report
-from native_messages import broker_cancellation, response, split
+from break_views import viewed
+from instructed_custodians import Custodians, found, status
+from instructed_trade import F1, TWO_INSTRUCTIONS, consented, to_do
+from instructed_trade import scene as scene  # noqa: PLC0414 - a fixture
+from native_messages import amended, broker_cancellation
 from network_setup import INVESTOR
-from scene import Scene, running
-from test_instructing import Custodians, found, status
-from test_native_consent import amended
-from test_settling_view import confirmation, with_custodian
-from test_telling import day_of, viewed
+from scene import Scene
+from settlement_views import confirmation
 
 from node.consortium.network_state.ledger_time import from_microseconds, machine_clock
 from node.consortium.setup.cards import SetupError
@@ -21,33 +18,6 @@ from node.operations.governance.custodian_notes import build_phone_cancellation
 from node.pipeline.settlement.fund_status import list_settlement_statuses
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
 from node.reporting.trade_index.index import TradeIndex
-
-F1 = "SELECT reference, standing FROM instruction WHERE account LIKE '%F1'"
-TWO_INSTRUCTIONS = "A replaced instruction is live or has settled, and your custodian has another one, too."
-
-
-@pytest_asyncio.fixture
-async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
-    """One trade in two funds is agreed and instructed."""
-    scene = with_custodian(tmp_path)
-    async with running(scene):
-        await scene.sp1.arrives("broker", report("B-1"))
-        await scene.sp2.arrives("iso", split("block-and-two-funds"))
-        await scene.settled()
-        yield scene
-
-
-async def consented(scene: Scene, change: bytes, reference: str) -> None:
-    """Have both sides agree on what the broker asks for."""
-    await scene.sp1.arrives("broker", change)
-    await scene.settled()
-    await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId=reference))
-    await scene.settled()
-
-
-def to_do(scene: Scene) -> list[str]:
-    """What the asset manager reads on Today of trades that would not settle as agreed."""
-    return [one.title.en for one in day_of(scene.sp2, INVESTOR).settlement]
 
 
 async def test_no_other_instruction_follows_one_that_has_settled_in_part(scene: Scene):

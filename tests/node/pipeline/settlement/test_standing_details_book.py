@@ -12,9 +12,9 @@ from governance_acts import delegate, signed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import split
-from network_setup import BROKER, INVESTOR, RIVAL, SERVED, client, founded, keys_of
-from page_users import person
-from scene import Node, Scene, in_folder, running
+from network_setup import BROKER, INVESTOR, SERVED, client, founded, keys_of
+from scene import Scene, in_folder, running
+from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 
 from node.consortium.encryption import document_store
 from node.core.keys.keyring import KeyRing
@@ -26,13 +26,8 @@ from node.reporting.audit.keys import AuditKeys
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.users.user import User
 
-WITH_BACKUP = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
-TANAKA, SUZUKI = person("tanaka", INVESTOR, "act", "approve"), person("suzuki", INVESTOR, "approve")
-SMITH, JONES = person("smith", BROKER, "act"), person("jones", BROKER, "approve")
 OF_F1 = {"account": "F1", "own": {"agent": "CUSTJPJT", "account": "12345"}}
-OF_BROKER = {"market": "JP", "own": {"agent": "AGNTJPJT", "account": "67890"}}
 BOOK = "SELECT institution, account, detail FROM standing_detail"
 
 
@@ -46,19 +41,6 @@ def scene(tmp_path: Path) -> Scene:
     custodian = custodian_settings("mt", {}, institution=client("iso").institution)
     made.sp2.clients = (*made.sp2.clients, custodian)
     return made
-
-
-async def asked(node: Node, who: User, about: str, **what: Any) -> ActionStatus:
-    assert node.desk is not None
-    return (await node.desk.handle_as(who, about, what)).told
-
-
-async def proposed(node: Node, who: User, **detail: Any) -> str:
-    """Have somebody propose a detail; the change's id."""
-    detail = {"since": "2020-01-01", "place": "JJSDJPJT", **detail}
-    for _ in range(2):  # pressed twice, it is proposed once
-        assert await asked(node, who, "propose details", details=[detail]) is ActionStatus.PROPOSED
-    return node.rows("SELECT id FROM standing_change ORDER BY position")[-1][0].hex()
 
 
 async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene: Scene):

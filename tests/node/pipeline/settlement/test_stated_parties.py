@@ -1,10 +1,10 @@
 """Messages keep what an instruction needs: participant numbers, accounts, and the type of transaction."""
 
 import pytest
+from client_reading import read
 from mapping_scene import TESTS, said
 from network_setup import client, network
 from one_fund_trade import allocation
-from test_self_check import read
 
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex

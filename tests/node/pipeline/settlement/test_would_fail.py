@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from test_instructions_written import instruction
+from instruction_samples import instruction
 
 from canonical.difference_japanese import difference_in_japanese
 from canonical.difference_words import difference_text

@@ -2,21 +2,19 @@
 
 import json
 import re
-from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator
 from datetime import UTC, datetime, time, timedelta
 from pathlib import Path
 
 import pytest
 from api_scene import figures
+from break_views import AT, day_of, viewed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, client
-from scene import DAY, Node, Scene, in_folder, running, until
+from scene import DAY, Scene, in_folder, running, until
 
 from node.consortium.network_state.ledger_time import machine_clock
-from node.core.store.archived_days import read_store
-from node.core.store.store import STORE_FILE
 from node.daemon import compose
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.counterparty_timing import (
@@ -26,18 +24,16 @@ from node.reporting.breaks.counterparty_timing import (
     describe_timing,
 )
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
-from node.reporting.breaks.models import Acts, Today
+from node.reporting.breaks.models import Acts
 from node.reporting.breaks.resubmissions import (
     TradeFingerprint,
     build_fingerprint,
     extract_amounts,
     is_resubmission,
 )
-from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.page.trade_timeline import build_timeline
 
-AT = datetime(2026, 11, 20, 6, 36, tzinfo=UTC)
 HOUR = 3_600_000_000  # microseconds
 
 
@@ -52,21 +48,6 @@ async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
         await found.sp1.arrives("broker", report("B3", order="ORDER-3"))
         await found.settled()
         yield found
-
-
-@contextmanager
-def viewed(node: Node) -> Iterator[StoreReader]:
-    connection = read_store(node.folder / STORE_FILE)
-    try:
-        connection.execute("BEGIN")
-        yield StoreReader(node.settings, node.network, connection)
-    finally:
-        connection.close()
-
-
-def day_of(node: Node, institution: str, at: datetime = AT) -> Today:
-    with TradeIndex(node.folder) as index, viewed(node) as view:
-        return summarize_day(view, index, institution, None, at)
 
 
 async def test_each_side_reads_its_own_day(scene: Scene):

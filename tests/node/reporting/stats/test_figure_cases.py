@@ -5,8 +5,8 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
+from detail_markets import market
 from network_setup import BROKER, INVESTOR, RIVAL
-from test_settlement_details import market
 from trade_days import TradeDays, calculated, noticed
 
 from canonical.rules import Rules

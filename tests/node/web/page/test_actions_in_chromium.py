@@ -3,12 +3,12 @@
 import pytest
 from acting_firms import Desk, desks, firms, scene
 from chromium import barriers, chromium, signed_in
+from gate_scene import change_request
 from network_setup import BROKER, INVESTOR
 from playwright.async_api import Page as Tab
 from playwright.async_api import expect
 from scene import Scene
-from test_gate import change_request
-from test_own_actions import near_match, trade
+from unmatched_trades import near_match, trade
 
 from node.pipeline.clients.staff import staff_name
 

@@ -13,6 +13,7 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, Page, served_page
+from page_forms import asking_of
 from page_users import let_in, person
 from page_views import sources_of
 from scene import Scene, in_folder, running
@@ -26,12 +27,11 @@ from node.pipeline.clients.staff import staff_name
 from node.pipeline.replica.assembly import make_business_date_clock
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.action_handlers.protocol import ActionRequest, ActionStatus, ResponseEnvelope
+from node.web.action_handlers.protocol import ActionRequest, ActionStatus
 from node.web.api.actions import ActionEndpoints
 from node.web.api.query_runner import QueryRunner
 from node.web.page import accept_view, trade_view
 from node.web.page.actions_view import ActionPanel
-from node.web.page.node_client import ActionClient
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -89,22 +89,6 @@ async def pages(scene: Scene) -> AsyncIterator[dict[str, Page]]:
             served = served_page(node.folder, sources, changes, asking_of(node.desk))
             found[node.sp] = await stack.enter_async_context(served)
         yield found
-
-
-def asking_of(desk: ActionDispatcher) -> ActionClient:
-    """Asks a desk without a process between them."""
-    tasks = set()
-
-    async def answer(line: bytes) -> None:
-        asked = ActionRequest.model_validate_json(line)
-        told, more = await desk.answer(asked)
-        asking.on_response(ResponseEnvelope(asked.number, told, dict(more)))
-
-    def write(line: bytes) -> None:
-        tasks.add(asyncio.create_task(answer(line)))
-
-    asking = ActionClient(write)
-    return asking
 
 
 async def opened(page: Page, name: str, trade: str) -> tuple[Browser, str, dict[str, tuple[str, str]]]:

@@ -6,17 +6,16 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
+from approval_scene import PAGE, PEOPLE, opened, proposed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, founded
 from page_browser import Page, served_page
+from page_forms import asking_of, pressed, previewed, signed_in
 from page_users import let_in
 from page_views import sources_of
 from scene import in_folder, until
 from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts
-from test_acts import asking_of
-from test_approvals import PAGE, PEOPLE, opened, proposed
-from test_sheets import pressed, previewed, signed_in
 
 from node.consortium.network_state.ledger_time import machine_clock
 from node.pipeline.replica.assembly import make_business_date_clock

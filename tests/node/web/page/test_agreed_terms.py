@@ -8,11 +8,11 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import amended, broker_cancellation, instruction
 from network_setup import BROKER, INVESTOR, SERVED, founded
+from page_tables import read_csv
 from page_users import person
 from page_views import viewing
 from random_days import Story, plan_days, send_days
 from scene import in_folder, running
-from test_cash_figures import read_csv
 
 
 @pytest.mark.parametrize("holds", ["broker", "investor", "not compared"])

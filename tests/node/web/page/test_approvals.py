@@ -1,36 +1,26 @@
 """Where an institution wants two pairs of eyes, one proposes and another approves: nothing is sent before."""
 
-import re
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
-from decimal import Decimal
 
 import pytest
 import pytest_asyncio
+from approval_scene import PAGE, PEOPLE, opened, proposed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import INVESTOR, SERVED, founded
-from page_browser import Browser, Page, served_page
-from page_users import let_in, person
+from page_browser import Page, served_page
+from page_forms import asking_of
+from page_users import let_in
 from page_views import sources_of
 from scene import Scene, in_folder, running
-from test_acts import asking_of
 
 from node.consortium.network_state.ledger_time import machine_clock
-from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.pipeline.replica.assembly import make_business_date_clock
 from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_actions
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
-
-PEOPLE = (
-    person("tanaka", INVESTOR, "act", "approve"),
-    person("suzuki", INVESTOR, "approve"),
-    person("mori", INVESTOR, "act"),
-)
-RULE = ApprovalSettings(institution=INVESTOR, acts=(Act.ACCEPT, Act.AFFIRM), above=Decimal(1_000_000))
-PAGE = PageSettings(port=1, approvals=(RULE,))
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
@@ -63,21 +53,6 @@ async def page(scene: Scene) -> AsyncIterator[Page]:
         yield await stack.enter_async_context(
             served_page(node.folder, sources, changes, asking_of(node.desk))
         )
-
-
-async def opened(page: Page, name: str, trade: str) -> tuple[Browser, str]:
-    browser = page.browser()
-    await browser.sign_in(page.sign_ins, name)
-    return browser, (await browser.get(f"/trades/{trade}")).text
-
-
-async def proposed(page: Page, trade: str) -> str:
-    """Have somebody accept the broker's figures; the proposal's id."""
-    browser, text = await opened(page, "tanaka", trade)
-    path, offer = re.findall(r'action="(/trades/\w+/act)".*?name="offer" value="(\w+)"', text, re.DOTALL)[0]
-    assert (await browser.post(path, offer=offer)).to.endswith("?told=proposed")
-    _, text = await opened(page, "mori", trade)
-    return re.findall(r'name="proposal" value="([^"]+)"', text)[0]
 
 
 def sent(scene: Scene) -> int:

@@ -2,11 +2,10 @@
 
 import csv
 import io
-import json
 import re
 import shutil
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager, closing
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -19,29 +18,26 @@ import pytest
 import pytest_asyncio
 from archiving import Archiver, count_live
 from chromium import barriers, chromium, signed_in
+from gate_scene import Firm, finish, prepare, send
 from memory_ledger import MemoryLedger
 from messages import block, file
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Page, served_page
+from page_forms import asking_of
+from page_tables import audit, changes, plain
 from page_users import let_in, person
 from page_views import sources_of, viewing
 from playwright.async_api import expect
 from python_calamine import CalamineWorkbook
 from scene import Node, Scene, in_folder, running, until
-from test_acts import asking_of
-from test_gate import Firm, finish, prepare, send
-from test_trade_view import plain
 
 from adapters.links.http.call import HttpError
 from node.consortium.network_state.ledger_time import machine_clock
-from node.core.store.store import STORE_FILE, read_store
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
 from node.pipeline.replica.assembly import make_business_date_clock
-from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers import approvals
 from node.web.action_handlers.dispatcher import ActionDispatcher
-from node.web.api.audit import AuditQuery, load_audit
 from node.web.page import workbook
 
 pytestmark = [
@@ -72,21 +68,9 @@ class Day:
     cases: dict[str, int]
 
 
-def audit(node: Node, firm: str = INVESTOR, **asked: Any) -> dict[str, Any]:
-    """Return a page of the trail as the API gives it."""
-    with closing(read_store(node.folder / STORE_FILE)) as connection:
-        view = StoreReader(node.settings, node.network, connection)
-        found = load_audit(view, person("system", firm).rights, AuditQuery(**asked))
-    return json.loads(found.model_dump_json())
-
-
 def commission(before: str, after: str) -> list[tuple[str, ...]]:
     nets = (str(NET + int(one)) for one in (before, after))
     return [("F1", "commission", before, after), ("F1", "net", *nets)]
-
-
-def changes(entry: dict[str, Any]) -> list[tuple[str, ...]]:
-    return [(one["fund"], one["field"], one["before"], one["after"]) for one in entry["changes"]]
 
 
 async def act(scene: Scene, firm: Firm) -> dict[str, int]:

@@ -4,14 +4,13 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-import test_rule_changes
+import rule_change_scene
+from bond_trades import BOND, EX_DIVIDEND, IN_YEN, SALE, SECURITIES, send
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR, SERVED, founded
+from page_tables import audit, changes, plain
 from page_users import person
 from scene import in_folder, running
-from test_audit import audit, changes
-from test_bond_views import BOND, EX_DIVIDEND, IN_YEN, SALE, SECURITIES, send
-from test_trade_view import plain
 
 from node.pipeline.trade_notes.user_action import UserActionKind
 from node.reporting.inspection.store_reader import StoreReader
@@ -21,16 +20,16 @@ from node.web.audit_trail.action_messages import find_accepted
 from node.web.audit_trail.changes import compare_messages
 from node.web.uploads.approval import WHOLE_UPLOAD
 
-sides = test_rule_changes.sides
+sides = rule_change_scene.sides
 
 
-async def test_the_trail_names_who_uploaded_a_signed_rule_change(sides: test_rule_changes.Sides):
-    await test_rule_changes.propose(sides)
+async def test_the_trail_names_who_uploaded_a_signed_rule_change(sides: rule_change_scene.Sides):
+    await rule_change_scene.propose(sides)
     [entry] = audit(sides.scene.sp2)["entries"]
     assert (entry["action"], entry["outcome"], entry["by"]["login"]) == ("rules", "done", "tanaka")
-    since = test_rule_changes.SINCE.isoformat()
+    since = rule_change_scene.SINCE.isoformat()
     assert changes(entry) == [("", "rules_version", "1", "2"), ("", "rules_since", "", since)]
-    manager = await test_rule_changes.sign_in(sides.manager, "tanaka")
+    manager = await rule_change_scene.sign_in(sides.manager, "tanaka")
     text = plain((await manager.get("/audit")).text)
     assert f"Upload of a signed rule change {entry['counterparty']}" in text
     assert "Version of the rules" in text

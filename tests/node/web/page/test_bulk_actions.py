@@ -9,7 +9,7 @@ from acting_firms import Desk, desks, firms, scene
 from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import Browser, PageResponse
 from scene import Scene
-from test_own_actions import near_match, trade
+from unmatched_trades import near_match, trade
 
 from adapters.links.http.call import HttpError
 from adapters.messages import TEXTS

@@ -1,6 +1,5 @@
 """Cash equals what the messages say, and never shows an unknown amount as zero."""
 
-import csv
 import re
 from collections import Counter, defaultdict
 from datetime import date
@@ -8,21 +7,20 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
+from bond_trades import APPLE, SECURITIES, message
 from lxml import html
 from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
+from page_tables import Fund, headline, read_csv, read_table
 from page_users import person
 from page_views import PageViewer, viewing
 from random_days import LATER, PlannedTrade, Story, plan_contested_days, send_days
 from scene import Scene, in_folder, running
-from test_bond_views import APPLE, SECURITIES, message
 
 NAMES = {INVESTOR: "Investor", RIVAL: "Rival"}
 COLUMNS = ("To pay, agreed", "To pay, open", "To receive, agreed", "To receive, open", "Net received")
 DAYS = sorted({*LATER, *LATER.values()})
 HEAD = "49=CLIENT|56=YAKUJO|34=1|52=20261120-07:00:00|71=0"
-
-Fund = tuple[str, str, str]  # currency, manager and account
 
 
 def expect_cash(trades: list[PlannedTrade], reader: str, day: date) -> dict[Fund, Counter[str]]:
@@ -50,32 +48,12 @@ def expect_cash(trades: list[PlannedTrade], reader: str, day: date) -> dict[Fund
     return found
 
 
-def read_table(page: str) -> dict[Fund, dict[str, str]]:
-    """The cells of each fund's row."""
-    found = {}
-    for row in html.fromstring(page).xpath("//tbody/tr[not(@class)]"):
-        cells = {cell.get("data-of"): " ".join(cell.text_content().split()) for cell in row.iter("td")}
-        currency = re.findall(r"[A-Z]{3}", row.xpath("string(ancestor::div[@role='region']/@aria-label)"))[-1]
-        found[currency, cells.pop("Asset manager", ""), row[0].text_content()] = cells
-    return found
-
-
 def number(cell: str) -> Decimal:
     return Decimal(0 if cell == "–" else cell.replace(",", "").replace("−", "-"))
 
 
-def headline(page: str) -> str:
-    return " ".join(html.fromstring(page).xpath("string(//h1)").split())
-
-
 async def read_file(seen: PageViewer, day: object, reader: str) -> list[dict[str, str]]:
     return await read_csv(seen, f"/cash.csv?day={day}", reader)
-
-
-async def read_csv(seen: PageViewer, path: str, reader: str) -> list[dict[str, str]]:
-    reply = await seen.reply(path, person("reader", reader))
-    assert reply.events is not None
-    return [*csv.DictReader(b"".join([part async for part in reply.events]).decode("utf-8-sig").splitlines())]
 
 
 async def check_cash(seen: PageViewer, trades: list[PlannedTrade], reader: str, day: date) -> None:

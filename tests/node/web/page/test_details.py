@@ -9,10 +9,10 @@ import pytest_asyncio
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR, RIVAL
 from page_browser import Browser, Page, served_page
+from page_forms import asking_of
 from page_users import let_in, person
 from page_views import sources_of
 from scene import in_folder, running
-from test_acts import asking_of
 
 from node.web.action_handlers.dispatcher import ActionDispatcher
 

@@ -10,7 +10,7 @@ from network_setup import BROKER, INVESTOR, PLAN, SERVED, founded
 from page_users import person
 from page_views import viewing
 from scene import running
-from test_settling_view import with_custodian
+from settlement_views import with_custodian
 
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail

@@ -3,25 +3,16 @@
 from contextlib import closing
 
 import pytest
+from gate_scene import LARGE, NUMBERS, SMALL, Firm, finish, prepare, propose, send
+from gate_scene import firms as firms  # noqa: PLC0414 - a fixture
+from gate_scene import scene as scene  # noqa: PLC0414 - a fixture
 from messages import HEADER, block, file, report
 from network_setup import BROKER, INVESTOR
 from page_browser import served_page
+from page_forms import pressed, previewed
 from page_users import person
 from page_views import sources_of
 from scene import Scene, until
-from test_gate import (  # noqa: F401 - two are fixtures
-    LARGE,
-    NUMBERS,
-    SMALL,
-    Firm,
-    finish,
-    firms,
-    prepare,
-    propose,
-    scene,
-    send,
-)
-from test_sheets import pressed, previewed
 
 from node.consortium.setup.page_settings import ApprovalSettings, PageSettings
 from node.reporting.inspection.store_reader import StoreReader
@@ -31,7 +22,6 @@ from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.approvals_view import list_lapse_notices
 from node.web.page.views import Viewer
 
-# ruff: noqa: F811 - tests name the imported fixtures
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
 NAMING = HEADER.replace("処理区分,", "処理区分,元参照番号,")

@@ -13,10 +13,10 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL
 from page_browser import Browser, Page, served_page
+from page_forms import asking_of
 from page_users import let_in, person
 from page_views import AT, sources_of
 from scene import Scene, in_folder, running
-from test_acts import asking_of
 from trade_notes import deed, did, heard
 
 from node.cli.page import format_user_actions

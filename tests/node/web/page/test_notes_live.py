@@ -9,11 +9,11 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR
 from page_browser import served_page
+from page_forms import asking_of
 from page_users import let_in, person
 from page_views import sources_of
 from playwright.async_api import expect
 from scene import in_folder, running
-from test_acts import asking_of
 
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionRequest, ActionStatus

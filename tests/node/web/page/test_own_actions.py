@@ -3,38 +3,20 @@
 import json
 import re
 from html import unescape
-from itertools import count
 
 import pytest
 from acting_firms import Desk, desks, firms, scene
+from gate_scene import change_request
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR
 from scene import Scene
-from test_gate import change_request
+from unmatched_trades import NUMBERS, SONY, near_match, trade
 
 from adapters.links.http.call import HttpError
 from node.pipeline.clients.staff import staff_name
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["desks", "firms", "scene"]
-
-NUMBERS = count(1)
-SONY = "JP3435000009"
-
-
-async def trade(
-    scene: Scene, *, broker: str | None = "56910", investor: str | None = "56910", number: int = 0
-) -> int:
-    """Send a trade with each side's commission, or without that side; return its number."""
-    number = number or next(NUMBERS)
-    if broker:
-        await scene.sp1.arrives("broker", report(f"B{number}", order=f"T{number}", commission=broker))
-    if investor:
-        await scene.sp2.arrives(
-            "investor", file(block(f"A{number}", order=f"T{number}", commission=investor))
-        )
-    await scene.settled()
-    return number
 
 
 async def test_a_trade_that_stands_alone_is_cancelled_once(scene: Scene, desks: dict[str, Desk]):
@@ -147,17 +129,6 @@ async def test_a_rejection_that_is_taken_back_lets_the_trade_agree(
         assert await firm.press(name, "Take it back") == "done"
     await trade(scene, number=number, **{"broker" if lei == INVESTOR else "investor": None})
     assert firm.status(name) == "MAGR"
-
-
-async def near_match(scene: Scene, old: str = "", new: str = "", *, order: str = "") -> int:
-    """Send a trade that the asset manager states with one thing wrong; return its number."""
-    number = next(NUMBERS)
-    await scene.sp1.arrives("broker", report(f"B{number}", order=f"T{number}", isin=SONY))
-    await scene.sp2.arrives(
-        "investor", file(block(f"A{number}", order=order, security="6758").replace(old, new))
-    )
-    await scene.settled()
-    return number
 
 
 @pytest.mark.parametrize(

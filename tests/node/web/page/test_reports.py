@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 import pytest_asyncio
 from archiving import Archiver, count_live
+from instructed_custodians import status
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import split
@@ -28,8 +29,7 @@ from report_days import (
     send_timed_days,
 )
 from scene import Scene, in_folder, running
-from test_instructing import status
-from test_settling_view import confirmation, with_custodian
+from settlement_views import confirmation, with_custodian
 
 from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import StoreReader

@@ -14,11 +14,11 @@ from memory_ledger import MemoryLedger
 from messages import HEADER, block, report
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
 from page_browser import Browser, Page, served_page
+from page_forms import asking_of, confirmed, pressed, previewed, signed_in
 from page_users import let_in, person
 from page_views import sources_of
 from playwright.async_api import expect
 from scene import Scene, in_folder, running
-from test_acts import asking_of
 
 from adapters.link import Arrival
 from canonical.encoding import canonical_bytes
@@ -67,28 +67,6 @@ async def pages(scene: Scene) -> AsyncIterator[dict[str, Page]]:
         yield found
 
 
-async def signed_in(page: Page, name: str) -> Browser:
-    browser = page.browser()
-    await browser.sign_in(page.sign_ins, name)
-    assert (await browser.get("/send")).status == 200
-    return browser
-
-
-async def confirmed(browser: Browser, place: str, **answers: str) -> str:
-    """Open an upload and confirm what is proposed; return the preview. answers: others, by their topic."""
-    text = (await browser.get(place)).text
-    if 'id="answers"' in text:
-        form = dict(
-            re.findall(
-                r'<select id="[^"]+" name="([^"]+)"(?:(?!</select>).)*?"([^"]*)" selected', text, re.DOTALL
-            )
-        )
-        for key in re.findall(r'<select id="[^"]+" name="([^"]+)"', text):
-            form[key] = answers.get(key.rpartition("-")[0], form.get(key, ""))
-        text = (await browser.get((await browser.post(f"{place}/answers", **form)).to)).text
-    return text
-
-
 async def decided(browser: Browser, text: str, choice: str) -> str:
     """Press a button beside each trade that would change an earlier one; return the preview."""
     for path, key in re.findall(
@@ -96,20 +74,6 @@ async def decided(browser: Browser, text: str, choice: str) -> str:
     ):
         text = (await browser.get((await browser.post(path, **{key: choice})).to)).text
     return text
-
-
-async def previewed(browser: Browser, place: str) -> str:
-    """Confirm the layout, and give each question about a change its first answer; return the preview."""
-    text = await confirmed(browser, place)
-    for key, choice in re.findall(r'is-undecided".*?<button name="([^"]+)" value="(\w+)"', text, re.DOTALL):
-        text = (await browser.get((await browser.post(f"{place}/answers", **{key: choice})).to)).text
-    return text
-
-
-async def pressed(browser: Browser, text: str) -> str:
-    """Press the button that sends the upload; return where that leads."""
-    [(path, seen)] = re.findall(r'action="(/send/[^"]+/now)".*?name="seen" value="(\w+)"', text, re.DOTALL)
-    return (await browser.post(path, seen=seen)).to
 
 
 async def test_a_dropped_list_is_looked_at_and_sent_once(scene: Scene, pages: dict[str, Page]):

@@ -1,7 +1,5 @@
 """Trades and Cash on the page: found by words, counted by fund, and kept as files for spreadsheets."""
 
-import csv
-import io
 import re
 from collections.abc import AsyncIterator
 from html import unescape
@@ -13,6 +11,7 @@ import pytest_asyncio
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, RIVAL, client, network
+from page_tables import table
 from page_users import person
 from page_views import PageViewer, viewing
 from scene import in_folder, running
@@ -39,15 +38,6 @@ async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[PageVi
         await scene.settled()
         async with viewing(scene.sp2) as found:
             yield found
-
-
-async def table(seen: PageViewer, path: str, *who: object, language: str = "en") -> list[dict[str, str]]:
-    """The rows of a file."""
-    reply = await seen.reply(path, *who, language)
-    assert reply.events is not None
-    written = b"".join([some async for some in reply.events])
-    assert written.startswith(b"\xef\xbb\xbf")
-    return list(csv.DictReader(io.StringIO(written.decode("utf-8-sig"), newline="")))
 
 
 @pytest.mark.parametrize(

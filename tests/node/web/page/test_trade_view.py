@@ -9,6 +9,7 @@ import pytest_asyncio
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, client, network
+from page_tables import plain
 from page_users import person
 from page_views import PageViewer, viewing
 from scene import Scene, in_folder, running
@@ -46,12 +47,6 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
 async def seen(scene: Scene) -> AsyncIterator[PageViewer]:
     async with viewing(scene.sp2) as found:
         yield found
-
-
-def plain(html: str) -> str:
-    """What a person reads."""
-    text = re.sub(r"<[^>]+>", "", html[html.index("<main") :])
-    return " ".join(text.split())
 
 
 async def test_the_reason_stands_before_the_figures_and_the_digit_is_marked(seen: PageViewer):

@@ -10,10 +10,10 @@ import pytest_asyncio
 from lxml import html
 from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, SERVED, client, founded
+from page_tables import headline, read_table
 from page_users import person
 from page_views import viewing
 from scene import Scene, in_folder, running
-from test_cash_figures import headline, read_table
 
 from node.consortium.setup.settings import ClientSettings
 from node.reporting.inspection.store_reader import StoreReader

@@ -9,7 +9,7 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from page_views import AT, viewing
 from scene import in_folder, running
-from test_shredding import traded
+from shredded_days import traded
 
 from adapters.links.http.call import HttpError
 from node.core.store.archived_days import take_unreadable_days

@@ -1,7 +1,7 @@
 """Own figures that a person types over: read as people write them, and said as a corrected file would."""
 
 import pytest
-from test_offers import BOTH, Talk, differing
+from offer_scene import BOTH, Talk, differing
 from trades import Replica
 
 from canonical.amounts import plain

@@ -1,0 +1,47 @@
+"""A running SFTP server link, and a client that logs in and uploads."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import asyncssh
+from fix_peers import until
+from folder_scene import names, running
+from sftp_scene import RecordingNode
+from sftp_server_client import Client
+
+from adapters.links.sftp_server.link import SftpServerLink, build_sftp_server_link
+from adapters.links.sftp_server.settings import SftpServerSettings
+
+
+@asynccontextmanager
+async def serving(node: RecordingNode, *clients: Client, **changes: object) -> AsyncIterator[SftpServerLink]:
+    """A running link. The changes apply to the first client's settings."""
+    settings = {
+        one.user: SftpServerSettings.model_validate(one.settings | (changes if one is clients[0] else {}))
+        for one in clients
+    }
+    link = build_sftp_server_link(settings, Path(), node)
+    async with running(link, node.receive):
+        await until(lambda: bool(link._listening) and all(one.is_ready for one in link._mailboxes.values()))
+        yield link
+
+
+@asynccontextmanager
+async def logged_in(client: Client) -> AsyncIterator[asyncssh.SFTPClient]:
+    """A session whose single requests a test chooses."""
+    options = {"config": None, "agent_path": None, "known_hosts": str(client.folder / "known_hosts")}
+    keys = [client.folder / "key"]
+    async with asyncssh.connect(
+        "127.0.0.1", client.port, username=client.user, client_keys=keys, **options
+    ) as ssh:
+        yield await ssh.start_sftp_client()
+
+
+async def upload(sftp: asyncssh.SFTPClient, name: str, raw: bytes) -> None:
+    async with sftp.open(f"in/{name}", "wb") as file:
+        await file.write(raw)
+
+
+def is_idle(client: Client) -> bool:
+    return not names(client.files / "received") and not names(client.files / "uploading")

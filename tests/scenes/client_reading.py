@@ -1,0 +1,17 @@
+"""Read a native message as a node reads it for its client."""
+
+from network_setup import client, network
+
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
+
+
+def read(sender: str | Client, raw: bytes) -> ParsedSubmission | DirectReply:
+    own = build_client(client(sender), network(), "YKJOJPJT") if isinstance(sender, str) else sender
+    parser, digest = MessageParser(MasterDataIndex(network())), "a" * 64
+    [decoded] = own.decode(raw)
+    [item] = parser.read(own, own.mapping_name(decoded.message), (decoded,), digest, None)
+    return item

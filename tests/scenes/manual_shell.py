@@ -1,0 +1,41 @@
+"""Run the manual's shell examples on free ports."""
+
+import os
+import re
+import subprocess
+from pathlib import Path
+
+from running_node import YAKUJO
+
+ROOT = Path(__file__).parent.parent.parent
+CONF = ROOT / "conf"
+
+
+def shell_of(page: Path) -> list[str]:
+    """The commands that a page asks its reader to type."""
+    return re.findall(r"^```sh\n(.*?)^```$", page.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
+
+
+def execute(commands: str, folder: Path) -> str:
+    """Type them into a shell whose PATH has `yakujo`; fail at the first that fails."""
+    path = f"{Path(YAKUJO).parent}{os.pathsep}{os.environ['PATH']}"
+    environment = {**os.environ, "PATH": path, "YAKUJO_CONF": str(CONF)}
+    done = subprocess.run(
+        ["sh", "-eux"],
+        input=commands,
+        cwd=folder,
+        env=environment,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def move_ports(node: Path, first: int) -> None:
+    """Give a node ports that are free here, in place of those that the page shows."""
+    text = (node / "node.toml").read_text()
+    for number, name in enumerate(("client_port", "cluster_port", "monitor_port")):
+        text = re.sub(rf"^{name} = \d+", f"{name} = {first + number}", text, flags=re.MULTILINE)
+    (node / "node.toml").write_text(text)
