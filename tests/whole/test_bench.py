@@ -207,8 +207,9 @@ def test_the_report_on_reading_swift():
     assert "MT515" in shown(report)
 
 
-def test_the_report_on_large_files():
+def test_the_report_on_large_files(monkeypatch: pytest.MonkeyPatch):
     """Who measures large files sees how fast they are read and in how much memory, also as data."""
+    monkeypatch.setenv("YAKUJO_TESTS_COLD", "1")  # a forked process has every module in its memory
     report = FilesReport.model_validate(as_data("bench", "files", "--quick"))
     assert [row.rows for row in report.files] == [10_000]
     assert all(row.peak_memory_megabytes < MEMORY_MEGABYTES_MAX for row in report.files)
