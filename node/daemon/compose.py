@@ -397,7 +397,7 @@ def _flights(
 
 def _parser(handlers: EntryHandlers) -> Callable[[], MessageParser]:
     register, deferral = handlers.register, handlers.deferral
-    return make_parser_factory(lambda: register.now, handlers.secrets.acts_for, lambda: deferral.chosen)
+    return make_parser_factory(register, handlers.secrets.acts_for, lambda: deferral.chosen)
 
 
 def _accepts(guarded: LedgerAttachment | None) -> Callable[[], bool]:

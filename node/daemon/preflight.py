@@ -185,7 +185,7 @@ def check_processors(settings: NodeSettings, there: int) -> PreflightCheck:
 
 def _network(network: Network) -> Iterator[PreflightCheck]:
     """Check the references between the network's members, institutions and relationships."""
-    for broker, investor in network.rules:
+    for broker, investor in network.first_rules:
         if unknown := [lei for lei in (broker, investor) if lei not in network.by_lei]:
             yield _error(
                 "network",

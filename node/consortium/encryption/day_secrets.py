@@ -161,7 +161,7 @@ class DaySecrets:
 
     def create_missing_entries(self, lei: str, day: date) -> list[KeyEntry]:
         """Create key entries for an institution's relationships that have no secret for a business day."""
-        sides = [one for one in self._register.now.rules if lei in one]
+        sides = [one for one in self._register.now.first_rules if lei in one]
         made = (self.create_entry(*one, day) for one in sides if self.current_secret(*one, day) is None)
         return [entry for entry in made if entry is not None]
 

@@ -217,8 +217,8 @@ class Network(Canonical):
         return {institution.lei: institution for institution in self.institutions}
 
     @cached_property
-    def rules(self) -> dict[tuple[str, str], Rules]:
-        """The rules of each relationship by broker and investor."""
+    def first_rules(self) -> dict[tuple[str, str], Rules]:
+        """Version 1 of each relationship's rules. For a trade, use `NetworkState.rules_for` instead."""
         return {(r.broker, r.investor): r.rules for r in self.relationships}
 
     @cached_property

@@ -118,7 +118,7 @@ def _with_institution(network: Network, act: AdmitInstitution) -> Network:
 def _with_relationship(network: Network, act: StartRelationship) -> Network:
     if act.institution not in (act.broker, act.investor):
         raise ActRejectedError("only the two sides begin a relationship")
-    if (act.broker, act.investor) in network.rules:
+    if (act.broker, act.investor) in network.first_rules:
         raise ActRejectedError("the two confirm trades with one another already")
     new = Relationship(broker=act.broker, investor=act.investor)
     return copy_network(network, relationships=(*network.relationships, new))

@@ -25,7 +25,7 @@ def are_rules_signed(
         if signed_at < position and act.from_trade_date <= trade_date:
             return True
         document = state.agreed.document(act.document)
-        if document is not None and document.rules == state.now.rules[broker, investor]:
+        if document is not None and document.rules == state.now.first_rules[broker, investor]:
             return True
     return False
 
@@ -42,7 +42,7 @@ def list_unsigned_relationships(state: NetworkState) -> list[Relationship]:
 
 def _has_admitted_rules(state: NetworkState, broker: str, investor: str) -> bool:
     sides = (broker, investor)
-    return sides not in state.genesis.rules and needs_signatures(state.now.rules[sides])
+    return sides not in state.genesis.first_rules and needs_signatures(state.now.first_rules[sides])
 
 
 def needs_signatures(rules: Rules) -> bool:

@@ -8,6 +8,8 @@ import datetime
 from bisect import bisect_left
 from collections.abc import Set
 
+from adapters.errors import YakujoError
+from canonical.rules import Rules
 from canonical.rules.versions import RulesVersions
 from node.consortium.network.act_statements import AgreeRules
 from node.consortium.network.network_file import Network
@@ -15,11 +17,16 @@ from node.consortium.network_state.proposals import ActRejectedError
 from node.core.rules.document import RulesDocument
 
 FIRST_VERSION = 1
+LATEST = 2**63  # a ledger position after all entries
 
 
 def rules_alarm_key(broker: str, investor: str) -> str:
     """Return the key of the alarm raised when a node lacks the rules to match a relationship's trades."""
     return f"rules/{broker}/{investor}"
+
+
+class RulesUnavailableError(YakujoError):
+    """The document of the rules in force is not decrypted here."""
 
 
 class RulesHistory:
@@ -60,7 +67,19 @@ class RulesHistory:
         agreed = self._agreed.get((broker, investor), [])
         known = agreed[: bisect_left(agreed, position, key=lambda one: one[0])]
         later = tuple((act.from_trade_date, self._documents[act.document].rules) for _, act in known)
-        return RulesVersions(network.rules[broker, investor], later)
+        return RulesVersions(network.first_rules[broker, investor], later)
+
+    def select(self, network: Network, sides: tuple[str, str], day: datetime.date, position: int) -> Rules:
+        """Return the version that covers a trade date, as of a position. Raises RulesUnavailableError."""
+        for at, act in reversed(self._agreed.get(sides, ())):
+            if at < position and act.from_trade_date <= day:
+                if not self.is_known(act):
+                    raise RulesUnavailableError(
+                        f"version {act.version} of the rules of {' and '.join(sides)} is encrypted: "
+                        "only a running node of either firm can read it"
+                    )
+                return self._documents[act.document].rules
+        return network.first_rules[sides]
 
     def next_version(self, broker: str, investor: str) -> int:
         """Return the version number that a relationship's next rules must have."""
@@ -72,7 +91,7 @@ class RulesHistory:
 
     def check(self, network: Network, act: AgreeRules, day: datetime.date) -> None:
         """Raise ActRejectedError if these rules cannot be agreed on the ledger date `day`."""
-        if (act.broker, act.investor) not in network.rules:
+        if (act.broker, act.investor) not in network.first_rules:
             raise ActRejectedError("this network has no such relationship")
         if act.institution not in (act.broker, act.investor):
             raise ActRejectedError("only the two sides agree on their rules")

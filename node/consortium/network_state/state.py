@@ -19,6 +19,7 @@ from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 from canonical.base import Model
 from canonical.encoding import canonical_bytes
 from canonical.rules import Rules
+from canonical.rules.timetable import Deadlines
 from canonical.rules.versions import RulesVersions
 from node.consortium.network.act import (
     ActivateContract,
@@ -58,7 +59,7 @@ from node.consortium.network_state.master_data import apply_master_data, apply_v
 from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members
 from node.consortium.network_state.proposals import ActRejectedError, Proposals
 from node.consortium.network_state.relationship_starts import RelationshipStarts
-from node.consortium.network_state.rules_history import RulesHistory
+from node.consortium.network_state.rules_history import LATEST, RulesHistory
 from node.consortium.network_state.vote_checks import (
     check_activation,
     check_feature,
@@ -117,17 +118,26 @@ class NetworkState:
 
     def is_relationship(self, broker: str, investor: str) -> bool:
         """Return whether this broker and investor have a relationship for confirming trades."""
-        return (broker, investor) in self.now.rules
+        return (broker, investor) in self.now.first_rules
 
     def rules_versions(self, broker: str, investor: str, position: int) -> RulesVersions:
         """Return a relationship's rules for all trade dates, as of a position. All must be known here."""
         agreed = self.agreed.on(self.now, broker, investor, position)
-        deadlines = tuple((one.from_trade_date, one) for one in self.at(position).deadlines)
+        deadlines = self._deadlines_at(position)
         return replace(agreed, deadlines=deadlines) if deadlines else agreed
 
-    def rules_for(self, broker: str, investor: str, trade_date: datetime.date, position: int) -> Rules:
-        """Return a relationship's rules for one trade date, as of a ledger position."""
-        return self.rules_versions(broker, investor, position).on(trade_date)
+    def rules_for(
+        self, broker: str, investor: str, trade_date: datetime.date, position: int = LATEST
+    ) -> Rules:
+        """Return a relationship's rules in force on a trade date, as of a ledger position.
+
+        Raises RulesUnavailableError.
+        """
+        rules = self.agreed.select(self.now, (broker, investor), trade_date, position)
+        return RulesVersions(rules, deadlines=self._deadlines_at(position)).on(trade_date)
+
+    def _deadlines_at(self, position: int) -> tuple[tuple[datetime.date, Deadlines], ...]:
+        return tuple((one.from_trade_date, one) for one in self.at(position).deadlines)
 
     def past_keys(self, sp: str) -> tuple[str, ...]:
         """Return all signing keys that an SP has had as a member, oldest first."""

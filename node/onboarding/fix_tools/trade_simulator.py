@@ -53,7 +53,7 @@ class TradeSimulator:
         self._parser = MessageParser(self._directory)
         self._contract = network.first_contract
         sides = deal.party(Role.BROKER).lei, deal.party(Role.INVESTOR).lei
-        self._rules = network.rules.get(sides, Rules())
+        self._rules = network.first_rules.get(sides, Rules())
         self._calendars, self._markets = network.calendars, network.markets
         self._securities = network.security_terms
         self._now = datetime.datetime.combine(deal.day, _OPENS, ZoneInfo(network.time_zone))

@@ -26,6 +26,7 @@ from canonical.rules import Rules
 from canonical.rules.scope import TradeFacts
 from canonical.security import SecurityTerms
 from node.consortium.network.network_file import Institution, Network, Security
+from node.consortium.network_state.state import NetworkState
 
 _UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
 _UNKNOWN_SECURITY = "not a security of this network: check the code, or have the security added"
@@ -39,10 +40,14 @@ Named = TypeVar("Named", bound=Canonical)
 
 
 class MasterDataIndex:
-    """Looks up parties, securities and fund accounts by any of their codes. Built once per network."""
+    """Looks up parties, securities and fund accounts by any of their codes. Built once per network.
 
-    def __init__(self, network: Network) -> None:
-        self._network = network
+    source: a node's network state. Tools without a ledger pass a network file.
+    """
+
+    def __init__(self, source: NetworkState | Network) -> None:
+        self.state = source if isinstance(source, NetworkState) else NetworkState(source)
+        network = self.network = self.state.now
         self._parties = {i.lei: _party_of(i) for i in network.institutions}
         self._by_bic = {_without_xxx(i.bic): i for i in network.institutions if i.bic}
         self._by_code = {code: i for i in network.institutions for code in i.codes}
@@ -120,11 +125,11 @@ class MasterDataIndex:
     @property
     def calendars(self) -> tuple[Calendar, ...]:
         """The business days of the markets."""
-        return self._network.calendars
+        return self.network.calendars
 
     def partners(self, lei: str) -> tuple[str, ...]:
         """Return the LEIs of the institutions that have a relationship with this one."""
-        pairs = [pair for pair in self._network.rules if lei in pair]
+        pairs = [pair for pair in self.network.first_rules if lei in pair]
         return tuple(broker if investor == lei else investor for broker, investor in pairs)
 
     def find_rules(self, document: dict[str, Any]) -> Rules | None:
@@ -134,8 +139,10 @@ class MasterDataIndex:
             party = try_validate(Party, document.get(role.value))
             found = [one for _, _, one in self._named(party) if one is not None] if party is not None else []
             leis.append(found[0].lei if found else "")
-        rules = self._network.rules.get((leis[0], leis[1]))
-        if rules and self._network.markets:
+        day = document.get("terms", {}).get("trade_date")
+        is_known = isinstance(day, date) and self.state.is_relationship(*leis)
+        rules = self.state.rules_for(leis[0], leis[1], day) if is_known else None
+        if rules and self.network.markets:
             rules = self._in_market(rules, document.get("terms", {}))
         return narrow_rules(rules, self._facts(document)) if rules else None
 
@@ -146,14 +153,14 @@ class MasterDataIndex:
             return rules
         known = self._share(instrument.japan_code or "")
         isin = instrument.isin or (known.isin if known is not None else "")
-        market = market_for(self._network.markets, isin, day)
-        return market.rules_on(day, rules, self._network.calendars) if market is not None else rules
+        market = market_for(self.network.markets, isin, day)
+        return market.rules_on(day, rules, self.network.calendars) if market is not None else rules
 
     def find_security_terms(self, document: dict[str, Any]) -> SecurityTerms | None:
         """Return the kind and coupon of a document's security; None if master data has neither."""
-        if not self._network.security_terms:
+        if not self.network.security_terms:
             return None
-        return self._network.security_terms.get(self._isin(document) or "")
+        return self.network.security_terms.get(self._isin(document) or "")
 
     def _isin(self, document: dict[str, Any]) -> str | None:
         codes = document.get("terms", {}).get("instrument", {})
@@ -217,7 +224,7 @@ class MasterDataIndex:
     def _named(self, party: Party) -> Iterator[tuple[str, str, Institution | None]]:
         """Yield (field, code, institution or None) for each identifier of a party."""
         if party.lei is not None:
-            yield "lei", party.lei, self._network.by_lei.get(party.lei)
+            yield "lei", party.lei, self.network.by_lei.get(party.lei)
         if party.bic is not None:
             yield "bic", party.bic, self._firm(party.bic)
         if party.local is not None:
@@ -233,7 +240,7 @@ class MasterDataIndex:
         investor: str | None = parties["investor"].lei
         if broker is None or investor is None or problems:
             return
-        if (broker, investor) not in self._network.rules:
+        if (broker, investor) not in self.network.first_rules:
             text = "you have no relationship with this counterparty: both sides must set it up first"
             problems.append(_problem("broker", broker, Rule.NOT_ALLOWED, text))
 

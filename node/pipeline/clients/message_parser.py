@@ -25,6 +25,8 @@ from canonical.settlement.reconciliation import ConfirmedDetails
 from canonical.submission import Submission
 from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
 from node.consortium.network.network_file import Institution, Network
+from node.consortium.network_state.rules_history import RulesHistory
+from node.consortium.network_state.state import NetworkState
 from node.core.base.lockstep import Steps, run_in_lockstep
 from node.pipeline.clients.bonds import WAS_PERCENT
 from node.pipeline.clients.client import Client
@@ -119,7 +121,7 @@ class CheckedMessage:
 
 
 def make_parser_factory(
-    network: Callable[[], Network], speaks_for: Callable[[str], bool], contract: Callable[[], str | None]
+    state: NetworkState, speaks_for: Callable[[str], bool], contract: Callable[[], str | None]
 ) -> Callable[[], "MessageParser"]:
     """Return a function that gives a parser for the current master data, rebuilt when that changes.
 
@@ -128,9 +130,9 @@ def make_parser_factory(
     made: dict[str, tuple[Network, MessageParser]] = {}
 
     def current() -> MessageParser:
-        now = network()
+        now = state.now
         if "now" not in made or made["now"][0] is not now:
-            made["now"] = now, MessageParser(MasterDataIndex(now), speaks_for, contract)
+            made["now"] = now, MessageParser(MasterDataIndex(state), speaks_for, contract)
         return made["now"][1]
 
     return current
@@ -163,6 +165,11 @@ class MessageParser:
     def all_fields_known(self) -> bool:
         """Whether every node of the network knows all fields of the layout."""
         return is_known_to_all(self._contract())
+
+    @property
+    def rules_history(self) -> RulesHistory:
+        """The signed rules from which omitted values are derived."""
+        return self._directory.state.agreed
 
     def partners(self, own: Institution) -> tuple[str, ...]:
         """Return the LEIs of an institution's counterparties."""

@@ -3,7 +3,7 @@
 python -m node.pipeline.inbound.parse_worker
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
@@ -16,6 +16,7 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.lockstep import Steps, run_in_lockstep
 from node.core.base.worker_process import run_worker
+from node.core.rules.document import RulesDocument
 from node.core.store.connections import connect
 from node.core.store.history import HistoryAccess
 from node.core.store.store import STORE_FILE
@@ -47,11 +48,15 @@ class ReceivedBytes(NamedTuple):
 
 
 class ParseRequest(NamedTuple):
-    """Raw messages for the parser process. contract: matching version. served: clients, if changed."""
+    """Raw messages for the parser process. contract: matching version. served: clients, if changed.
+
+    rules: the signed rules documents that the process has not got yet, by id. The store has them encrypted.
+    """
 
     sent: Sequence[ReceivedBytes]
     contract: str | None
     served: ServedSettings | None
+    rules: Mapping[str, RulesDocument]
 
 
 class ParseWorker:
@@ -67,7 +72,7 @@ class ParseWorker:
         self._clients: dict[str, Client] = {}
         self._contract: str | None = None
         self._parser = make_parser_factory(
-            lambda: self._register.now,
+            self._register,
             lambda lei: lei in self._register.served_by(setup.sp),
             lambda: self._contract,
         )
@@ -76,6 +81,8 @@ class ParseWorker:
         """Parse each raw message; None for those that the main process must parse itself."""
         self._learned = replay_acts(self._register, self._connection, self._learned)
         self._contract = asked.contract
+        for name, document in asked.rules.items():
+            self._register.agreed.add_document(name, document)
         if asked.served is not None:
             self._clients = {}
             with suppress(YakujoError, OSError):  # the client's files changed after the node read them

@@ -21,6 +21,7 @@ class ParseWorkerProxy:
         self._parser = parser
         self._deliveries = deliveries
         self._told: tuple[int, ServedClients | None] = (0, None)
+        self._sent_rules: set[str] = set()
 
     async def read(self, batch: Sequence[ReceivedBytes]) -> Sequence[ParsedItems | None]:
         """Parse a batch in the worker; None for each message that the caller must parse itself."""
@@ -28,8 +29,12 @@ class ParseWorkerProxy:
             return [None] * len(batch)
         told = self._reader.start_count, self._deliveries.served
         news = told[1].settings if told != self._told else None
+        if told != self._told:
+            self._sent_rules.clear()
         self._told = told
+        rules = self._parser().rules_history.known(but=self._sent_rules)
+        self._sent_rules.update(rules)
         found: list[ParsedItems | None] | None = await self._reader.ask(
-            ParseRequest(batch, self._parser().contract, news)
+            ParseRequest(batch, self._parser().contract, news, rules)
         )
         return found or [None] * len(batch)

@@ -66,7 +66,7 @@ def load_relationship_rules(
     pair = next((pair for pair in orders if register.is_relationship(*pair)), None)
     if pair is None:
         return None
-    versions = [_version(FIRST_VERSION, None, None, register.now.rules[pair])]
+    versions = [_version(FIRST_VERSION, None, None, register.now.first_rules[pair])]
     for position, act in register.agreed.versions(*pair):
         document = documents(act.document)
         rules = document.rules if matches_agreement(document, act) and document is not None else None

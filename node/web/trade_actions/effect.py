@@ -89,7 +89,7 @@ def classify_effects(view: StoreReader, institution: str, raws: Sequence[bytes])
     """Yield the effect on each trade. raws: one spreadsheet, or the parts of one action on one trade."""
     network, connection = view.register.now, view.connection
     contract = view.register.contracts.at(count_entries(connection)).contract
-    parser = MessageParser(MasterDataIndex(network), contract=lambda: contract)
+    parser = MessageParser(MasterDataIndex(view.register), contract=lambda: contract)
     client, books = build_staff_client(institution, network), partial(has_ssis, connection)
     groups = list[Group]()
     for raw in raws:

@@ -16,6 +16,7 @@ from canonical.market import market_for
 from canonical.message import Role
 from canonical.security import SecurityKind
 from node.consortium.network.network_file import Institution, Network, Security
+from node.consortium.network_state.state import NetworkState
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
 
 _CODE: Final = r"(?P<code>[0-9][0-9A-Za-z]{3}|[A-Z]{2}[0-9A-Z]{10})"
@@ -52,11 +53,17 @@ class MasterDataLookup:
     """
 
     def __init__(
-        self, network: Network, institution: str, *, supports_bonds: bool = False, language: str | None = None
+        self,
+        source: NetworkState | Network,
+        institution: str,
+        *,
+        supports_bonds: bool = False,
+        language: str | None = None,
     ) -> None:
         self.supports_bonds, self.language = supports_bonds, language
+        directory = self.directory = MasterDataIndex(source)
+        network = directory.network
         self.own = network.by_lei[institution]
-        directory = self.directory = MasterDataIndex(network)
         self.partners = tuple(
             sorted((network.by_lei[lei] for lei in directory.partners(institution)), key=lambda one: one.name)
         )
@@ -72,7 +79,7 @@ class MasterDataLookup:
         )
         self.finds_settlement = bool(in_markets) or all(
             calendar_named(directory.calendars, rules.settlement.calendar) is not None
-            for pair, rules in network.rules.items()
+            for pair, rules in network.first_rules.items()
             if institution in pair
         )
 

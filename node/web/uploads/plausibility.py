@@ -70,7 +70,7 @@ def _shown(trade: UploadedTrade, price: Decimal) -> Decimal:
 
 def _calendar_of(trade: UploadedTrade, network: Network, own: str) -> Calendar | None:
     market = market_for(network.markets, trade.terms.instrument.isin or "", trade.terms.trade_date)
-    rules = network.rules.get((own, trade.counterparty)) or network.rules[trade.counterparty, own]
+    rules = network.first_rules.get((own, trade.counterparty)) or network.first_rules[trade.counterparty, own]
     return calendar_named(network.calendars, market.calendar if market else rules.settlement.calendar)
 
 

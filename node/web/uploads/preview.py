@@ -143,7 +143,7 @@ def preview_upload(
     """Read an upload. answers: those given for this file. layouts: where the firm's saved answers are."""
     contract = view.register.contracts.at(count_entries(view.connection)).contract
     known = MasterDataLookup(
-        view.register.now, institution, supports_bonds=supports_bonds(contract), language=view.language
+        view.register, institution, supports_bonds=supports_bonds(contract), language=view.language
     )
     table = _read_table(upload.file, known)
     if not isinstance(table, Table):

@@ -69,7 +69,7 @@ def test_a_plan_takes_the_same_body(tmp_path: Path):
     document = load_rules(CONF / "rules.toml")
     body = tomllib.loads((CONF / "rules.toml").read_text(encoding="utf-8"), parse_float=Decimal)["rules"]
     network = founded(SERVED, **body)
-    assert all(rules == document.rules for rules in network.rules.values())
+    assert all(rules == document.rules for rules in network.first_rules.values())
     write_toml(tmp_path / "network.toml", network)
     again = read_network(tmp_path / "network.toml")
     assert {canonical_bytes(rules) for rules in again.rules.values()} == {canonical_bytes(document.rules)}
