@@ -30,6 +30,7 @@ from node.pipeline.replica.assembly import TAKEN_UP_MAX
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
 from node.pipeline.settlement.holds import dismiss_hold
+from node.pipeline.settlement.inherited import keep_instruction
 
 ITEMS_PER_TRANSACTION = 200
 DAY_FILE_SECONDS = 5.0  # between looks at the files for which work waits
@@ -168,6 +169,8 @@ def _list_restored(store: Path, failed: Sequence[FailedWork], checked: dict[str,
 
 
 def _dismiss(connection: sqlite3.Connection, name: str) -> OperatorResult:
+    if keep_instruction(connection, name):
+        return OperatorResult(done=(f"{name}: the instruction stays as it was sent",))
     item = next((one.item for one in list_failed(connection) if one.item.id == name), None)
     if item is None:
         return OperatorResult(

@@ -106,6 +106,12 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
     connection.execute(query, (after,))
 
 
+def delete_replayed(connection: sqlite3.Connection, reference: str) -> None:
+    """Delete the deliveries of a message to a custodian that a replay made and marked as done."""
+    query = "DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.' AND delivered = queued"
+    connection.execute(query, (reference,))
+
+
 def delete_restored_copies(connection: sqlite3.Connection, client: str, after: int, position: int) -> None:
     """Delete a client's copies after a number that a restore made of entries before a ledger position."""
     query = """DELETE FROM delivery WHERE number > ? AND client = ? AND kind = 'copy' AND delivered = queued

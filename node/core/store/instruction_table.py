@@ -50,6 +50,11 @@ def touch_instructions(connection: sqlite3.Connection, names: Iterable[str]) -> 
             connection.execute(_TOUCH, (name[:REFERENCE_CHARACTERS],))
 
 
+def delete(connection: sqlite3.Connection, reference: str) -> None:
+    """Delete an instruction."""
+    connection.execute("DELETE FROM instruction WHERE reference = ?", (reference,))
+
+
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the instructions that follow from the submissions listed in the temporary table `gone`."""
     connection.execute("DELETE FROM instruction WHERE position IN (SELECT position FROM gone)")

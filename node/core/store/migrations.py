@@ -306,8 +306,32 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
 
 
 def _add_agreed_records(connection: sqlite3.Connection) -> None:
-    """Results carry the record of the agreed trade."""
+    """Results carry the record of the agreed trade, and open instructions await comparison with it."""
     connection.execute("ALTER TABLE outcome ADD COLUMN agreed TEXT DEFAULT NULL")
+    connection.execute(
+        "CREATE TABLE inherited_instruction (reference TEXT PRIMARY KEY, upto INTEGER NOT NULL,"
+        " reviewed INTEGER NOT NULL DEFAULT 0, changes TEXT NOT NULL DEFAULT '',"
+        " kept INTEGER NOT NULL DEFAULT 0) STRICT"
+    )
+    connection.execute("CREATE INDEX inherited_unreviewed ON inherited_instruction (upto) WHERE NOT reviewed")
+    connection.execute(
+        "CREATE INDEX inherited_differing ON inherited_instruction (reference) WHERE changes <> ''"
+    )
+    connection.execute(
+        """INSERT INTO inherited_instruction (reference, upto)
+        SELECT reference, COALESCE((SELECT MAX(position) FROM outcome JOIN decided USING (position)
+            WHERE outcome.trade = last.trade AND finality = 'final'), latest)
+        FROM (SELECT reference, trade, latest, standing, MAX(number) FROM instruction
+            GROUP BY institution, trade, account) AS last
+        WHERE standing NOT IN ('settled', 'cancelled')"""
+    )
+
+
+def _bytes_of_inherited(connection: sqlite3.Connection) -> int:
+    """Estimate a short row and two index entries for each instruction; the oldest stores have none."""
+    if not connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'instruction'").fetchall():
+        return 0
+    return 100 * int(connection.execute("SELECT COUNT(*) FROM instruction").fetchall()[0][0])
 
 
 # In order, starting from FIRST_VERSION.
@@ -322,7 +346,7 @@ MIGRATIONS: tuple[Migration, ...] = (
     Migration(_index_consents),
     Migration(_index_attestations),
     Migration(_add_set_aside),
-    Migration(_add_agreed_records),
+    Migration(_add_agreed_records, _bytes_of_inherited),
 )
 SCHEMA_VERSION = FIRST_VERSION + len(MIGRATIONS)  # PRAGMA user_version of this release's stores
 

@@ -338,6 +338,17 @@ CREATE INDEX IF NOT EXISTS instruction_trade ON instruction (institution, trade,
 CREATE INDEX IF NOT EXISTS instruction_taken_back ON instruction (taken_back);
 CREATE INDEX IF NOT EXISTS instruction_cancelling ON instruction (institution) WHERE standing = 'cancelling';
 CREATE INDEX IF NOT EXISTS instruction_incomplete ON instruction (institution, trade) WHERE standing = 'incomplete';
+-- Each fund's last instruction from a release before 0.5.0 (node.pipeline.settlement.inherited). upto: the position of the last
+-- result on which that release acted. changes: the fields that differ from the agreed record. kept: by a person's decision.
+CREATE TABLE IF NOT EXISTS inherited_instruction (
+    reference TEXT PRIMARY KEY,
+    upto INTEGER NOT NULL,
+    reviewed INTEGER NOT NULL DEFAULT 0,
+    changes TEXT NOT NULL DEFAULT '',
+    kept INTEGER NOT NULL DEFAULT 0
+) STRICT;
+CREATE INDEX IF NOT EXISTS inherited_unreviewed ON inherited_instruction (upto) WHERE NOT reviewed;
+CREATE INDEX IF NOT EXISTS inherited_differing ON inherited_instruction (reference) WHERE changes <> '';
 -- The institutions that instruct custodians. since: the position from which on trades must be agreed for that.
 CREATE TABLE IF NOT EXISTS instructing (
     institution TEXT PRIMARY KEY,

@@ -19,6 +19,7 @@ from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntr
 from node.core.store.store import fetch_all
 from node.operations.governance.key_grants import KeyOfDay
 from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.settlement.inherited import find_inherited
 from node.pipeline.settlement.instructing_range import (
     build_end_entry,
     build_start_entry,
@@ -38,15 +39,17 @@ _TOLD = """
 def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> list[KeyEntry | SealedEntry]:
     """Build the entries that record a custodian's cancellation, confirmed to `person` by telephone.
 
-    reference: of the instruction or its cancellation. Raises SetupError unless a cancellation is awaited.
+    reference: of the instruction or its cancellation. Raises SetupError unless a cancellation is awaited, or
+    an earlier release sent the instruction with other figures than the agreed ones.
     """
     record = find_instruction(view.connection, reference)
     if record is None:
         raise SetupError(f"no custodian was instructed with the reference {reference}")
     lei, standing, taken_back = record.institution, record.standing, taking_back(record.instruction).reference
-    if standing not in (Standing.CANCELLING, Standing.KEPT):
+    inherited = find_inherited(view.connection, record.instruction.reference)
+    if standing not in (Standing.CANCELLING, Standing.KEPT) and not (inherited and inherited.changes):
         raise SetupError(f"the instruction {reference} is {standing}: nobody waits for its cancellation")
-    if standing == Standing.KEPT and record.progress.has_moved:
+    if standing != Standing.CANCELLING and record.progress.has_moved:
         raise SetupError(
             f"all or a part has settled by the instruction {reference}, so no other one takes its place:"
             " have the institution put the rest right with its custodian"

@@ -18,6 +18,7 @@ KINDS = (
     "custodian silent",
     "custodian answer",
     "custodian missing",
+    "instruction differs",
     "kind of security",
     "swift",
     "member silent",

@@ -33,8 +33,15 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.dispatch import restore_quantity_type
 from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
-from node.pipeline.settlement.notes import NOTE, CustodianResponseNote, HandoverInstruction, RecordedResponse
+from node.pipeline.settlement.notes import (
+    NOTE,
+    CustodianResponseNote,
+    HandoverInstruction,
+    InheritedFundNote,
+    RecordedResponse,
+)
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.upgrade_review import adopt_inherited
 
 _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
 _UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
@@ -120,6 +127,9 @@ class CustodianResponseHandler:
         match note:
             case HandoverInstruction():
                 self._take_earlier(connection, lei, note)
+            case InheritedFundNote():
+                if self._instructing.is_following(connection, lei):
+                    adopt_inherited(connection, self._instructing, lei, note)
             case CustodianResponseNote():
                 self._take_answer(
                     connection, lei, RecordedResponse(position=position, day=secret.day, answer=note.answer)

@@ -21,6 +21,7 @@ from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.core.store import instruction_table
 from node.pipeline.settlement.holds import HoldReason, InstructionHold
+from node.pipeline.settlement.inherited import list_open_changes
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 
 _STUCK = (Standing.REFUSED, Standing.KEPT)
@@ -35,6 +36,7 @@ class FundSettlementStatus:
     is_second: an instruction that this one replaced is still live or has settled. standing: `incomplete`
     until this node's link has delivered it. hold: why this node does not send it. doubt: about the kind of
     security. cancellation_nak, is_reinstated: as in `Progress`.
+    differs_in: the fields in which an earlier release's live instruction differs from the agreed record.
     """
 
     account: str
@@ -56,10 +58,13 @@ class FundSettlementStatus:
     discrepancies: tuple[Discrepancy, ...] = ()
     cancellation_nak: str | None = None
     is_reinstated: bool = False
+    differs_in: tuple[str, ...] = ()
 
     @property
     def is_stuck(self) -> bool:
         """Whether the fund will not settle as agreed unless somebody acts."""
+        if self.differs_in:
+            return True
         if self.state is State.HELD:
             return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
         is_reported = self.standing is Standing.INSTRUCTED and self.turn is not Turn.NOBODY
@@ -112,6 +117,7 @@ def _settling(connection: sqlite3.Connection, records: list[InstructionRecord]) 
         hold=hold,
         discrepancies=progress.discrepancies,
         cancellation_nak=progress.cancellation_nak,
+        differs_in=list_open_changes(connection, told.reference),
         is_reinstated=progress.is_reinstated and standing is Standing.INSTRUCTED,
     )
 

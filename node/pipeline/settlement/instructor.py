@@ -48,6 +48,7 @@ from node.pipeline.settlement.holds import (
     raise_hold_alarms,
     record_hold,
 )
+from node.pipeline.settlement.inherited import withhold_replacement
 from node.pipeline.settlement.instructing_range import (
     InstructingRange,
     apply_range_notice,
@@ -144,9 +145,11 @@ class SettlementInstructor:
             if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
                 self._issue(connection, told, key, taking_back(earlier.instruction), earlier)
         last = records[-1] if records else None
-        if last is not None and self._was_replaced_elsewhere(connection, last):
-            known[-1] = replace(known[-1], is_repairable=False)
+        if last is not None:
+            known[-1] = self._follow_earlier_release(connection, told, last)
         agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
+        if last and withhold_replacement(connection, told, agreed, last, self._register.now.time_zone):
+            return
         if (instruction := next_instruction(agreed, known)) is not None:
             self._issue(connection, told, key, _with_free_reference(connection, told, instruction), last)
         elif last is not None and _has_settled_otherwise(agreed, last.instructed):
@@ -154,14 +157,28 @@ class SettlementInstructor:
         elif last is not None and last.hold is not None and last.hold.doubt is not None:
             self._review_kind(connection, told, last)
 
-    def _was_replaced_elsewhere(self, connection: sqlite3.Connection, last: InstructionRecord) -> bool:
-        """Return whether to keep in step with an earlier release, which cancels no rejected instruction.
+    def is_following(self, connection: sqlite3.Connection, lei: str) -> bool:
+        """Return whether this node only records instructions: another provider sends, or it replays."""
+        return self._deliveries.is_restoring() or not self._deliveries.is_active_provider(connection, lei)
 
-        This node sends nothing then: it is not the institution's sender, or it reads the past anew.
+    def _follow_earlier_release(
+        self, connection: sqlite3.Connection, told: Result, last: InstructionRecord
+    ) -> Instructed:
+        """Keep in step with a sender that runs an earlier release.
+
+        It cancels no rejected instruction. It may cancel one that an amendment has not changed, which only
+        the custodian's response shows.
         """
-        return last.is_rejected_at_earlier_release and (
-            self._deliveries.is_restoring()
-            or not self._deliveries.is_active_provider(connection, last.institution)
+        if not last.answers or not self.is_following(connection, last.institution):
+            return last.instructed
+        if last.standing is Standing.REFUSED and last.progress.is_dead and last.is_cancellation_answered:
+            instruction_table.mark_cancelling(connection, last.instruction.reference, told.position)
+            instruction_table.set_standing(connection, last.instruction.reference, Standing.CANCELLED.value)
+            return replace(last.instructed, standing=Standing.CANCELLED)
+        return (
+            replace(last.instructed, is_repairable=False)
+            if last.is_rejected_at_earlier_release
+            else last.instructed
         )
 
     def _issue(

@@ -57,6 +57,11 @@ class InstructionRecord:
         return Instructed(self.instruction, self.standing, self.progress.state is State.REJECTED)
 
     @property
+    def is_cancellation_answered(self) -> bool:
+        """Whether a response names the request to cancel it."""
+        return any(one.about != self.instruction.reference for one in self.answers)
+
+    @property
     def is_rejected_at_earlier_release(self) -> bool:
         """Whether an older release received its rejection, and so treats the instruction as dead."""
         own = (one for one in self.answers if one.about == self.instruction.reference)

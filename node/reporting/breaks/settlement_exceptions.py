@@ -33,6 +33,12 @@ def list_exceptions(
 ) -> Iterator[SettlementException]:
     """Yield a fund's differing confirmations, contradicting answers, the network's refusals and its hold."""
     yield from map(_differing, fund.discrepancies)
+    if fund.differs_in:
+        names = [words(f"inherited_{field}") for field in fund.differs_in]
+        fields = ", ".join(one.en for one in names), "、".join(one.ja for one in names)
+        yield SettlementException(
+            None, Acts.YOU, describe_fail("fail_inherited", reference=fund.reference, fields=fields)
+        )
     if fund.state is State.REVERSED:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_reversed"))
     if fund.state is State.REFUSED_BY_NETWORK:

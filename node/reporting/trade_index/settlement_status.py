@@ -12,10 +12,11 @@ from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.settlement.fund_status import load_settlement_statuses
 from node.pipeline.settlement.holds import HOLD
+from node.pipeline.settlement.inherited import IS_LISTED
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.trade_summary import TradeSummary
 
-_IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR EXISTS (
+_IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR {IS_LISTED} OR EXISTS (
     SELECT 1 FROM custodian_answer AS answered
     WHERE answered.institution = instruction.institution AND about = instruction.reference))
 """  # noqa: S608 - constants
