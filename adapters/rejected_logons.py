@@ -1,9 +1,8 @@
 """Records recent rejected logons and their causes, for the log and `yakujo status`."""
 
-from datetime import UTC, datetime
-
 import structlog
 
+from adapters.clock import current_time
 from adapters.link import RefusedLogon
 from adapters.messages import code_of
 
@@ -47,7 +46,7 @@ class RejectedLogonLog:
         before = self._found.pop(about, None)
         times = before.times + 1 if before else 1
         self._found[about] = RefusedLogon(
-            at=datetime.now(UTC),
+            at=current_time(),
             client=refused.client,
             peer=peer,
             reason=refused.reason,

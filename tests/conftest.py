@@ -11,7 +11,9 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from adapters.clock import use_clock
 from node.core.store import connections
+from node.core.store.store import Store
 
 ROOT = Path(__file__).parent.parent
 # Test modules and their helpers import one another by their bare names.
@@ -19,6 +21,7 @@ PATTERNS = ("*/*.py", "adapters/**/*.py", "node/**/*.py")
 sys.path += sorted({str(path.parent) for each in PATTERNS for path in (ROOT / "tests").glob(each)})
 
 import fork_server  # noqa: E402 - one of them
+import virtual_time  # noqa: E402 - another
 
 SEARCH = os.environ.get("YAKUJO_TESTS_SEARCH", "") not in ("", "0")
 SEED = 1
@@ -44,12 +47,21 @@ if not SEARCH:
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Fix the seed of the test order, of `random` and of the workers' set order, unless this is a search."""
+    config.addinivalue_line("markers", "real_time: in-process nodes run with real threads and real time")
     if hasattr(config, "workerinput"):
         os.environ.pop("PYTHONHASHSEED", None)  # processes that tests start must agree with any hash seed
     elif not SEARCH:
         os.environ.setdefault("PYTHONHASHSEED", str(SEED))
         if config.getoption("randomly_seed", None) == "default":
             config.option.randomly_seed = SEED
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item):
+    """Run a test and its fixtures on the loop's clock, which is virtual once an in-process node starts."""
+    virtual_time.VirtualTime.is_enabled = item.get_closest_marker("real_time") is None
+    with use_clock(virtual_time.LOOP_CLOCK):
+        return (yield)
 
 
 def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
@@ -68,6 +80,7 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
 
 sys.addaudithook(refuse_to_open)
 fork_server.begin()
+Store.__aenter__ = virtual_time.open_store_inline
 gc.disable()  # what is collected stays to the end: looking through it takes longer than many tests
 
 

@@ -5,7 +5,6 @@ in a keyring file of their own, so that no client's key can vouch for another's 
 """
 
 import hashlib
-import time
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
@@ -14,6 +13,7 @@ from os.path import normpath
 from pathlib import Path
 from typing import IO, Final, Self
 
+from adapters.clock import epoch_seconds
 from adapters.messages import CodedText
 from adapters.openpgp.gpg import GpgHome, OpenPgpUnusableError
 from adapters.openpgp.keys import KeyFiles, KeyUse, OpenPgpKey, OwnKeyFile, parse_listing
@@ -176,7 +176,7 @@ class ClientKeyring:
 
 def _select_valid(keys: tuple[OpenPgpKey, ...], use: KeyUse, path: Path | None) -> list[OpenPgpKey]:
     """Return the keys that can be used so now. Raises OpenPgpUnusableError if there is none."""
-    valid = [key for key in keys if key.valid_until(use) > time.time()]
+    valid = [key for key in keys if key.valid_until(use) > epoch_seconds()]
     if not valid:
         raise OpenPgpUnusableError(_lack(keys, use, path))
     return valid

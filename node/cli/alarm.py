@@ -1,10 +1,10 @@
 """`yakujo alarm`: test the delivery of alarms by webhook and mail."""
 
 import asyncio
-from datetime import UTC, datetime
 
 import typer
 
+from adapters.clock import current_time
 from node.cli.options import HERE, AsJson, Folder, print_json
 from node.consortium.network.loader import load_network
 from node.consortium.setup.node_folder import NODE_FILE
@@ -59,7 +59,7 @@ def send_test_alarm(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
 
 async def _try(sp: str, receivers: dict[str, Send]) -> list[AlarmTestResult]:
     text = "a person asked for this notice, and nothing is wrong"
-    notice, found = build_notice(sp, "test", "test", text, datetime.now(UTC)), []
+    notice, found = build_notice(sp, "test", "test", text, current_time()), []
     for name, send in receivers.items():
         try:
             found.append(AlarmTestResult(by=name, taken=True, answer=await send(notice)))

@@ -6,6 +6,7 @@ from zoneinfo import ZoneInfo
 
 import typer
 
+from adapters.clock import current_time
 from node.cli.options import HERE, AsJson, Folder, load_node_settings
 from node.cli.reload import run_operator_order
 from node.consortium.network.loader import load_network
@@ -42,7 +43,7 @@ def resend(
     failed.
     """
     zone = ZoneInfo(load_network(load_node_settings(folder).network_file).time_zone)
-    start = since or datetime.combine(datetime.now(zone).date(), time())
+    start = since or datetime.combine(current_time(zone).date(), time())
     first = 0 if reference and since is None else round(start.replace(tzinfo=zone).timestamp() * 1_000_000)
     order = OperatorCommand(word=DELIVER_AGAIN, client=client, number=first, reference=reference)
     run_operator_order(folder, order, as_json=as_json)

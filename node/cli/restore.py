@@ -2,7 +2,6 @@
 
 import asyncio
 import sys
-import time
 from collections.abc import Callable
 from datetime import datetime
 from typing import Annotated, NoReturn
@@ -12,6 +11,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
 from rich.table import Table
 
+from adapters.clock import monotonic
 from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
 from node.consortium.network.loader import load_network
 from node.consortium.setup.settings import NodeSettings
@@ -122,12 +122,12 @@ def _catch_up_from_backup(
 def _catch_up(settings: NodeSettings) -> tuple[LedgerHead, float]:
     """Fetch the ledger from the other members, showing progress; return its head and the seconds taken."""
     configure_logging(level=LogLevel.WARNING)  # the node already logged the rest
-    began = time.monotonic()
+    began = monotonic()
     columns = (TextColumn("ledger"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     shown = sys.stderr.isatty()
     with Progress(*columns, console=make_console(stderr=True), transient=True, disable=not shown) as bar:
         at = asyncio.run(_caught_up_in_sight(settings, bar))
-    return at, time.monotonic() - began
+    return at, monotonic() - began
 
 
 def _print_head(at: LedgerHead, seconds: float) -> None:
@@ -140,11 +140,11 @@ def _print_head(at: LedgerHead, seconds: float) -> None:
 
 async def _caught_up_in_sight(settings: NodeSettings, bar: Progress) -> LedgerHead:
     task = bar.add_task("blocks", total=None)
-    heard = time.monotonic()
+    heard = monotonic()
 
     def watch(done: int, total: int) -> None:
         nonlocal heard
-        heard = time.monotonic()
+        heard = monotonic()
         bar.update(task, completed=done, total=total)
 
     telling = asyncio.create_task(_print_waiting_notice(lambda: heard, bar.console), name="telling silence")
@@ -158,7 +158,7 @@ async def _print_waiting_notice(heard: Callable[[], float], console: Console) ->
     """Print what the command waits for while nothing arrives. heard: the time of the last progress."""
     while True:
         await asyncio.sleep(SILENT_SECONDS)
-        if time.monotonic() - heard() >= SILENT_SECONDS:
+        if monotonic() - heard() >= SILENT_SECONDS:
             console.print(_SILENCE)
 
 

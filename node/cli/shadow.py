@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from adapters.clock import current_time
 from node.cli.market_clock import MarketClock
 from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
 from node.cli.shadow_output import print_shadow_report
@@ -105,7 +106,7 @@ def report(
     Answers and copies are compared by meaning, not byte by byte. Exit code 1: something differs, or only one
     of the two systems has answered.
     """
-    now = datetime.now(UTC)
+    now = current_time()
     rows: list[DifferenceRow] = []
     with open_reader(load_node_settings(folder)) as view:
         clock = MarketClock(view.network.time_zone)

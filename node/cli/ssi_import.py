@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
+from adapters.clock import epoch_microseconds
 from node.cli.options import make_console
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.identity import is_same_person
@@ -35,7 +35,7 @@ def propose_details(
             build_ssi_entry(
                 view.register,
                 institution,
-                SsiProposal(person=name, full_name=full_name, at=machine_clock(), details=part),
+                SsiProposal(person=name, full_name=full_name, at=epoch_microseconds(), details=part),
             )
             for part in parts
         ]

@@ -3,13 +3,14 @@
 import os
 import re
 from collections.abc import Sequence
-from datetime import UTC, date, datetime
+from datetime import date, datetime
 from typing import Annotated
 
 import typer
 from rich.console import Console
 from rich.table import Table
 
+from adapters.clock import current_time
 from adapters.messages import render
 from adapters.secret_files import SecretFileError
 from node.cli.line_wrapping import WrappedText
@@ -74,7 +75,7 @@ def today(
         open_reader(settings, None if as_json else language) as view,
     ):
         asked = day.date() if day is not None else None
-        at, found = datetime.now(UTC), list[Today]()
+        at, found = current_time(), list[Today]()
         institutions = list_served_leis(view, institution)
         _load_signed_rules(view, institutions, language)
         for lei in institutions:

@@ -3,7 +3,6 @@
 import shlex
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated
 
@@ -11,6 +10,7 @@ import typer
 from rich.console import Console
 from rich.table import Table
 
+from adapters.clock import current_time
 from adapters.messages import render, with_slashes
 from node.cli.line_wrapping import WrappedText
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, print_json
@@ -65,7 +65,7 @@ def why(
     """
     language = terminal_language(japanese=japanese)
     with open_reader(load_lenient_settings(folder), None if as_json else language) as view:
-        name, at = escape_non_utf8(reference), datetime.now(UTC)
+        name, at = escape_non_utf8(reference), current_time()
         institutions = list_served_leis(view, institution)
         asked = (explain_trade(view, lei, name, at) for lei in institutions)
         found: list[TradeExplanation] = [one for one in asked if one is not None]

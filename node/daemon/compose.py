@@ -76,7 +76,7 @@ from node.pipeline.publishing.lease import NO_LEASE, HostLease
 from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.publishing.outbox import Outbox
 from node.pipeline.publishing.publisher import Publisher
-from node.pipeline.replica.assembly import MakeHandlers, build_replica, make_business_date_clock
+from node.pipeline.replica.assembly import MakeHandlers, build_replica, business_date
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica, read_ledger_head
@@ -216,17 +216,17 @@ async def serve(
     first = StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, pace.away, lease)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
-    today = today or make_business_date_clock(network, pace.now)
+    today = today or partial(business_date, network)
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
     api = build_api(settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk)
-    publisher = Publisher(_flights(settings, handlers, ring, today, pace), replica, store, ledger, to_publish)
+    publisher = Publisher(_flights(settings, handlers, ring, today), replica, store, ledger, to_publish)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
     replicate = partial(start_replication, settings, state.id, ring, serving, (api, desk), lease, today)
     tasks: tuple[NamedTask, ...] = (
         *(await replicate(to_publish, changed.add()), ("publisher", publisher.run())),
         *(*_applying(replica, workers), *_start(settings.sp, clients, first, ready)),
-        ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish, pace.now).run()),
+        ("lease", LeaseRenewer(settings, lease, ring, store, ledger, replica, to_publish).run()),
         ("duties", _duties(settings, handlers, ring, store, replica, changed, today, pace).run()),
         *_watches(settings, handlers, ring, store, ledger, replica, serving=serving, pace=pace),
         *(*_both_ways(serving, api, replica.caught_up, lease), *_acts(desk, inbound, store, changed, state)),
@@ -383,16 +383,12 @@ def _copies(
 
 
 def _flights(
-    settings: NodeSettings,
-    handlers: EntryHandlers,
-    ring: KeyRing,
-    today: Callable[[], date],
-    pace: TaskIntervals,
+    settings: NodeSettings, handlers: EntryHandlers, ring: KeyRing, today: Callable[[], date]
 ) -> BlockBuilder:
     origins = OriginRecorder(SelfCipher(handlers.register.id, settings.sp, ring))
     outbox = Outbox(settings.sp, handlers.secrets, today, origins)
     key = BlockKey(settings.sp, handlers.register, ring.signing)
-    return BlockBuilder(handlers.register.id, key, outbox, pace.now)
+    return BlockBuilder(handlers.register.id, key, outbox)
 
 
 def _parser(handlers: EntryHandlers) -> Callable[[], MessageParser]:
@@ -435,7 +431,7 @@ def _watches(
     def current() -> NodeSettings:
         return serving.with_current_clients(settings)
 
-    watch = AlarmMonitor(current, handlers, store, ledger, now=pace.now, seconds=pace.clock)
+    watch = AlarmMonitor(current, handlers, store, ledger)
     restarted = {
         "alarms": partial(watch.run, replica.caught_up, pace.watch),
         "membership": partial(watch_membership, current, register, ring, store, replica.caught_up),

@@ -43,7 +43,7 @@ from node.pipeline.publishing.host_state import (
     read_standby_origin,
 )
 from node.pipeline.publishing.lease import HostLease
-from node.pipeline.replica.assembly import build_replica, make_business_date_clock
+from node.pipeline.replica.assembly import build_replica, business_date
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
 from node.reporting.audit.nightly import scrub_nightly
@@ -126,7 +126,6 @@ class HostRoles:
             self.ledger,
             replica=replica,
             timing=self.lease.timing,
-            now=self.pace.now,
         )
         tasks = (*self._standby_tasks(settings, standby), *self._upkeep(settings, handlers, replica))
         async with asyncio.TaskGroup() as group:
@@ -157,7 +156,7 @@ class HostRoles:
             self.ring,
             self.store,
             data_folder=settings.data_folder,
-            today=make_business_date_clock(self.network, self.pace.now),
+            today=partial(business_date, self.network),
             queued=asyncio.Event(),
             caught_up=replica.caught_up,
             pace=self.pace,

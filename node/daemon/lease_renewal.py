@@ -7,7 +7,6 @@ from functools import partial
 
 import structlog
 
-from node.consortium.network_state.ledger_time import MicrosecondClock
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.named_tasks import run_together
 from node.core.keys.keyring import KeyRing
@@ -40,14 +39,13 @@ class LeaseRenewer:
         ledger: Ledger,
         replica: Replica,
         queued: asyncio.Event,
-        now: MicrosecondClock,
     ) -> None:
         self._sp, self._standby = settings.sp, settings.standby
         self._lease, self._timing = lease, lease.timing
         self._store, self._ledger, self._replica = store, ledger, replica
         self._register = replica.application.register
         self._key = BlockKey(settings.sp, self._register, ring.signing)
-        self._queued, self._now = queued, now
+        self._queued = queued
 
     async def run(self) -> None:
         """Renew until cancelled; return at once without [standby]."""
@@ -85,7 +83,7 @@ class LeaseRenewer:
         """Name this host on the ledger, unless one is named: it tells the standby that a lease is in use."""
         if self._store.read(partial(has_standby, sp=self._sp)):
             return
-        sign = partial(sign_takeover, self._register, self._key, self._sp, host, last=0, clock=self._now)
+        sign = partial(sign_takeover, self._register, self._key, self._sp, host, last=0)
         claim: SignedTakeover | None = None
         while not self._store.read(partial(has_standby, sp=self._sp)):
             claim = claim or await self._store.write(lambda _: sign())

@@ -2,11 +2,11 @@
 
 import asyncio
 import os
-import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
+from adapters.clock import epoch_seconds
 from adapters.link import CheckableLink, Link, LinkFinding
 from adapters.openpgp.gpg import OpenPgpUnusableError
 from adapters.openpgp.settings import OpenPgpSettings
@@ -78,7 +78,7 @@ async def _check_keyring(keyrings: ClientKeyrings, settings: OpenPgpSettings) ->
     """Load a client's keys, sign and encrypt a sample, and name the keys for the operator to compare."""
     try:
         keyring = await keyrings.load(settings)
-        warnings = list(keyring.find_warnings(time.time()))
+        warnings = list(keyring.find_warnings(epoch_seconds()))
         if settings.protects_answers and not any(warning.is_unusable for warning in warnings):
             await keyring.protect(b"sample")
     except OpenPgpUnusableError as error:

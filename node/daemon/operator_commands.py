@@ -7,10 +7,10 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from datetime import UTC, datetime
 
 from pydantic import BaseModel, ConfigDict
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from adapters.link import SessionCommandError, SessionLink
 from node.consortium.setup.data_folder import is_running
@@ -136,7 +136,7 @@ class OperatorCommandHandler:
         else:
             outcome = await self._order(order)
         for text in (*outcome.done, *(f"not done, {text}" for text in outcome.refused)):
-            self.last.appendleft(OperatorAction(at=datetime.now(UTC), text=text))
+            self.last.appendleft(OperatorAction(at=current_time(), text=text))
         return outcome.model_dump_json().encode()
 
     async def _deliver_again(self, order: OperatorCommand) -> OperatorResult:

@@ -6,7 +6,6 @@ Nothing here interprets the ledger; it only decides when this node publishes.
 import asyncio
 import datetime
 import sqlite3
-import time
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import partial
@@ -15,9 +14,9 @@ from typing import Any
 
 import structlog
 
+from adapters.clock import epoch_microseconds, monotonic
 from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network.network_file import delegation_id
-from node.consortium.network_state.ledger_time import MicrosecondClock, machine_clock
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import ActEntry, DayKeysEntry
 from node.core.store.archive_table import count_entries
@@ -39,7 +38,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class TaskIntervals:
-    """The intervals of periodic tasks, in seconds. clock: monotonic, for waits. now: the wall clock.
+    """The intervals of periodic tasks, in seconds.
 
     stagger: the delay between members, so that one signs first and the others sign the same size. away: how
     long the ledger may be silent at start before clients are served without it; an election takes less.
@@ -50,8 +49,6 @@ class TaskIntervals:
     announce: float = 10.0
     watch: float = 30.0
     away: float = 10.0
-    clock: Callable[[], float] = time.monotonic
-    now: MicrosecondClock = machine_clock
 
 
 class PeriodicTasks:
@@ -87,7 +84,7 @@ class PeriodicTasks:
         self._pace = pace or TaskIntervals()
         self._forget = forget
         self._supervise = supervise
-        self._reminders = DeadlineMonitor(sp, handlers, self._pace.now)
+        self._reminders = DeadlineMonitor(sp, handlers)
         self._waiting_since: dict[int, float] = {}
         self._announced_until: dict[bytes, datetime.date] = {}
         self._said_installed: tuple[str, ...] | None = None
@@ -213,7 +210,7 @@ class PeriodicTasks:
         self._handlers.instructing.announce_start(connection, self._sp, count_entries(connection))
         review_inherited(connection, self._handlers.instructing, self._sp, self._handlers.register.now)
         self._handlers.instructing.retry_held(connection, self._sp)
-        raise_silence_alarms(connection, self._pace.now())
+        raise_silence_alarms(connection, epoch_microseconds())
 
     async def _write(self, job: Job[Result]) -> Result:
         """Run a store job, and wake the publisher and deliveries if it wrote anything."""
@@ -227,7 +224,7 @@ class PeriodicTasks:
 
         The wait counts from when this process first saw each, so a clock jump cannot cut it short.
         """
-        now = self._pace.clock()
+        now = monotonic()
         waiting = awaiting_counterparty(connection, self._sp)
         self._waiting_since = {position: self._waiting_since.get(position, now) for position, _ in waiting}
         for position, key_id in waiting:

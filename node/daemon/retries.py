@@ -2,12 +2,12 @@
 
 import asyncio
 import sqlite3
-import time
 from collections.abc import Sequence
 from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
+from adapters.clock import epoch_microseconds
 from node.core.store.archived_days import ArchivedDayReader, read_store
 from node.core.store.internal_errors import UNREADABLE_DAY
 from node.core.store.set_aside import (
@@ -61,7 +61,7 @@ class FailedWorkRetrier:
 
     async def run_once(self) -> None:
         """Retry the work set aside before this start, once the node has caught up with the ledger."""
-        started = time.time_ns() // 1000
+        started = epoch_microseconds()
         await self._caught_up.wait()
         failed = await self._store.write(list_failed)
         # Matching was already retried, before the ledger was read.

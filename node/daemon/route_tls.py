@@ -8,12 +8,13 @@ import asyncio
 import sqlite3
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import partial
 
 import structlog
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from adapters.clock import current_time
 from adapters.messages import CodedText
 from node.consortium.nats.config import settings_problems
 from node.consortium.nats.monitoring import fetch_monitoring
@@ -131,7 +132,7 @@ class RouteTlsManager:
         self._members, self._is_joining = members, False
         try:
             if wanted != self._encrypted:
-                self._encrypted, self._switched = wanted, datetime.now(UTC) if wanted else None
+                self._encrypted, self._switched = wanted, current_time() if wanted else None
                 await self._renew()
                 log.info("new connections to other nats-servers", encrypted=wanted)
             elif wanted and (changed or self._files.renewal_is_due()):
@@ -148,7 +149,7 @@ class RouteTlsManager:
 
     async def _renew(self) -> None:
         await asyncio.to_thread(self._write)
-        self._renewed = datetime.now(UTC)
+        self._renewed = current_time()
         self._is_read = self._server.reload()
 
     def _write(self) -> None:

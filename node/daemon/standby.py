@@ -6,7 +6,6 @@ from contextlib import suppress
 
 import structlog
 
-from node.consortium.network_state.ledger_time import MicrosecondClock
 from node.consortium.setup.standby_settings import StandbySettings
 from node.core.ledger.host_epoch import epoch_of, is_takeover_number
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
@@ -46,12 +45,11 @@ class Standby:
         *,
         replica: Replica,
         timing: LeaseTiming,
-        now: MicrosecondClock,
     ) -> None:
         self._sp, self._settings, self._key = sp, settings, key
         self._store, self._ledger, self._replica = store, ledger, replica
         self._register = replica.application.register
-        self._timing, self._now = timing, now
+        self._timing = timing
         self._active, self._number = ActiveHost(None, 0), 0
         self._heard = self._level = timing.clock()
         self._silence = 0.0
@@ -145,7 +143,7 @@ class Standby:
         if read_active_host(connection, self._sp).name == host:
             return f"the ledger names {host} already: it starts once no other host uses that name or a lease"
         last = read_last_number(connection, self._sp)
-        signed = sign_takeover(self._register, self._key, self._sp, host, last=last, clock=self._now)
+        signed = sign_takeover(self._register, self._key, self._sp, host, last=last)
         assert signed is not None, "a missing key is an obstacle"
         return signed
 

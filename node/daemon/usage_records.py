@@ -2,7 +2,6 @@
 
 import asyncio
 import sqlite3
-import time
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
@@ -10,6 +9,7 @@ from pathlib import Path
 
 import structlog
 
+from adapters.clock import epoch_seconds
 from node.consortium.setup.settings import NodeSettings
 from node.core.store import slice_counts
 from node.core.store.file import as_store_error, connect_for_reading
@@ -28,7 +28,7 @@ async def keep_usage_records(settings: NodeSettings, store: Store) -> None:
     """Update the records periodically until cancelled. The status stays right if that fails."""
     while True:
         try:
-            await asyncio.to_thread(record_disk_use, settings, time.time())
+            await asyncio.to_thread(record_disk_use, settings, epoch_seconds())
             await update_counts(store, settings.data_folder, settings.sp)
         except (StoreError, OSError) as error:
             log.warning("the counts and the use of the disk cannot be recorded", reason=str(error))

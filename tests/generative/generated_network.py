@@ -7,7 +7,6 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
-from random import Random
 
 import file_writers
 import fix_writers
@@ -21,7 +20,7 @@ from party_messages import Party
 from pydantic import BaseModel
 from scene import DAY, PACE, Node, Scene, running, until
 from store_reader import seen
-from virtual_time import VirtualLoop, VirtualStore
+from virtual_time import VirtualLoop
 
 from node.consortium.setup.settings import ClientSettings
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
@@ -112,7 +111,6 @@ class Network:
             network_setup.keys_of("sp1", SERVED["sp1"]),
             replace(PACE, look=0.1),
         )
-        self._node.make_store = partial(VirtualStore, chance=Random(0))
         self._scene = Scene(self._node.ledger, {"sp1": self._node})
         self._runner.run(self._stack.enter_async_context(running(self._scene)))
         self._stack.enter_context(self._node.watched())

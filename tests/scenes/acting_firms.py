@@ -21,10 +21,9 @@ from scene import Node, Scene, in_folder, running
 
 from adapters.links.http.call import HttpRequest
 from canonical.message import Kind
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.pipeline.clients.staff import staff_name
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.pipeline.trade_notes.user_action import UserAction, iter_user_actions
 from node.reporting.breaks.causes import list_breaks
 from node.reporting.breaks.day_summary import build_viewer
@@ -142,7 +141,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/5")
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     found.sp1.clients = tuple(
         one.model_copy(update={"staff": {Kind.EXECUTION_NOTICE: "AS"}}) if one.name == "broker" else one
         for one in found.sp1.clients

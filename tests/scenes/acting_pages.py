@@ -13,8 +13,7 @@ from page_views import sources_of
 from scene import Scene, in_folder, running
 
 from canonical.message import Kind
-from node.consortium.network_state.ledger_time import machine_clock
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionRequest, ResponseEnvelope
 from node.web.page.node_client import ActionClient
@@ -34,7 +33,7 @@ async def acting_page(folder: Path, **rules) -> AsyncIterator[tuple[Scene, Page]
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3", **rules)
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     staff = {"staff": {Kind.INVESTOR_CALCULATION: "allocations"}}
     scene.sp2.clients = tuple(one.model_copy(update=staff) for one in scene.sp2.clients)
     async with running(scene):

@@ -7,10 +7,19 @@ from contextlib import asynccontextmanager, suppress
 from enum import StrEnum
 from functools import partial
 from pathlib import Path
+from random import Random
 
 from scene import PATIENCE_SECONDS, Node, Scene, until
+from virtual_time import InlineWriter
 
 from node.core.store.store import Job, Result, Store, StoreError
+
+PERIODIC = {
+    "node.pipeline.replica.checkpoints",
+    "node.pipeline.replica.divergence",
+    "node.daemon.periodic_tasks",
+    "node.daemon.own_membership",
+}
 
 
 class CrashError(StoreError):
@@ -58,6 +67,37 @@ class CrashingStore(Store):
                     await super().write(partial(_raising, job) if self._moment is CrashPoint.INSIDE else job)
             raise CrashError
         return await super().write(job)
+
+
+class VirtualStore(CrashingStore):
+    """A simulation's store, which commits all pending writes together, after a delay drawn from `chance`.
+
+    Writes that are pending when the node crashes may be lost, as none was reported as durable.
+    """
+
+    def __init__(
+        self, path: Path, chance: Random, at: int = 0, moment: CrashPoint = CrashPoint.BEFORE
+    ) -> None:
+        super().__init__(path, at, moment)
+        self._chance = chance
+        self._writer = InlineWriter(self, partial(chance.uniform, 0, 0.01))
+
+    async def __aexit__(self, *error: object) -> None:
+        if self.is_dead and self._chance.random() < 0.5:
+            while not self._writer.empty():
+                _, future = self._writer.get()
+                if not future.done():
+                    future.set_exception(StoreError("the node has died"))
+        await super().__aexit__(*error)
+
+    def counts(self, job: Job[Result]) -> bool:
+        """See CrashingStore: a node shall die over its work, not while it looks whether there is any."""
+        return getattr(getattr(job, "func", job), "__module__", "") not in PERIODIC
+
+    @property
+    def has_waiting_jobs(self) -> bool:
+        """See Store; here no job arrives while another runs, so chance decides."""
+        return self._chance.random() < 0.5
 
 
 def _raising(job: Job[Result], connection: sqlite3.Connection) -> Result:

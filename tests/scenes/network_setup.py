@@ -8,6 +8,7 @@ from typing import Any
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from canonical.contracts import NEWEST
 from node.consortium.network.network_file import Network
 from node.consortium.setup.cards import build_card
 from node.consortium.setup.genesis import create_signed_network
@@ -86,7 +87,7 @@ def network() -> Network:
 
 def founded(
     served: Mapping[str, tuple[str, ...]],
-    contract: str = "matching/1",
+    contract: str = NEWEST,
     also: tuple[str, ...] = (),
     plan: Mapping[str, Any] | None = None,
     **rules: Any,

@@ -1,10 +1,12 @@
 """Helpers for tests of released results: reported outcomes, other contracts and a manual clock."""
 
+import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from scene import Node, until
+from scene import PACE, Node
 
+from canonical.contracts import NEWEST
 from canonical.contracts.state import Decision
 from canonical.result import Result, TradeStatus
 from node.consortium.network_state.state import NetworkState
@@ -17,27 +19,24 @@ from node.pipeline.replica.entry_applier import EntryHandlers
 
 @dataclass
 class Clock:
-    """A clock that the test sets, in seconds. looks: how often a node has read it."""
+    """A clock that the test sets, in seconds."""
 
     now: float = 0.0
-    looks: int = 0
 
     def __call__(self) -> float:
         """See time.monotonic."""
-        self.looks += 1
         return self.now
 
     async def looked_at(self) -> None:
         """Wait until what was due by now has been done."""
-        seen = self.looks
-        await until(lambda: self.looks >= seen + 2)
+        await asyncio.sleep(2.1 * PACE.look)
 
 
 def other_contract(
     change: Callable[[Decision], Decision] = lambda same: same, name: str = ""
 ) -> MakeHandlers:
     """A node's handlers with another contract: that says something else, or the same by another name."""
-    [true] = [one for one in installed_contracts().values() if one.name == "matching/1"]
+    [true] = [one for one in installed_contracts().values() if one.name == NEWEST]
     other = replace(true, id=name or true.id, apply=lambda *given: change(true.apply(*given)))
     return with_contracts(other)
 

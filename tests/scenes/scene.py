@@ -12,18 +12,22 @@ from collections import Counter
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from datetime import date
+from datetime import date, time
 from pathlib import Path
 from typing import Any
 
+import virtual_time
+from complete_ssis import OWN_SIDES, queue_ssis
 from inline_workers import ALONE
 from memory_ledger import MemoryLedger
 from memory_link import MemoryLink
 from network_setup import SERVED, client, founded, keys_of, network
+from virtual_time import IN_NODE, LOOP_CLOCK
 
+from adapters.clock import epoch_microseconds, use_clock
 from adapters.link import Arrival, Link, RejectionHandler
 from node.consortium.network.network_file import Network
-from node.consortium.network_state.ledger_time import MicrosecondClock, machine_clock
+from node.consortium.network_state.ledger_time import MicrosecondClock
 from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.settings import ClientSettings, ExternalLedger, NodeSettings
 from node.core.keys.keyring import KeyRing
@@ -62,8 +66,8 @@ _UNDONE = """
 class Node:
     """One SP's node. It can be started, killed and started again on the same folder.
 
-    today: the business day, as it sees it. clock: the time that its blocks have. make_handlers: another
-    contract, say. desk: takes what people do on its page, if it has one.
+    today: the business day, as it sees it. clock, monotonic: its clocks, which a test may replace while it
+    runs. make_handlers: another contract, say. desk: takes what people do on its page, if it has one.
     """
 
     sp: str
@@ -78,7 +82,8 @@ class Node:
     make_handlers: MakeHandlers = build_handlers
     today: date = DAY
     pace: TaskIntervals = PACE
-    clock: MicrosecondClock = machine_clock
+    clock: MicrosecondClock = epoch_microseconds
+    monotonic: Callable[[], float] = LOOP_CLOCK.monotonic
     desk: ActionDispatcher | None = None
     make_workers: MakeWorkers = ALONE
     watching: sqlite3.Connection | None = None
@@ -93,6 +98,7 @@ class Node:
             ledger=nowhere,
             clients=self.clients,
             provider_bic="YKJOJPJT",
+            scrub_at=time.max,  # never, instead of at each start
             page=PageSettings(port=1) if self.desk is not None else None,
         )
 
@@ -101,7 +107,9 @@ class Node:
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.link.receive = None
         ready = asyncio.Event()
-        self.task = asyncio.create_task(self._run(ready), name=self.sp)
+        virtual_time.begin()
+        with self._own_context():
+            self.task = asyncio.create_task(self._run(ready), name=self.sp)
         waiting = asyncio.create_task(ready.wait())
         await asyncio.wait({waiting, self.task}, return_when=asyncio.FIRST_COMPLETED)
         waiting.cancel()
@@ -131,13 +139,27 @@ class Node:
                 make_links=links,
                 make_handlers=self.make_handlers,
                 today=lambda: self.today,
-                pace=replace(self.pace, now=self._now),
+                pace=self.pace,
                 desk=self.desk,
                 make_workers=self.make_workers,
             )
 
+    @contextmanager
+    def _own_context(self) -> Iterator[None]:
+        token = IN_NODE.set(True)
+        try:
+            with use_clock(replace(LOOP_CLOCK, microseconds=self._now, monotonic=self._monotonic)):
+                yield
+        finally:
+            IN_NODE.reset(token)
+
     def _now(self) -> int:
-        return self.clock()  # asked each time: tests set it while the node runs
+        with use_clock(LOOP_CLOCK):  # a test's clock may be relative to the common one
+            return self.clock()
+
+    def _monotonic(self) -> float:
+        with use_clock(LOOP_CLOCK):
+            return self.monotonic()
 
     def _ended(self) -> bool:
         return not self.clients or self.task is None or self.task.done()
@@ -160,7 +182,8 @@ class Node:
     async def arrives(self, name: str, raw: bytes, origin: str = "") -> None:
         """Hand over what a client sends; stored when this returns."""
         assert self.link.receive is not None
-        await self.link.receive(Arrival(name, origin, raw))
+        with self._own_context():
+            await self.link.receive(Arrival(name, origin, raw))
 
     def rows(self, query: str, *values: object) -> list[tuple[Any, ...]]:
         """The rows of a query on its store, as another process would read them."""
@@ -219,11 +242,15 @@ class Node:
 
 @dataclass
 class Scene:
-    """Three nodes that run on one ledger. mortal: they may end and are started again."""
+    """Three nodes that run on one ledger. mortal: they may end and are started again.
+
+    has_ssis: whether the firms start with complete SSIs; by default, if any client takes instructions.
+    """
 
     ledger: MemoryLedger
     nodes: dict[str, Node]
     mortal: bool = False
+    has_ssis: bool | None = None
 
     @property
     def sp1(self) -> Node:
@@ -241,14 +268,34 @@ class Scene:
         return self.nodes["sp3"]
 
     async def settled(self) -> None:
-        """Wait until nothing is on its way and no node that runs has more to say: see Node.is_at_rest."""
+        """Wait until all running nodes and standbys have applied the whole ledger, and have no work left.
+
+        Every result that these nodes can make final is then final and delivered, and every change is
+        replicated. The wait includes a round of the periodic tasks, and all work that follows from it.
+        """
         with ExitStack() as watched:
             for node in self.nodes.values():
                 if node.task is not None and not self.mortal:
                     watched.enter_context(node.watched())
             await until(lambda: self._failed() or self.is_settled())
+            await asyncio.sleep(1.1 * PACE.look)
+            await until(lambda: self._failed() or self.is_settled())
         if failed := self._failed():
             await failed
+
+    async def approve_ssis(self) -> None:
+        """Give each firm a complete SSI, through the first node that serves it."""
+        left, expected = set(OWN_SIDES), {}
+        for name, node in self.nodes.items():
+            expected[name] = node.network.served_by(node.sp) & set(OWN_SIDES)
+            if firms := expected[name] & left:
+                queue_ssis(node, sorted(firms))
+                left -= firms
+        query = "SELECT DISTINCT institution FROM standing_detail"
+        await asyncio.sleep(2 * PACE.look)  # the publishers' next round
+        await until(
+            lambda: all(len(self.nodes[name].rows(query)) >= len(expected[name]) for name in expected)
+        )
 
     def _failed(self) -> asyncio.Task[None] | None:
         tasks = [node.task for node in self.nodes.values() if node.task is not None and not self.mortal]
@@ -291,6 +338,9 @@ async def running(scene: Scene) -> AsyncIterator[Scene]:
     try:
         for node in scene.nodes.values():
             await node.start()
+        instructs = any(one.instructions for node in scene.nodes.values() for one in node.clients)
+        if instructs if scene.has_ssis is None else scene.has_ssis:
+            await scene.approve_ssis()
         yield scene
     finally:
         for node in scene.nodes.values():
@@ -300,7 +350,7 @@ async def running(scene: Scene) -> AsyncIterator[Scene]:
 async def until(condition: Callable[[], object]) -> None:
     """Wait for something that other tasks bring about."""
     async with asyncio.timeout(PATIENCE_SECONDS):
-        pause = 0.002
+        pause = 0.01
         while not condition():  # stores tell nobody when they have changed
             await asyncio.sleep(pause)
             pause = min(2 * pause, 0.05)

@@ -7,13 +7,12 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from crashes import CrashError, CrashPoint, Death
+from crashes import CrashError, CrashPoint, Death, VirtualStore
 from inline_workers import judged_by
 from memory_ledger import MemoryLedger
 from network_setup import client
 from scene import PACE, Node, Scene, in_folder
 from simulation_plan import CLIENTS, NEXT_DAY, PlannedMessage, SimulationPlan
-from virtual_time import VirtualStore
 
 from node.core.store.store import StoreError
 from node.pipeline.publishing.unconfirmed_blocks import TABLES
@@ -56,12 +55,11 @@ async def live(plan: SimulationPlan, folder: Path) -> tuple[Scene, Trace]:
     rules = {} if plan.wait is None else {"provisional_after_seconds": plan.wait}
     scene = in_folder(folder, ledger, {}, plan.served, **rules)
     ledger.nodes = scene.nodes
-    clock = asyncio.get_running_loop().time
     async with AsyncExitStack() as stack:
         group = await stack.enter_async_context(asyncio.TaskGroup())
         for sp, node in scene.nodes.items():
             node.clients = tuple(client(name, backup=plan.backup) for name in clients[sp])
-            node.pace = replace(PACE, look=0.5, stagger=0.1, clock=clock)
+            node.pace = replace(PACE, look=0.5, stagger=0.1)
             judging = plan.chance(f"judges of {sp}")
             count, takes = judging.choice([0, 1, 3]), partial(judging.choice, [0.0, 0.0, 0.1])
             node.make_workers = judged_by(count, takes=takes)

@@ -3,13 +3,14 @@
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import aclosing, asynccontextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from unittest.mock import patch
 
 from memory_ledger import MemoryLedger
 from network_setup import keys_of
-from scene import Node, Scene, in_folder, running, until
+from scene import PACE, Node, Scene, in_folder, running, until
 
 from node.consortium.network.act import EnableTakeover, encode_act
 from node.consortium.setup.standby_settings import StandbySettings
@@ -22,6 +23,7 @@ from node.daemon import compose
 from node.daemon.host_roles import HostRoles
 from node.daemon.operator_commands import TAKE_OVER, OperatorCommand
 from node.daemon.reload import OperatorResult
+from node.pipeline.publishing import replication
 from node.pipeline.publishing.lease import HostLease, LeaseTiming
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
@@ -140,9 +142,8 @@ class Host(Node):
         self.lease = HostLease(is_needed=self.standby is not None, timing=timing)
         async with self.make_store(self.folder / STORE_FILE) as store:
             parts = (self.network, KeyRing(self.keys or keys_of(self.sp)), store, self.ledger, ready.set)
-            pace = replace(self.pace, now=self._now)
-            roles = HostRoles(lambda: self.settings, *parts, self.lease, lambda _: None, pace)
-            serve = partial(compose.serve, make_links=links, make_workers=self.make_workers, pace=pace)
+            roles = HostRoles(lambda: self.settings, *parts, self.lease, lambda _: None, self.pace)
+            serve = partial(compose.serve, make_links=links, make_workers=self.make_workers, pace=self.pace)
             self.desk = ActionDispatcher(self.settings, self.network) if self.settings.page else None
             serve = partial(serve, desk=self.desk, today=lambda: self.today, lease=self.lease)
             await roles.run(partial(serve, self.settings, *parts))
@@ -219,8 +220,9 @@ async def two_hosts(
     b = _host(scene.sp1, scene.ledger, clock, "b", primary=False, **of_standby)
     a.changes = b.changes = changes or {}
     scene.nodes.update(sp1=a, b=b)
-    async with running(scene):
-        yield TwoHosts(scene, clock, a, b)
+    with patch.object(replication, "FILES_SECONDS", PACE.look):  # so that `settled` includes copied files
+        async with running(scene):
+            yield TwoHosts(scene, clock, a, b)
 
 
 def _host(like: Node, ledger: MemoryLedger, clock: Clock, name: str, **standby) -> Host:

@@ -1,41 +1,151 @@
-"""An event loop whose time passes only when there is nothing else to do, and a store that works in it.
+"""Virtual time for in-process nodes: it stands still while there is work, and jumps to the next timer.
 
-With them a run of many seconds takes a fraction of one, and goes the same way each time: nothing depends on
-threads, on the machine's load, or on where objects lie in memory.
+A run of many seconds then takes a fraction of one, and takes the same course under any load. Stores and the
+nodes' background work run on the loop instead of in threads. Only while the test itself waits for a thread or
+a child process, such as a command, does time pass at the real rate.
+
+The first node that starts on a loop switches it over, unless the test is marked `real_time`.
 """
 
 import asyncio
-import selectors
+import threading
+import time
 from collections import deque
 from collections.abc import Callable, Coroutine
-from pathlib import Path
-from random import Random
+from contextvars import ContextVar, copy_context
+from functools import partial
 from typing import Any
 
-from crashes import CrashingStore, CrashPoint
+from adapters.clock import SYSTEM_CLOCK, Clock, use_clock
+from node.core.store.store import Store
 
-from node.core.store.store import StoreError
-
-BY_THE_CLOCK = {
-    "node.pipeline.replica.checkpoints",
-    "node.pipeline.replica.divergence",
-    "node.daemon.periodic_tasks",
-    "node.daemon.own_membership",
-}
+IN_NODE = ContextVar("in a node", default=False)
+_thread = threading.local()
 
 
-class VirtualSelector(selectors.SelectSelector):
-    """A selector that advances the virtual clock instead of waiting. now: seconds since the start."""
+class VirtualTime:
+    """The time of one event loop. inline: whether the test's own thread work also runs on the loop."""
 
-    now = 0.0
+    is_enabled = True
 
-    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        """See selectors."""
-        ready = super().select(0)
-        assert ready or timeout is not None, "everything waits, and nothing will ever happen"
-        if not ready and timeout is not None and timeout > 0:
-            self.now += timeout
+    def __init__(self, loop: Any, start: float, *, inline: bool = False) -> None:
+        self._loop, self._inline = loop, inline
+        self._state: tuple[float, float | None] = (start, None)  # and since when it passes at the real rate
+        self._epoch = SYSTEM_CLOCK.microseconds() - round(start * 1e6)
+        self._last_reading = 0
+        self._threads: list[asyncio.Future] = []
+        self._children: list[asyncio.SubprocessTransport] = []
+        loop.virtual_time, loop.time = self, self.seconds
+        loop._selector.select = partial(self._select, loop._selector.select)
+        loop.run_in_executor = partial(self._run_in_executor, loop.run_in_executor)
+        loop.subprocess_exec = partial(self._start_child, loop.subprocess_exec)
+
+    def seconds(self) -> float:
+        """Return the loop's time."""
+        now, since = self._state
+        return now if since is None else now + time.monotonic() - since
+
+    def microseconds(self) -> int:
+        """Return the wall time. No two readings are equal, as on a real clock."""
+        self._last_reading = max(self._last_reading + 1, self._epoch + round(self.seconds() * 1e6))
+        return self._last_reading
+
+    def _select(self, select, timeout):
+        self._threads = [one for one in self._threads if not one.done()]
+        self._children = [one for one in self._children if one.get_returncode() is None]
+        if self._threads or self._children or timeout is None:
+            assert not self._inline, "everything waits, and nothing will ever happen"
+            self._state = (self.seconds(), time.monotonic())
+            return select(timeout)
+        ready = select(0)
+        self._state = (self.seconds() + (0 if ready else timeout), None)
         return ready
+
+    def _run_in_executor(self, run_in_thread, executor, work, *values):
+        if not self._inline and not (IN_NODE.get() and executor is None):
+            self._threads.append(run_in_thread(executor, self._run_on_this_clock, work, *values))
+            return self._threads[-1]
+        future = self._loop.create_future()
+        try:
+            finish = partial(future.set_result, work(*values))
+        except Exception as error:  # noqa: BLE001 - passed to the caller, as from a thread
+            finish = partial(future.set_exception, error)
+        self._loop.call_soon(lambda: future.done() or finish())  # other tasks get a turn, as with a thread
+        return future
+
+    def _run_on_this_clock(self, work, *values):
+        _thread.time = self
+        try:
+            with use_clock(LOOP_CLOCK):
+                return work(*values)
+        finally:
+            _thread.time = None
+
+    async def _start_child(self, start, *values, **named):
+        transport, protocol = await start(*values, **named)
+        self._children.append(transport)
+        return transport, protocol
+
+
+def begin() -> None:
+    """Switch the running loop to virtual time, unless the test is marked `real_time`."""
+    if VirtualTime.is_enabled and _current() is None:
+        loop = asyncio.get_running_loop()
+        VirtualTime(loop, loop.time())
+
+
+def _current() -> VirtualTime | None:
+    return getattr(asyncio._get_running_loop(), "virtual_time", None) or getattr(_thread, "time", None)
+
+
+LOOP_CLOCK = Clock(
+    microseconds=lambda: found.microseconds() if (found := _current()) else SYSTEM_CLOCK.microseconds(),
+    monotonic=lambda: found.seconds() if (found := _current()) else SYSTEM_CLOCK.monotonic(),
+    uptime=lambda: found.seconds() if (found := _current()) else SYSTEM_CLOCK.uptime(),
+)
+"""The clock of all tests: the running loop's virtual time, or else the system's."""
+
+
+class InlineWriter:
+    """Replaces a store's queue and thread. It commits all pending jobs together, after `delay` seconds."""
+
+    def __init__(self, store: Store, delay: Callable[[], float] = lambda: 0.0) -> None:
+        self._store, self._delay = store, delay
+        self.waiting: deque[Any] = deque()
+        store._jobs = store._thread = self
+
+    def put(self, job: Any) -> None:
+        """Queue a job; None is the last."""
+        if not self.waiting:
+            self._store._loop.call_later(self._delay(), self.join, context=self._context)
+        self.waiting.append(job)
+        if job is None:
+            self.join()
+
+    def get(self) -> Any:
+        """Take the next job."""
+        return self.waiting.popleft()
+
+    def empty(self) -> bool:
+        """Return whether no job is queued."""
+        return not self.waiting
+
+    def start(self) -> None:
+        """Prepare the open store."""
+        self._context = copy_context()
+        self._store._connection.execute("PRAGMA synchronous = OFF")  # no disk fails here
+
+    def join(self) -> None:
+        """Run all queued jobs."""
+        while self.waiting and (batch := self._store._batch()) is not None:
+            self._store._work_off(batch)
+
+
+async def open_store_inline(store: Store, open_store=Store.__aenter__) -> Store:
+    """Replace `Store.__aenter__`: in virtual time, a store writes on the loop."""
+    if _current() is not None and not isinstance(store._jobs, InlineWriter):
+        InlineWriter(store)
+    return await open_store(store)
 
 
 class NumberedTask(asyncio.Task[Any]):
@@ -53,94 +163,16 @@ class NumberedTask(asyncio.Task[Any]):
 
 
 class VirtualLoop(asyncio.SelectorEventLoop):
-    """An event loop in virtual time. Work meant for a thread runs at once."""
+    """A loop for simulations that must repeat exactly: its time starts at 0, and it has no threads at all."""
 
     def __init__(self) -> None:
-        self._leap = VirtualSelector()
-        super().__init__(self._leap)
+        super().__init__()
+        VirtualTime(self, 0.0, inline=True)
         NumberedTask.made = 0
         self.set_task_factory(lambda loop, coro, **named: NumberedTask(coro, loop=loop, **named))
-
-    def time(self) -> float:
-        """See asyncio."""
-        return self._leap.now
-
-    def run_in_executor(self, executor: object, func: Callable[..., Any], *values: Any) -> Any:
-        """See asyncio."""
-        del executor
-        future = self.create_future()
-        try:
-            future.set_result(func(*values))
-        except Exception as error:  # noqa: BLE001 - handed to whoever waits for it, as a thread's is
-            future.set_exception(error)
-        return future
 
 
 def run(main: Coroutine[Any, Any, Any]) -> Any:
     """Run a coroutine to its end in a virtual loop."""
-    with asyncio.Runner(loop_factory=VirtualLoop) as runner:
+    with use_clock(LOOP_CLOCK), asyncio.Runner(loop_factory=VirtualLoop) as runner:
         return runner.run(main)
-
-
-class VirtualStore(CrashingStore):
-    """A store that commits all pending writes together, after a delay drawn from `chance`.
-
-    Writes that are pending when the node crashes may be lost, as none was reported as durable.
-    """
-
-    def __init__(
-        self, path: Path, chance: Random, at: int = 0, moment: CrashPoint = CrashPoint.BEFORE
-    ) -> None:
-        super().__init__(path, at, moment)
-        self._chance = chance
-        self._waiting: deque[Any] = deque()
-        self._jobs = self._thread = self  # type: ignore[assignment]  # what the store asks of them is below
-
-    async def __aenter__(self) -> "VirtualStore":
-        await super().__aenter__()
-        assert self._connection is not None
-        self._connection.execute("PRAGMA synchronous = OFF")  # no disk fails here
-        return self
-
-    def counts(self, job: Any) -> bool:
-        """See CrashingStore: a node shall die over its work, not while it looks whether there is any."""
-        return getattr(getattr(job, "func", job), "__module__", "") not in BY_THE_CLOCK
-
-    @property
-    def has_waiting_jobs(self) -> bool:
-        """See FakeInbox; here nobody comes while a job runs, so chance decides."""
-        return self._chance.random() < 0.5
-
-    def put(self, job: Any) -> None:
-        """Take a job; None: the last."""
-        if not self._waiting and self._loop is not None:
-            self._loop.call_later(self._chance.uniform(0, 0.01), self._work_off_all)
-        self._waiting.append(job)
-
-    def get(self) -> Any:
-        """The next job."""
-        return self._waiting.popleft()
-
-    def empty(self) -> bool:
-        """Whether none waits."""
-        return not self._waiting
-
-    def start(self) -> None:
-        """There is no thread to start."""
-
-    def join(self) -> None:
-        """Work off what waits, as a thread does that is told to end, or lose it."""
-        if self.is_dead and self._chance.random() < 0.5:
-            lost = [job for job in self._waiting if job is not None]
-            self._waiting.clear()
-            for _, future in lost:
-                if not future.done():
-                    future.set_exception(StoreError("the node has died"))
-        self._work_off_all()
-
-    def _work_off_all(self) -> None:
-        while self._waiting:
-            batch = self._batch()
-            if batch is None:
-                return
-            self._work_off(batch)

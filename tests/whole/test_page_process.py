@@ -17,11 +17,10 @@ from running_node import PATIENCE_SECONDS, free_ports
 from scene import in_folder, running
 
 from canonical.rules import Rules
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.node_folder import write_toml
 from node.consortium.setup.page_settings import PageSettings
 from node.consortium.setup.user_files import read_user_files
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page.child import PageSupervisor
 from node.web.users.sessions import PageSessions
@@ -33,7 +32,7 @@ async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3")
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     node, port = found.sp2, free_ports(1)
     (tmp_path / "people").mkdir()
     (tmp_path / "people" / "tanaka.toml").write_text(

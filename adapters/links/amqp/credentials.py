@@ -3,11 +3,12 @@
 import os
 import ssl
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Final
 
 from adapters.certificate_files import CertificateError, diagnose_key_pair, load_certificates
+from adapters.clock import current_time
 from adapters.links.amqp.settings import AmqpLinkSettings
 from adapters.messages import CodedText
 from adapters.secret_files import CREDENTIAL, is_credential, read_secret, read_secret_text
@@ -26,7 +27,7 @@ class AmqpCredentials:
     @property
     def expiry_warning(self) -> str:
         """A warning if the node's certificate expires within 30 days; else empty."""
-        if self.valid_until is None or self.valid_until > datetime.now(UTC) + _EXPIRY_NOTICE:
+        if self.valid_until is None or self.valid_until > current_time() + _EXPIRY_NOTICE:
             return ""
         return CodedText("amqp_certificate_expiring", day=self.valid_until.date())
 

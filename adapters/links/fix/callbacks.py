@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from adapters.clock import current_time
 from adapters.links.fix.engine_session import EngineSession
 from adapters.links.fix.envelope import unwrap_message
 from adapters.links.fix.field_scanner import ADMINISTRATIVE, TOO_LOW, message_type, tag_value
@@ -155,7 +156,7 @@ class FixSessionState:
     def opened(self) -> datetime | None:
         """Return when the session's current opening hours began; None while it is closed."""
         hours = self.settings.hours
-        return datetime.min.replace(tzinfo=UTC) if hours is None else hours.opened(datetime.now(UTC))
+        return datetime.min.replace(tzinfo=UTC) if hours is None else hours.opened(current_time())
 
     def last_reset_at(self) -> datetime:
         """Return when the sequence numbers were last reset."""

@@ -1,7 +1,7 @@
 """Helpers for loading and checking the X.509 certificates of FIX sessions."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +16,7 @@ from cryptography.x509.oid import NameOID
 from OpenSSL import crypto
 
 from adapters.certificate_files import parse_private_key
+from adapters.clock import current_time
 from adapters.secret_files import read_secret
 
 EXPIRES_DAYS_MIN = 30
@@ -38,12 +39,12 @@ def expiry_date(certificate: Certificate) -> str:
 
 def expires_soon(certificate: Certificate) -> bool:
     """Return whether a certificate has expired or expires within 30 days."""
-    return certificate.not_valid_after_utc < datetime.now(UTC) + timedelta(days=EXPIRES_DAYS_MIN)
+    return certificate.not_valid_after_utc < current_time() + timedelta(days=EXPIRES_DAYS_MIN)
 
 
 def is_valid_now(certificate: Certificate) -> bool:
     """Return whether the current time is within a certificate's validity period."""
-    return certificate.not_valid_before_utc <= datetime.now(UTC) <= certificate.not_valid_after_utc
+    return certificate.not_valid_before_utc <= current_time() <= certificate.not_valid_after_utc
 
 
 def subject_names(certificate: Certificate) -> list[str]:

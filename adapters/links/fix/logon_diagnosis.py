@@ -5,6 +5,7 @@ import re
 from datetime import UTC, datetime
 from typing import NamedTuple
 
+from adapters.clock import current_time
 from adapters.links.fix.field_scanner import HEAD_BYTES_MAX, TOO_LOW, tag_value
 from adapters.links.fix.logon import Logon, add_logout_text
 from adapters.links.fix.rejected_logons import sanitize_for_log
@@ -97,4 +98,4 @@ def _seconds_off(logon: Logon) -> float:
         sent = datetime.strptime(logon.value(52)[:17], "%Y%m%d-%H:%M:%S").replace(tzinfo=UTC)
     except ValueError:
         return 0.0
-    return abs((datetime.now(UTC) - sent).total_seconds())
+    return abs((current_time() - sent).total_seconds())

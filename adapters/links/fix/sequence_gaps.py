@@ -5,9 +5,9 @@ An engine that persists its messages resends them and skips only admin messages.
 """
 
 import re
-import time
 from collections.abc import Sequence
 
+from adapters.clock import monotonic
 from adapters.links.fix.field_scanner import ADMINISTRATIVE, message_type, tag_value
 
 TOLD_SECONDS = 24 * 3600.0
@@ -69,13 +69,13 @@ class LostMessageLog:
 
     def record(self, client: str, numbers: Sequence[range]) -> None:
         """Record the sequence numbers of a client's messages that never arrived."""
-        now = time.monotonic()
+        now = monotonic()
         self._by_client.setdefault(client, []).extend((now, each) for each in numbers)
         self.is_new = True
 
     def faults(self) -> dict[str, str]:
         """Return a warning for each client with lost messages, and mark them as reported."""
-        self.is_new, since = False, time.monotonic() - TOLD_SECONDS
+        self.is_new, since = False, monotonic() - TOLD_SECONDS
         for client, noted in [*self._by_client.items()]:
             self._by_client[client] = [each for each in noted if each[0] > since]
         return {

@@ -19,7 +19,6 @@ import asyncio
 import errno
 import hashlib
 import os
-import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -30,6 +29,7 @@ from typing import Final, Literal
 import structlog
 
 from adapters.client_tasks import ClientTasks
+from adapters.clock import monotonic
 from adapters.durable_files import remove_temporary, write_atomically
 from adapters.file_links.faults import describe_ignored, join_faults
 from adapters.file_links.intake import LARGE_BYTES
@@ -377,7 +377,7 @@ class _Inbox:
     def _note(self, name: str, error: OSError) -> Literal[False]:
         """Log a file or folder error, unless it is the same as last time."""
         if isinstance(error, FileChangingError):
-            now = time.monotonic()
+            now = monotonic()
             if now - self._growing.setdefault(name, now) < WRITING_SECONDS_MAX:
                 return False
         reason = _reason(error)

@@ -7,7 +7,6 @@ names clients, routes and code locations, never request data.
 import asyncio
 import logging
 import ssl
-import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -20,6 +19,7 @@ from aiohttp.typedefs import Handler
 from typing_extensions import override
 
 from adapters.certificate_files import diagnose_key_pair
+from adapters.clock import monotonic
 from adapters.crash_report import error_location
 from adapters.link import Reconfigurable, RefusedLogon
 from adapters.links.http.access import TokenAuthenticator
@@ -142,7 +142,7 @@ class HttpServer(Reconfigurable):
         self._routes = routes
         self._tls = listening.tls()
         named = (manners.record, "person") if manners else ()
-        self._record = RequestLog(time.monotonic, *named)
+        self._record = RequestLog(monotonic, *named)
         self._refused = RejectedLogonLog("api_token_refused")
         self._admission: RequestLimiter | None = None
         self._connections: ConnectionLimiter | None = None

@@ -1,7 +1,6 @@
 """A client's session at its broker: takes messages, publishes answers, and connects again after each loss."""
 
 import asyncio
-import time
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from collections.abc import Set as AbstractSet
@@ -10,6 +9,7 @@ from typing import Any, Final
 
 import structlog
 
+from adapters.clock import epoch_seconds
 from adapters.errors import YakujoError
 from adapters.link import Arrival, ClientUnreachableError, Delivery, OversizedInput, Receive, RejectionHandler
 from adapters.links.mqtt.access import MqttEndpoint
@@ -101,7 +101,7 @@ class MqttSession:
     async def _take(self, lot: list[MqttMessage], receive: Receive) -> None:
         """Store the messages in order, skipping empty ones, which only clear a retained message."""
         lot = [message for message in lot if message.raw]
-        origins = await asyncio.to_thread(self._origins.of, lot, time.time())
+        origins = await asyncio.to_thread(self._origins.of, lot, epoch_seconds())
         async with asyncio.TaskGroup() as group:
             for origin, message in zip(origins, lot, strict=True):
                 group.create_task(self._store(origin, message.raw, receive))

@@ -1,7 +1,6 @@
 """Decides who may connect to the node's SFTP server, by address, key and password, and records refusals."""
 
 import hmac
-import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from hashlib import sha256
@@ -10,6 +9,7 @@ from typing import Final
 import structlog
 
 from adapters.address_rules import is_allowed, normalize_address
+from adapters.clock import monotonic
 from adapters.links.sftp_server.mailbox import SftpMailbox
 from adapters.messages import CodedText
 from adapters.rate_limit import RateLimiter
@@ -45,7 +45,7 @@ class SftpAdmission:
         self._mailboxes = mailboxes
         self.visitors: set[SshVisitor] = set()
         self.refusals = RejectedLogonLog("sftp_logon_refused")
-        self._wrong_passwords = RateLimiter(PASSWORD_TRIES, PASSWORD_TRY_SECONDS, time.monotonic)
+        self._wrong_passwords = RateLimiter(PASSWORD_TRIES, PASSWORD_TRY_SECONDS, monotonic)
 
     def enter(self, visitor: SshVisitor) -> None:
         """Admit a new connection, before anything is read from it."""

@@ -5,7 +5,6 @@ import os
 import posixpath
 import re
 import stat
-import time
 from collections.abc import AsyncIterator
 from io import FileIO
 from pathlib import Path
@@ -16,6 +15,7 @@ from asyncssh import SFTPAttrs, SFTPName
 from asyncssh.constants import FXF_APPEND, FXF_CREAT, FXF_EXCL, FXF_TRUNC, FXF_WRITE
 from typing_extensions import override
 
+from adapters.clock import epoch_seconds, monotonic
 from adapters.links.sftp_server.mailbox import SftpMailbox, list_files
 from adapters.links.sftp_server.settings import IN, VISIBLE_FOLDERS
 from adapters.links.sftp_server.upload import StagedUpload
@@ -94,7 +94,7 @@ class ClientFileView(asyncssh.SFTPServer):
     def fstat(self, file_obj: object) -> SFTPAttrs:
         """Return the attributes of an open file."""
         if isinstance(file_obj, StagedUpload):
-            return _attributes(stat.S_IFREG | 0o640, file_obj.size, time.time())
+            return _attributes(stat.S_IFREG | 0o640, file_obj.size, epoch_seconds())
         assert isinstance(file_obj, FileIO), "`open` returns one of the two"
         return _file_attributes(os.fstat(file_obj.fileno()))
 
@@ -222,11 +222,11 @@ class ClientFileView(asyncssh.SFTPServer):
         self._uploaded.pop(name, None)
         while self._uploaded and self._recall(oldest := next(iter(self._uploaded))) is None:
             del self._uploaded[oldest]
-        self._uploaded[name] = (time.monotonic(), attributes)
+        self._uploaded[name] = (monotonic(), attributes)
 
     def _recall(self, name: str) -> SFTPAttrs | None:
         found = self._uploaded.get(name)
-        return found[1] if found and time.monotonic() - found[0] < REMEMBERED_SECONDS else None
+        return found[1] if found and monotonic() - found[0] < REMEMBERED_SECONDS else None
 
 
 def _normalize(path: bytes) -> bytes:
@@ -250,7 +250,7 @@ def _as_upload(file: object) -> StagedUpload:
 
 
 def _folder_attributes() -> SFTPAttrs:
-    return _attributes(stat.S_IFDIR | 0o750, 0, time.time())
+    return _attributes(stat.S_IFDIR | 0o750, 0, epoch_seconds())
 
 
 def _file_attributes(found: os.stat_result) -> SFTPAttrs:

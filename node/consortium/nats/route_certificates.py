@@ -27,6 +27,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from adapters.clock import current_time
 from node.consortium.nats.config import NatsServerSettings
 from node.core.base.private_file import write_private
 
@@ -50,7 +51,7 @@ class RouteCertificates:
 
         joining: also trust anyone with the cluster secret, as a new node may not know the current members.
         """
-        now = datetime.datetime.now(datetime.UTC)
+        now = current_time()
         trusted = [*members, *([self._joining_key.public_key()] if joining else [])]
         anchors = [_ca_certificate(key, self._own[-1], now) for key in trusted]
         self._server.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -70,7 +71,7 @@ class RouteCertificates:
         ends, life = read_certificate_expiry(self._server.route_file), datetime.timedelta(days=LIFE_DAYS)
         if ends is None:
             return True
-        left = ends - datetime.datetime.now(datetime.UTC)
+        left = ends - current_time()
         return not life / 2 <= left <= life + CLOCKS_DIFFER
 
     def _own_certificate(self, now: datetime.datetime) -> bytes:
@@ -118,7 +119,7 @@ def route_file_fault(server: NatsServerSettings) -> str | None:
     ends = read_certificate_expiry(path)
     if ends is None:
         return f"{path} holds no certificate with its key: {again}"
-    if ends < datetime.datetime.now(datetime.UTC):
+    if ends < current_time():
         return f"the certificate in {path} ended on {ends.date()}: {again}"
     return None
 

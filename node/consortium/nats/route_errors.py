@@ -2,8 +2,9 @@
 
 import re
 from collections.abc import Iterable
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
+from adapters.clock import current_time
 from node.consortium.nats.config import NatsServerSettings
 
 RECENT = timedelta(minutes=1)
@@ -36,7 +37,7 @@ def find_route_errors(server: NatsServerSettings, renewed: datetime | None = Non
             lines = file.read().decode(errors="replace").splitlines()
     except OSError:
         return {}
-    since = datetime.now(UTC) - RECENT
+    since = current_time() - RECENT
     since = max(since, renewed + RELOAD) if renewed is not None else since
     return _troubles(server, lines, since.astimezone().replace(tzinfo=None))  # the log has local time
 

@@ -7,7 +7,6 @@ absent (docs/why/ledger.md). All times here are microseconds since 1970, UTC.
 
 import datetime
 import sqlite3
-import time
 from collections.abc import Callable, Iterable
 from zoneinfo import ZoneInfo
 
@@ -93,8 +92,3 @@ def to_local_time(microseconds: int, time_zone: str) -> datetime.datetime:
 def to_microseconds(at: datetime.datetime) -> int:
     """Convert a timezone-aware datetime to microseconds since 1970."""
     return (at - _EPOCH) // datetime.timedelta(microseconds=1)
-
-
-def machine_clock() -> int:
-    """Return this machine's current time in microseconds since 1970."""
-    return time.time_ns() // 1000

@@ -5,6 +5,7 @@ import sqlite3
 from contextlib import suppress
 from typing import NamedTuple
 
+from adapters.clock import current_time
 from node.consortium.network.act import ActInvalidError, decode_act
 from node.consortium.network.act_descriptions import describe_act
 from node.consortium.network.loader import NetworkError
@@ -53,7 +54,7 @@ def load_announced_keys(
     all_days: also those of days long past, which only a grant of old secrets needs. Raises
     StoreError then.
     """
-    today = datetime.datetime.now(datetime.UTC).date().isoformat()
+    today = current_time().date().isoformat()
     rows = fetch_all(connection, _ALL_KEYS) if all_days else fetch_all(connection, _RECENT_KEYS, today)
     ledger = LedgerKeys(connection)
     for sp, delegation, day, stored, position in rows:

@@ -10,16 +10,17 @@ The server must be stopped for everything but reading.
 import shutil
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 
+from adapters.clock import current_time
 from adapters.durable_files import sync_folder
 
 ASIDES_KEPT = 2
 
 
 def _now() -> datetime:
-    return datetime.now(UTC)
+    return current_time()
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,11 +1,12 @@
 """The state of the nats-server's watchdog, shown by `yakujo status` and logged on each change."""
 
-import time
 from collections.abc import Callable
 from enum import StrEnum
 
 import structlog
 from pydantic import BaseModel, ConfigDict
+
+from adapters.clock import epoch_seconds
 
 log = structlog.get_logger(__name__)
 
@@ -56,7 +57,7 @@ class WatchdogState(BaseModel):
 class WatchdogReport:
     """The watchdog's mutable record of conditions and counters, from which `state` is built."""
 
-    def __init__(self, clock: Callable[[], float] = time.time) -> None:
+    def __init__(self, clock: Callable[[], float] = epoch_seconds) -> None:
         self._clock = clock
         self._word, self._text = ServerCondition.CHECKING, "not looked at yet"
         self._since = clock()

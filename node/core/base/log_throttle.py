@@ -1,9 +1,10 @@
 """Rate limiting for log lines that outsiders can trigger, so that they cannot flood the log or the disk."""
 
-import time
 from typing import Any
 
 from structlog.typing import FilteringBoundLogger
+
+from adapters.clock import monotonic
 
 LINES_MAX = 10
 SECONDS = 60.0
@@ -19,7 +20,7 @@ class ThrottledLog:
 
     def warning(self, event: str, **values: Any) -> None:
         """Log a warning, unless this minute's limit is reached."""
-        now = time.monotonic()
+        now = monotonic()
         if now - self._began >= SECONDS:
             self._began, self._lines = now, 0
         self._lines += 1

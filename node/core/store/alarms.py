@@ -6,12 +6,12 @@ rendered. Alarms that a release before store version 17 raised have no code.
 
 import json
 import sqlite3
-import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
 from node.core.store.store import fetch_all
 
@@ -37,7 +37,7 @@ def raise_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> bo
         "INSERT INTO alarm (key, raised, text, code, parameters) VALUES (?, ?, ?, ?, ?) ON CONFLICT (key)"
         " DO UPDATE SET text = excluded.text, code = excluded.code, parameters = excluded.parameters,"
         " raised = excluded.raised, cleared = NULL WHERE cleared IS NOT NULL",
-        (key, time.time_ns() // 1000, *_columns(text)),
+        (key, epoch_microseconds(), *_columns(text)),
     )
     if cursor.rowcount:
         log.error("alarm", about=key, text=str(text))
@@ -56,7 +56,7 @@ def reword_alarm(connection: sqlite3.Connection, key: str, text: CodedText) -> N
 def clear_alarm(connection: sqlite3.Connection, key: str) -> None:
     """Mark the alarm with this key as over."""
     cursor = connection.execute(
-        "UPDATE alarm SET cleared = ? WHERE key = ? AND cleared IS NULL", (time.time_ns() // 1000, key)
+        "UPDATE alarm SET cleared = ? WHERE key = ? AND cleared IS NULL", (epoch_microseconds(), key)
     )
     if cursor.rowcount:
         log.info("alarm is over", about=key)

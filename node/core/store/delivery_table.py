@@ -9,12 +9,12 @@ those of the business day are released, as the other SP may not have had time to
 
 import json
 import sqlite3
-import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from itertools import islice
 from typing import Any, NamedTuple
 
+from adapters.clock import epoch_microseconds
 from node.core.store.archived_days import ArchivedDayReader
 from node.core.store.bundle_names import MINUTE, NUMBER_MAX, Series
 from node.core.store.destroyed_rows import destroy_rows
@@ -66,12 +66,12 @@ def mark_delivered(connection: sqlite3.Connection, rows: Iterable[tuple[int, int
 def acknowledge(connection: sqlite3.Connection, client: str, number: int) -> None:
     """Mark a client's deliveries up to a number as done."""
     query = "UPDATE delivery SET delivered = ? WHERE client = ? AND delivered IS NULL AND number <= ?"
-    connection.execute(query, (time.time_ns() // 1000, client, number))
+    connection.execute(query, (epoch_microseconds(), client, number))
 
 
 def mark_all_delivered(connection: sqlite3.Connection) -> None:
     """Mark all waiting deliveries as done, without sending them."""
-    connection.execute("UPDATE delivery SET delivered = ? WHERE delivered IS NULL", (time.time_ns() // 1000,))
+    connection.execute("UPDATE delivery SET delivered = ? WHERE delivered IS NULL", (epoch_microseconds(),))
 
 
 def held_back_at(queued: int) -> int:
@@ -148,7 +148,7 @@ def queue_again(
             f" SELECT id || '{_AGAIN}' || ?5, client, kind, outcome, status, source, bytes, ?5 FROM delivery"
             f" WHERE {which} AND instr(id, '{_AGAIN}') = 0 ORDER BY number"
         )
-        return connection.execute(query, (*values, time.time_ns() // 1000)).rowcount
+        return connection.execute(query, (*values, epoch_microseconds())).rowcount
     query = f"UPDATE delivery SET delivered = NULL WHERE {which}"  # noqa: S608 - constants
     return connection.execute(query, values).rowcount
 

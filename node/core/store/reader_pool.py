@@ -1,12 +1,12 @@
 """A pool of read-only store connections: opening one takes as long as many queries do."""
 
 import sqlite3
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from adapters.clock import monotonic
 from node.core.store.archived_days import read_store
 
 KEPT_MAX = 4  # each may keep 2 MB of the file in memory
@@ -55,11 +55,11 @@ class ReaderPool:
         with suppress(IndexError):
             while True:
                 kept = self._kept.pop()
-                if time.monotonic() < kept.until and kept.file == self._file():
+                if monotonic() < kept.until and kept.file == self._file():
                     return kept
                 kept.connection.close()
         file = self._file()
-        return _IdleConnection(read_store(self._store), file, time.monotonic() + KEPT_SECONDS)
+        return _IdleConnection(read_store(self._store), file, monotonic() + KEPT_SECONDS)
 
     def _file(self) -> tuple[int, int]:
         with suppress(OSError):

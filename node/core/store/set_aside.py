@@ -6,7 +6,6 @@ node.daemon.retries calls them.
 
 import hashlib
 import sqlite3
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from enum import StrEnum
@@ -14,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from node.core.store.alarms import active_alarms, clear_alarm
 from node.core.store.internal_errors import ALARM_PREFIX, describe_error, raise_error_alarm, raise_if_fatal
 from node.core.store.store import fetch_all
@@ -90,7 +90,7 @@ def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) 
     """Record an item that has failed, and raise its alarm. Re-raises an error of the store."""
     raise_if_fatal(error)
     reason = str(error)[:REASON_CHARACTERS_MAX].encode(errors="backslashreplace").decode()
-    row = (item.id, *item, describe_error(error), reason, time.time_ns() // 1000)
+    row = (item.id, *item, describe_error(error), reason, epoch_microseconds())
     if not connection.execute(_INSERT, row).rowcount:
         return
     query = "SELECT 1 FROM set_aside WHERE state = 'waiting' LIMIT 1 OFFSET ?"

@@ -10,6 +10,7 @@ import sqlite3
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
+from contextvars import copy_context
 from dataclasses import dataclass
 from pathlib import Path
 from queue import SimpleQueue
@@ -97,7 +98,9 @@ class Store:
         self._connection: sqlite3.Connection | None = None
         self._reader: sqlite3.Connection | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
-        self._thread = threading.Thread(target=self._work, name="store", daemon=True)
+        self._thread = threading.Thread(  # in this context, so that jobs read the node's clock
+            target=copy_context().run, args=(self._work,), name="store", daemon=True
+        )
 
     async def __aenter__(self) -> "Store":
         self._loop = asyncio.get_running_loop()

@@ -4,10 +4,10 @@ Times are microseconds since 1970, UTC.
 """
 
 import sqlite3
-import time
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from adapters.clock import epoch_microseconds
 from adapters.format import NetworkReceipt, ReportStatus
 from node.core.store.store import fetch_all
 
@@ -55,14 +55,14 @@ def record_attempt(connection: sqlite3.Connection, row: tuple[str, str, str, str
         VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (client, reference) DO UPDATE SET
         identifier = excluded.identifier, attempts = MAX(attempts, 1) + 1, changed = excluded.changed,
         status = IIF({_IS_FAULT}, '', status), code = '' RETURNING attempts"""  # noqa: S608 - a constant
-    return int(fetch_all(connection, query, *row, 2 if is_resend else 1, time.time_ns() // 1000)[0][0])
+    return int(fetch_all(connection, query, *row, 2 if is_resend else 1, epoch_microseconds())[0][0])
 
 
 def record_report(
     connection: sqlite3.Connection, client: str, receipt: NetworkReceipt, source: str
 ) -> SwiftMessage:
     """Apply a report, and return the message that it is about. source: the digest of the report."""
-    reference, now = _find_reference(connection, client, receipt), time.time_ns() // 1000
+    reference, now = _find_reference(connection, client, receipt), epoch_microseconds()
     query = "INSERT OR IGNORE INTO swift_message (client, reference, source, changed) VALUES (?, ?, ?, ?)"
     connection.execute(query, (client, reference, source, now))
     which = "WHERE client = ? AND reference = ?"

@@ -4,9 +4,9 @@ They derive from the client's file, its mappings and the network's master data. 
 parsing messages without them.
 """
 
-import datetime
 from collections.abc import Iterable, Iterator, Mapping
 
+from adapters.clock import current_time
 from adapters.formats.fix.check import USER_DEFINED_FIRST
 from adapters.formats.fix.dictionary import DictionaryLevel, FixDictionary
 from canonical.message import Kind
@@ -89,7 +89,7 @@ def build_engagement(
     speaking: FixClient, client: Client, network: Network, provider: str
 ) -> RulesOfEngagement:
     """Build the rules of engagement for one client. provider: the service provider's name."""
-    deal = SampleTrade(network, client.institution, datetime.date.today())  # noqa: DTZ011 any recent day does
+    deal = SampleTrade(network, client.institution, current_time().astimezone().date())
     header = speaking.header(1, "20261120-06:30:00.000", by_client=True)
     sampler = FixExampleBuilder(client, speaking.codec, deal, header)
     found = _Rules(client, speaking.codec.dictionary, sampler, deal)

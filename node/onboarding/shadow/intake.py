@@ -9,7 +9,6 @@ import hashlib
 import os
 import stat
 import sys
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -17,6 +16,7 @@ from pathlib import Path
 
 import structlog
 
+from adapters.clock import monotonic
 from adapters.file_links.intake import LARGE_BYTES
 from adapters.file_links.names import is_unfinished
 from adapters.link import Arrival, LargeFile, Receive
@@ -54,8 +54,8 @@ class ShadowIntake:
             copies = _Copies(record, receive, take_in_sections)
             while True:
                 for name, client in dict(self._serving.clients).items():
-                    if time.monotonic() >= next_look.get(name, 0.0):
-                        next_look[name] = time.monotonic() + await copies.poll(client)
+                    if monotonic() >= next_look.get(name, 0.0):
+                        next_look[name] = monotonic() + await copies.poll(client)
                 await self._store.write(delivery_table.mark_all_delivered)  # a shadow delivers nothing
                 await asyncio.sleep(PAUSE_SECONDS)
 

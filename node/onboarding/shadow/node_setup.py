@@ -4,11 +4,12 @@ The shadow has its own keys: its signatures are valid nowhere else, and no other
 """
 
 from collections.abc import Collection, Mapping
-from datetime import date, datetime
+from datetime import date
 from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from adapters.links.copies.settings import CopiesLinkSettings
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network, copy_network
@@ -82,7 +83,7 @@ def _network(node: NodeSettings) -> Network:
     with open_reader(node) as view:
         register = view.register
         now, last = register.now, decrypted_table.last_position(view.connection)
-        today: date = datetime.now(ZoneInfo(now.time_zone)).date()
+        today: date = current_time(ZoneInfo(now.time_zone)).date()
         relationships = tuple(
             one.model_copy(
                 update={"rules": register.rules_for(one.broker, one.investor, today, max(last, 0) + 1)}

@@ -4,13 +4,13 @@ Only the node writes the file; reports read it while the node runs.
 """
 
 import sqlite3
-import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
+from adapters.clock import epoch_microseconds
 from adapters.errors import YakujoError
 from adapters.links.folder.files import FileIdentity
 from node.core.store.connections import connect
@@ -76,7 +76,7 @@ class OldAnswerStore:
         self, client: str, taken: Mapping[str, ImportedFile], answers: Iterable[tuple[str, bytes]]
     ) -> None:
         """Record imported files by path, and the answers in them by name; duplicates are ignored."""
-        now = time.time_ns() // 1000
+        now = epoch_microseconds()
         files = (
             (client, path, one.identity.inode, one.identity.size, one.identity.changed_ns, one.done)
             for path, one in taken.items()

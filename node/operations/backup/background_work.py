@@ -2,9 +2,11 @@
 
 import asyncio
 import threading
-import time
 from collections.abc import Callable
+from contextvars import copy_context
 from typing import TypeVar
+
+from adapters.clock import monotonic
 
 GENTLE_SHARE = 0.25  # the share of time spent working; the rest is the node's
 
@@ -20,18 +22,18 @@ class ThrottledRunner:
 
     def __init__(self) -> None:
         self._ended = threading.Event()
-        self._began = time.monotonic()
+        self._began = monotonic()
 
     def pause(self) -> None:
         """Sleep in proportion to the time just worked. Raises once the runner is cancelled."""
-        if self._ended.wait((time.monotonic() - self._began) * (1 / GENTLE_SHARE - 1)):
+        if self._ended.wait((monotonic() - self._began) * (1 / GENTLE_SHARE - 1)):
             raise _EndedError
-        self._began = time.monotonic()
+        self._began = monotonic()
 
     async def run(self, work: Callable[[], Found]) -> Found:
         """Run `work` in a thread and return its result. It should call `pause` regularly."""
-        self._began = time.monotonic()
-        working = asyncio.get_running_loop().run_in_executor(None, work)
+        self._began = monotonic()
+        working = asyncio.get_running_loop().run_in_executor(None, copy_context().run, work)
         try:
             return await asyncio.shield(working)
         except asyncio.CancelledError:

@@ -3,15 +3,15 @@
 import fcntl
 import os
 import shutil
-import time
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
-from datetime import UTC, datetime
+from datetime import datetime
 from os.path import normpath
 from pathlib import Path, PurePosixPath
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
+from adapters.clock import current_time, monotonic
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.output_model import OutputModel
@@ -95,7 +95,7 @@ def take_backup(
 
     keep: how many backups to retain. Raises VaultError, StoreError.
     """
-    began, folder = time.monotonic(), Path(normpath(folder))  # paths are compared with it
+    began, folder = monotonic(), Path(normpath(folder))  # paths are compared with it
     if not settings.data_folder.exists():
         raise VaultError(f"{folder} has no store yet: start the node once with `yakujo run`")
     with _alone(settings.data_folder / LOCK):
@@ -121,7 +121,7 @@ def _take(
         files.append(BackupFile(path=LOCATOR_PATH, mode=0o600, pieces=locator.pieces))
         done, new = done + locator.size, new + grown
     sequence, size, root = at
-    now = datetime.now(UTC)
+    now = current_time()
     made = BackupManifest(at=now, sp=settings.sp, sequence=sequence, size=size, root=root, files=tuple(files))
     name_of_backup = f"{now:%Y%m%dT%H%M%S%fZ}"
     vault.put_manifest(name_of_backup, made.model_dump_json().encode())
@@ -132,7 +132,7 @@ def _take(
         bytes=done,
         new_bytes=new + days.bytes,
         forgotten=_forget(vault, keep),
-        seconds=round(time.monotonic() - began, 1),
+        seconds=round(monotonic() - began, 1),
         elsewhere=_elsewhere(settings, folder),
         days_copied=tuple(days.days),
         days_lacking=tuple(days.faults),

@@ -3,12 +3,13 @@
 import asyncio
 import sqlite3
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from zoneinfo import ZoneInfo
 
 import structlog
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from adapters.messages import CodedText
 from node.consortium.setup.data_folder import save_archive_folder
@@ -29,7 +30,7 @@ async def archive_nightly(
     time_zone: str,
     store: Store,
     *,
-    clock: Callable[[], datetime] = lambda: datetime.now(UTC),
+    clock: Callable[[], datetime] = current_time,
     minute: float = _MINUTE,
 ) -> None:
     """Archive the days that are old enough each night, until cancelled. Return if not configured."""

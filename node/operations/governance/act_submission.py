@@ -3,7 +3,6 @@
 A running node publishes them within a second; a stopped node does so at its next start.
 """
 
-import datetime
 import sqlite3
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -13,6 +12,7 @@ from pathlib import Path
 from typing import TypeVar
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import (
@@ -156,7 +156,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     """Raise if an act would have no effect as far as this node knows, before it reaches the ledger."""
     register = load_network_state(view.connection, view.network)
     _check_member(view, register)
-    today = datetime.datetime.now(ZoneInfo(view.network.time_zone)).date()
+    today = current_time(ZoneInfo(view.network.time_zone)).date()
     for position, act in enumerate(acts, start=read_ledger_head(view.connection).size):
         try:
             register.apply(view.settings.sp, act, position, today)

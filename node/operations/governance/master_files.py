@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from pydantic import ValidationError
 
+from adapters.clock import current_time
 from adapters.file_errors import describe_read_error
 from canonical.rules.timetable import DEADLINES_MAX
 from node.consortium.encryption.document import TEXT_BYTES_MAX, DocumentKind, PrivateDocument
@@ -97,7 +98,7 @@ def _common_change(path: Path, since: datetime.date | None, today: datetime.date
         return _of_list(path, ListSecurities, {}, "securities", read_securities(path))
     tree = _alone(read_rules_toml(path))
     if "market" in tree:
-        return _market(path, tree, since, today or datetime.datetime.now(datetime.UTC).date())
+        return _market(path, tree, since, today or current_time().date())
     if since is not None:
         raise SetupError(f"{path} has no market: a first trade date is only for that")
     if "institution" in tree:

@@ -9,8 +9,9 @@ from typing import Final
 
 import structlog
 
+from adapters.clock import epoch_microseconds, monotonic
 from adapters.messages import CodedText
-from node.consortium.network_state.ledger_time import MicrosecondClock, to_local_time
+from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.setup.settings import NodeSettings
 from node.core.ledger.ledger import Ledger
 from node.core.store.alarms import active_alarms, clear_alarm, raise_alarm, reword_alarm
@@ -30,7 +31,7 @@ log = structlog.get_logger(__name__)
 
 
 class AlarmMonitor:
-    """Periodic checker of time-based alarms. current: returns the settings. seconds: a monotonic clock."""
+    """Periodic checker of time-based alarms. current: returns the settings."""
 
     def __init__(
         self,
@@ -38,16 +39,11 @@ class AlarmMonitor:
         handlers: EntryHandlers,
         store: Store,
         ledger: Ledger,
-        *,
-        now: MicrosecondClock,
-        seconds: Callable[[], float],
     ) -> None:
         self._current = current
         self._handlers = handlers
         self._store = store
-        self._now = now
         self._ledger = ledger
-        self._seconds = seconds
         self._connectivity = connectivity.ConnectivityDetector(current().sp)
         self._habits = SilentClientDetector()
 
@@ -70,8 +66,10 @@ class AlarmMonitor:
     async def _probe(self, *, is_caught_up: bool) -> None:
         """Probe the ledger and the members, and update the connectivity alarms."""
         settings, network = self._current(), self._handlers.register.now
-        shown = f"{to_local_time(self._now(), network.time_zone):%Y-%m-%d %H:%M:%S} {network.time_zone}"
-        at, members = connectivity.Moment(self._seconds(), shown), [one.sp for one in network.members]
+        shown = (
+            f"{to_local_time(epoch_microseconds(), network.time_zone):%Y-%m-%d %H:%M:%S} {network.time_zone}"
+        )
+        at, members = connectivity.Moment(monotonic(), shown), [one.sp for one in network.members]
         has_leader, away = await asyncio.gather(
             connectivity.has_leader(self._ledger),
             connectivity.find_unreachable_members(self._ledger, settings.sp, members),
@@ -98,7 +96,7 @@ class AlarmMonitor:
     async def check(self) -> None:
         """Run the other checks once, raising new alarms and clearing those that are over."""
         settings, network = self._current(), self._handlers.register.now
-        now = to_local_time(self._now(), network.time_zone).replace(tzinfo=None)
+        now = to_local_time(epoch_microseconds(), network.time_zone).replace(tzinfo=None)
         try:
             silent = await asyncio.to_thread(self._habits.check, settings, network, now)
         except (StoreError, sqlite3.Error) as error:  # the next check retries
@@ -120,8 +118,8 @@ class AlarmMonitor:
         found = {
             **known,
             **check_deadlines(connection, self._handlers, now, before),
-            **check_custodian_answers(connection, settings.clients, self._now()),
-            **check_swift_reports(connection, self._now()),
+            **check_custodian_answers(connection, settings.clients, epoch_microseconds()),
+            **check_swift_reports(connection, epoch_microseconds()),
         }
         for kind in _KINDS:
             _keep(connection, kind, {about: text for about, text in found.items() if about.startswith(kind)})

@@ -1,9 +1,10 @@
 """Alarms for expiring certificates and exposed keys of the node's servers. Links check their own."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 from cryptography.x509 import load_pem_x509_certificate
 
+from adapters.clock import current_time
 from adapters.messages import CodedText
 from adapters.secret_files import check_key_exposure
 from node.consortium.nats.config import ROUTE_FILE
@@ -33,7 +34,7 @@ def find_exposed_keys(settings: NodeSettings) -> dict[str, CodedText]:
 
 def find_expiring_certificates(settings: NodeSettings) -> dict[str, CodedText]:
     """Return alarm texts, by key, for certificates that are unreadable or expire within 30 days."""
-    soon, found = datetime.now(UTC) + timedelta(days=DAYS_MIN), {}
+    soon, found = current_time() + timedelta(days=DAYS_MIN), {}
     for section, served in (("api", settings.api), ("page", settings.page), ("metrics", settings.metrics)):
         if served is None or (file := served.certificate_file) is None:
             continue

@@ -6,6 +6,7 @@ Most alarms are stored; the others are derived from the node's status.
 from collections.abc import Iterator
 from datetime import UTC, datetime
 
+from adapters.clock import current_time
 from adapters.messages import CodedText, code_of
 from node.consortium.watchdog.state import GRAVE, ServerCondition
 from node.reporting.inspection.members import describe_expiry
@@ -73,11 +74,11 @@ def _of_guard(status: NodeStatus) -> Iterator[StatusAlarm]:
 
 def _of_expiry(status: NodeStatus) -> Iterator[StatusAlarm]:
     for one in status.expiring:
-        yield _alarm(f"expiring/{one.institution}/{one.what}", describe_expiry(one), datetime.now(UTC))
+        yield _alarm(f"expiring/{one.institution}/{one.what}", describe_expiry(one), current_time())
 
 
 def _of_clients(status: NodeStatus) -> Iterator[StatusAlarm]:
-    now = datetime.now(UTC)
+    now = current_time()
     for queue in status.deliveries:
         if queue.oldest is not None and (now - queue.oldest).total_seconds() > UNDELIVERED_SECONDS_MAX:
             minutes = round(UNDELIVERED_SECONDS_MAX / 60)

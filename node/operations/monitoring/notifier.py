@@ -4,13 +4,13 @@ import asyncio
 import os
 import sqlite3
 from collections.abc import Callable
-from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
 import structlog
 from pydantic import ValidationError
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.private_file import write_private
@@ -75,7 +75,7 @@ class AlarmNotifier:
             await asyncio.sleep(self._look_seconds)
 
     def _noted(self, book: NoticeQueue, status: NodeStatus) -> NoticeQueue:
-        return queue_notices(book, list_current_alarms(status), self._receivers, self._sp, datetime.now(UTC))
+        return queue_notices(book, list_current_alarms(status), self._receivers, self._sp, current_time())
 
     async def _send(self, name: str, send: Send) -> None:
         """Send one receiver's notices in order, retrying with backoff."""

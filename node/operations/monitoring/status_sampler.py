@@ -2,8 +2,8 @@
 
 import asyncio
 import threading
-import time
 
+from adapters.clock import monotonic
 from node.consortium.setup.settings import NodeSettings, reload_clients
 from node.reporting.inspection.status import NodeStatus, read_node_status
 from node.reporting.inspection.store_reader import open_reader
@@ -36,7 +36,7 @@ class StatusSampler:
 
     async def now(self) -> NodeStatus:
         """Return a recent status. Raises StoreError or NetworkError if it cannot be read."""
-        if self._looking is None and time.monotonic() >= self._until:
+        if self._looking is None and monotonic() >= self._until:
             self._looking = asyncio.create_task(self._look(), name="status")
             self._looking.add_done_callback(self._looked)
         if self._looking is not None:
@@ -48,12 +48,12 @@ class StatusSampler:
         return self._last
 
     async def _look(self) -> None:
-        is_over, began = threading.Event(), time.monotonic()
+        is_over, began = threading.Event(), monotonic()
         try:
             self._last = await asyncio.to_thread(self._read, is_over)
         finally:
             is_over.set()  # the thread ends with the node
-        ended = time.monotonic()
+        ended = monotonic()
         self._until = ended + max(AGE_SECONDS_MIN, TIMES_ITS_COST * (ended - began))
 
     def _looked(self, task: asyncio.Task[None]) -> None:

@@ -5,12 +5,12 @@ The library is the extra `opentelemetry`, and is imported only if node.toml has 
 
 import asyncio
 import sqlite3
-import time
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.errors import YakujoError
 from adapters.secret_files import SecretFileError, read_secret_text
 from node.consortium.setup.settings import NodeSettings, SettingsError, TelemetrySettings
@@ -46,7 +46,7 @@ class TelemetryExporter:
         from opentelemetry.sdk.resources import Resource  # noqa: PLC0415 - as above
         from opentelemetry.sdk.util.instrumentation import InstrumentationScope  # noqa: PLC0415 - as above
 
-        now = time.time_ns()
+        now = epoch_microseconds() * 1000
         metrics = [
             one for one in (_converted(metric, status, now) for metric in METRICS) if one.data.data_points
         ]

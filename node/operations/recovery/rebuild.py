@@ -19,11 +19,11 @@ import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from adapters.clock import current_time
 from adapters.durable_files import sync_folder
 from adapters.orphaned_process import stop_orphan
 from node.consortium.network.loader import load_network
@@ -260,7 +260,7 @@ def _move_server_aside(settings: NodeSettings, number: int) -> Path | None:
     asyncio.run(stop_orphan(folder / "nats.pid", str(folder / "nats.conf"), SERVER_STOP_SECONDS))
     if not folder.exists():
         return None
-    stamp = f"{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    stamp = f"{current_time():%Y%m%dT%H%M%S.%fZ}"
     aside = folder.rename(folder.with_name(f"{folder.name}-of-generation-{number}-{stamp}"))
     sync_folder(aside.parent)
     return aside

@@ -7,9 +7,9 @@ blocks (node.pipeline.publishing.publisher).
 
 import sqlite3
 from contextlib import closing
-from datetime import UTC, datetime
 from pathlib import Path
 
+from adapters.clock import current_time
 from adapters.durable_files import sync_folder
 from node.consortium.setup.data_folder import lock_data_folder
 from node.core.base.output_model import OutputModel
@@ -109,7 +109,7 @@ def move_store_aside(data_folder: Path, what: str = "damaged") -> Path | None:
     files = [file for file in _files(data_folder / STORE_FILE) if file.exists()]
     if not files:
         return None
-    aside = data_folder / f"{what}-{datetime.now(UTC):%Y%m%dT%H%M%S.%fZ}"
+    aside = data_folder / f"{what}-{current_time():%Y%m%dT%H%M%S.%fZ}"
     aside.mkdir(mode=0o700)
     for file in files:
         file.replace(aside / file.name)

@@ -5,13 +5,13 @@ stores or ledgers.
 """
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime
 from functools import cache, cached_property
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, BinaryIO
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from adapters.format import Format, NativeMessage, merge_files
 from adapters.mapping.check import DIFFERENCES
@@ -442,7 +442,7 @@ class Client:
 
         chosen: for a message written once per fund, the indexes (from 0) to keep.
         """
-        beside = {"@now": datetime.now(self._zone), "@client": self._beside, **extra}
+        beside = {"@now": current_time(self._zone), "@client": self._beside, **extra}
         messages: list[NativeMessage] = []
         shown = without_annotations(value) if isinstance(value, Said) else value
         tree = shown.model_dump(mode="python", exclude_none=True)

@@ -5,7 +5,6 @@ correcting a file is enough.
 """
 
 import asyncio
-import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
@@ -14,6 +13,7 @@ from typing import Final, TypeVar
 
 import structlog
 
+from adapters.clock import epoch_seconds, monotonic
 from adapters.link import ClientUnreachableError, Delivery, FileLinkSettings
 from adapters.messages import CodedText
 from adapters.openpgp.gpg import OpenPgpUnusableError, check_installed
@@ -132,7 +132,7 @@ class ClientKeyrings:
         return await self._own[files.own].add_client(files, settings)
 
     async def _load_own(self, files: KeyFiles, settings: OpenPgpSettings) -> OwnKeyring:
-        now = time.monotonic()
+        now = monotonic()
         self._failed = {own: last for own, last in self._failed.items() if last[0] > now}
         if files.own in self._failed:
             raise OpenPgpUnusableError(self._failed[files.own][1])
@@ -209,7 +209,7 @@ class ClientKeyrings:
         return self._find_faults() != self._reported
 
     def _find_faults(self) -> dict[str, str]:
-        found, held, now = dict[str, str](), defaultdict[str, set[str]](set), time.time()
+        found, held, now = dict[str, str](), defaultdict[str, set[str]](set), epoch_seconds()
         for (client, _), reason in self._faults.items():
             if self._settings_of(client) is not None:
                 held[reason].add(client)

@@ -2,11 +2,11 @@
 
 import json
 import sqlite3
-import time
 from collections.abc import Iterable
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText, code_of, translate
 from canonical.answer import Answer
 from canonical.problems import Problem
@@ -30,7 +30,7 @@ def record_rejection(connection: sqlite3.Connection, client: str, answer: Answer
             about.reference,
             json.dumps(problems, ensure_ascii=False),
             answer.text,
-            time.time_ns() // 1000,
+            epoch_microseconds(),
             json.dumps([code_of(problem.text) for problem in answer.problems]),
         ),
     )

@@ -11,7 +11,6 @@ a crash the raw message is simply parsed again.
 import asyncio
 import hashlib
 import sqlite3
-import time
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
@@ -19,6 +18,7 @@ from functools import partial
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.link import Arrival, LargeFile, OversizedInput
 from canonical.problems import Problem, Rule, shortened
 from node.core.base.lockstep import Steps, run_in_lockstep
@@ -93,7 +93,7 @@ class MessageIntake:
     async def receive(self, arrival: Arrival) -> None:
         """Store a received message durably before returning. A repeated origin is stored once."""
         digest = hashlib.sha256(arrival.raw).hexdigest()
-        now = time.time_ns() // 1000
+        now = epoch_microseconds()
         origin = arrival.origin or f"{now}:{digest}"
         if arrival.problem is not None:
             await self._answer_unread(arrival.client, origin, arrival.raw, arrival.problem)
@@ -105,7 +105,7 @@ class MessageIntake:
 
     async def record_engine_reject(self, client: str, raw: bytes, reject: bytes) -> None:
         """Store a message that a link's engine rejected, and the reject: a later one may correct it."""
-        digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
+        digest, now = hashlib.sha256(raw).hexdigest(), epoch_microseconds()
         arrival = StoredArrival(0, client, digest, raw)
         [items] = (
             await asyncio.to_thread(run_in_lockstep, [self._items(arrival)])
@@ -159,7 +159,7 @@ class MessageIntake:
         return bool(survey.sections or survey.problems)
 
     async def _answer_unread(self, client: str, origin: str, raw: bytes, *problems: Problem) -> None:
-        digest, now = hashlib.sha256(raw).hexdigest(), time.time_ns() // 1000
+        digest, now = hashlib.sha256(raw).hexdigest(), epoch_microseconds()
         # The same bytes may also arrive properly signed: that message must not share a state with this one.
         source = hashlib.sha256(f"unread:{digest}".encode()).hexdigest()
         item = self._parser().reject_unread(self._clients[client], source, *problems)

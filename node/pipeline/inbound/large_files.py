@@ -8,12 +8,12 @@ already stored are skipped.
 import asyncio
 import hashlib
 import sqlite3
-import time
 from collections.abc import Callable
 from functools import partial
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.link import LargeFile
 from adapters.sections import FileSection, FileSurvey, pack_section
 from node.core.base.freed_memory import release_freed_memory
@@ -99,7 +99,7 @@ def _is_busy(connection: sqlite3.Connection, client: Client) -> bool:
 
 
 def _keep(connection: sqlite3.Connection, origin: str, raw: bytes, told: FileProgress) -> None:
-    now, digest = time.time_ns() // 1000, hashlib.sha256(raw).hexdigest()
+    now, digest = epoch_microseconds(), hashlib.sha256(raw).hexdigest()
     raw_table.insert(connection, told.client, origin, now, digest, raw, state="stored")
     save_setting(connection, f"{_PROGRESS}{told.client}", told.model_dump_json())
     connection.execute(f"PRAGMA cache_size = -{CACHE_KIB_MEANWHILE}")

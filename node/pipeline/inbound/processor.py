@@ -1,13 +1,13 @@
 """Store parsed client messages: submissions in the outbox, replies in the queue, parts on hold."""
 
 import sqlite3
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import TypeAlias
 
+from adapters.clock import epoch_microseconds
 from adapters.mapping.mapping import MappingResult
 from canonical.problems import Problem, Rule
 from node.core.store import raw_table
@@ -116,7 +116,7 @@ class MessageProcessor:
 
     def process_overdue_parts(self, connection: sqlite3.Connection) -> bool:
         """Assemble or send reminders for overdue parts; return whether anything was queued."""
-        found, now = False, time.time_ns() // 1000
+        found, now = False, epoch_microseconds()
         with closing(self._gathering):
             for client, outcomes in self._gathering.process_overdue(connection, self._clients, now):
                 try:

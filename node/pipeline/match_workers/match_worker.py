@@ -7,10 +7,11 @@ from collections.abc import Sequence
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.errors import YakujoError
 from node.consortium.encryption.cipher import DaySecret, EncryptionError, decrypt_entry
 from node.consortium.network.network_file import Network
-from node.consortium.network_state.ledger_time import machine_clock, to_local_time
+from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.network_state.replay import replay_acts
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
@@ -194,7 +195,7 @@ def build_worker_setup(settings: NodeSettings, network: Network, keys: NodeKeys)
         network=network.model_dump_json(),
         provider_bic=settings.provider_bic,
         institutions=frozenset(keys.institutions),
-        first_day=to_local_time(machine_clock(), network.time_zone).date(),
+        first_day=to_local_time(epoch_microseconds(), network.time_zone).date(),
     )
 
 

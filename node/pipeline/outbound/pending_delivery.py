@@ -1,10 +1,10 @@
 """One delivery to a client, encoded on first use and then queued."""
 
 import sqlite3
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from adapters.clock import epoch_microseconds
 from node.core.store import delivery_table
 from node.core.store.set_aside import WorkItem, set_aside
 
@@ -41,7 +41,7 @@ class PendingDelivery:
 
     def queue(self, connection: sqlite3.Connection) -> None:
         """Queue the delivery unless its id is already queued; set it aside if encoding fails."""
-        now, written, (kind, outcome, _, _) = time.time_ns() // 1000, self.written, self.about
+        now, written, (kind, outcome, _, _) = epoch_microseconds(), self.written, self.about
         if isinstance(written, Exception):
             if self.work is None:
                 raise written

@@ -7,7 +7,6 @@ with the same id.
 
 import asyncio
 import sqlite3
-import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
@@ -17,6 +16,7 @@ from functools import partial
 import structlog
 
 from adapters.client_tasks import ClientTasks
+from adapters.clock import epoch_microseconds, epoch_seconds
 from adapters.link import BatchLink, ClientUnreachableError, CollectingLink, Delivery, Link
 from node.core.store import delivery_table
 from node.core.store.instruction_table import touch_instructions
@@ -123,7 +123,7 @@ class DeliverySender:
         seconds = collects(client) if collects is not None else None
         if seconds is None:
             return self._store.read(partial(_queued, client=client)), None
-        look = partial(collect_ready, client=self._clients[client], seconds=seconds, now=time.time())
+        look = partial(collect_ready, client=self._clients[client], seconds=seconds, now=epoch_seconds())
         return self._store.read(look)
 
     async def _send(self, send_lot: _SendLot, batch: list[OutgoingBundle], *, is_news: bool) -> int:
@@ -135,7 +135,7 @@ class DeliverySender:
         waiting = iter(batch)
 
         def taken() -> None:
-            sent.append((time.time_ns() // 1000, next(waiting)))
+            sent.append((epoch_microseconds(), next(waiting)))
 
         try:
             send = through_alliance(send_lot, self._clients, self._store)

@@ -15,8 +15,8 @@ from typing import Final
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from adapters.clock import epoch_microseconds
 from node.consortium.network.act_votes import ReplaceMemberKey
-from node.consortium.network_state.ledger_time import MicrosecondClock, machine_clock
 from node.consortium.network_state.state import NetworkState
 from node.core.keys.node_keys import format_signing_key
 from node.core.ledger.block import Block, parse_archived_block, sign_block
@@ -65,16 +65,13 @@ class UnconfirmedBlock:
 
 
 class BlockBuilder:
-    """Builds signed blocks from the outbox, timed by `clock`. Writer thread only."""
+    """Builds signed blocks from the outbox. Writer thread only."""
 
-    def __init__(
-        self, network: bytes, key: BlockKey, outbox: Outbox, clock: MicrosecondClock = machine_clock
-    ) -> None:
+    def __init__(self, network: bytes, key: BlockKey, outbox: Outbox) -> None:
         self.sp = outbox.sp
         self._network = network
         self._key = key
         self._outbox = outbox
-        self._clock = clock
         self._last: UnconfirmedBlock | None = None
 
     def load_or_build(self, connection: sqlite3.Connection) -> tuple[UnconfirmedBlock, ...]:
@@ -110,7 +107,7 @@ class BlockBuilder:
             network=self._network,
             sp=self.sp,
             seq=seq,
-            time=self._clock(),
+            time=epoch_microseconds(),
             entries=selected.entries,
         )
         raw = sign_block(block, key)

@@ -6,18 +6,11 @@ hosts' clocks need the same rate, but not the same time.
 """
 
 import asyncio
-import time
 from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
 from typing import Any
 
-# CLOCK_BOOTTIME also counts while the machine is suspended. Without it, CLOCK_MONOTONIC does so (macOS).
-_CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-
-
-def boot_clock() -> float:
-    """Return seconds on a monotonic clock that keeps running while the process or the machine is frozen."""
-    return time.clock_gettime(_CLOCK)
+from adapters.clock import uptime
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +24,7 @@ class LeaseTiming:
     renew: float = 5.0
     margin: float = 2.0
     look: float = 0.1
-    clock: Callable[[], float] = boot_clock
+    clock: Callable[[], float] = uptime
 
 
 DEFAULT_TIMING = LeaseTiming()

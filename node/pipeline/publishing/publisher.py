@@ -13,7 +13,6 @@ is one.
 
 import asyncio
 import sqlite3
-import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -21,6 +20,7 @@ from typing import Protocol
 
 import structlog
 
+from adapters.clock import monotonic
 from adapters.errors import YakujoError
 from node.core.base.exit_codes import STOPPED
 from node.core.ledger.block import Block, head_digest
@@ -295,7 +295,7 @@ class _Trouble:
 
     def goes_on(self, seq: int, reason: str) -> None:
         """Record a failed attempt to publish block `seq`."""
-        now = time.monotonic()
+        now = monotonic()
         self._since = self._since or now
         if not self._told or now - self._told >= TELL_AGAIN_SECONDS:
             self._told = now
@@ -308,5 +308,5 @@ class _Trouble:
 
     def is_over(self) -> None:
         if self._since:
-            log.info("the ledger takes blocks again", seconds=round(time.monotonic() - self._since))
+            log.info("the ledger takes blocks again", seconds=round(monotonic() - self._since))
         self._since = self._told = 0.0

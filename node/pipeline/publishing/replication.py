@@ -10,7 +10,6 @@ import datetime
 import json
 import secrets
 import sqlite3
-import time
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
@@ -20,6 +19,7 @@ from typing import Any, Final
 import cbor2
 import structlog
 
+from adapters.clock import epoch_seconds
 from adapters.file_errors import describe_os_error
 from adapters.messages import CodedText
 from node.core.store.alarms import sync_alarms
@@ -170,7 +170,7 @@ class StandbyReplication(Replication):
 
     def is_repeated(self, client: str, digest: str) -> bool:
         """See Replication."""
-        if time.time() > self._repeats_until:
+        if epoch_seconds() > self._repeats_until:
             return False
         is_known = (client, digest) in self._uncertain
         if client in self._staging:  # this file may be the former host's, and be uploaded again

@@ -8,7 +8,6 @@ import base64
 import json
 import sqlite3
 import struct
-import time
 from collections.abc import Callable, Collection
 from enum import StrEnum
 from pathlib import Path
@@ -16,6 +15,7 @@ from typing import Any, Final
 
 import cbor2
 
+from adapters.clock import epoch_seconds
 from adapters.errors import YakujoError
 from adapters.file_errors import describe_os_error
 from node.core.ledger.host_epoch import EPOCH_SPAN
@@ -134,4 +134,4 @@ def prepare_takeover(connection: sqlite3.Connection, sp: str, repeating: Collect
     arrivals = [
         one for one in list_last_arrivals(connection, sp, takeover, UNCERTAIN_SECONDS) if one[0] in repeating
     ]
-    save_setting(connection, UNCERTAIN, json.dumps([time.time(), arrivals]))
+    save_setting(connection, UNCERTAIN, json.dumps([epoch_seconds(), arrivals]))

@@ -3,7 +3,7 @@
 import sqlite3
 from typing import NamedTuple
 
-from node.consortium.network_state.ledger_time import MicrosecondClock
+from adapters.clock import epoch_microseconds
 from node.consortium.network_state.state import NetworkState
 from node.consortium.network_state.vote_checks import TAKEOVER_MEMBERS_MIN
 from node.core.ledger.block import BLOCK_VERSION, Block, head_digest, sign_block
@@ -26,13 +26,15 @@ class SignedTakeover(NamedTuple):
 
 
 def sign_takeover(
-    register: NetworkState, key: BlockKey, sp: str, host: str, *, last: int, clock: MicrosecondClock
+    register: NetworkState, key: BlockKey, sp: str, host: str, *, last: int
 ) -> SignedTakeover | None:
     """Sign the takeover that follows a member's block number `last`; None without its current key."""
     signing, number = key.now(), takeover_number(last)
     if signing is None:
         return None
-    block = Block(BLOCK_VERSION, register.id, sp, number, clock(), (encode_entry(HostEntry(host)),))
+    block = Block(
+        BLOCK_VERSION, register.id, sp, number, epoch_microseconds(), (encode_entry(HostEntry(host)),)
+    )
     return SignedTakeover(number, sign_block(block, signing))
 
 

@@ -7,13 +7,12 @@ from functools import partial
 from types import MappingProxyType
 from zoneinfo import ZoneInfo
 
+from adapters.clock import epoch_microseconds
 from node.consortium.encryption.day_secrets import DaySecrets
 from node.consortium.encryption.document_store import DocumentStore
 from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import (
-    MicrosecondClock,
-    machine_clock,
     to_local_time,
     to_microseconds,
 )
@@ -92,7 +91,7 @@ async def build_replica(
         progress=CatchUpReporter(watcher),
         judges=MatchWorkerPool(judges, register, deliveries) if judges else None,
     )
-    today = make_business_date_clock(network, machine_clock)()
+    today = business_date(network)
     midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
     boxes = SelfCipher(register.id, settings.sp, ring)
     replica.own.read_origins(OriginRecorder(boxes), to_microseconds(midnight))
@@ -147,6 +146,6 @@ def build_handlers(
     )
 
 
-def make_business_date_clock(network: Network, clock: MicrosecondClock) -> Callable[[], date]:
-    """Return a function that gives the current date in the network's time zone."""
-    return lambda: to_local_time(clock(), network.time_zone).date()
+def business_date(network: Network) -> date:
+    """Return the current date in the network's time zone."""
+    return to_local_time(epoch_microseconds(), network.time_zone).date()

@@ -5,10 +5,10 @@ so that one checkpoint gathers several signatures; otherwise its own size.
 """
 
 import sqlite3
-import time
 
 import structlog
 
+from adapters.clock import epoch_seconds
 from adapters.messages import CodedText
 from node.consortium.network_state.state import NetworkState
 from node.core.base.log_throttle import ThrottledLog
@@ -133,7 +133,7 @@ class CheckpointHandler:
         checkpoint = self._own(connection, size)
         assert checkpoint is not None, "the end of a block has a state"
         queue_public(
-            connection, CheckpointEntry(sign_checkpoint(checkpoint, self._sp, key, int(time.time())))
+            connection, CheckpointEntry(sign_checkpoint(checkpoint, self._sp, key, int(epoch_seconds())))
         )
         self._queued = size
 

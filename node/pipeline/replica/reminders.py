@@ -12,10 +12,11 @@ from collections.abc import Iterator
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from canonical.encoding import canonical_bytes
 from canonical.message import Reminder
 from canonical.submission import Submission
-from node.consortium.network_state.ledger_time import MicrosecondClock, read_ledger_time, to_local_time
+from node.consortium.network_state.ledger_time import read_ledger_time, to_local_time
 from node.core.ledger.entry import TimeEntry
 from node.core.store.archive_table import count_entries
 from node.pipeline.publishing.outbox import queue_public, queue_submission
@@ -28,20 +29,19 @@ log = structlog.get_logger(__name__)
 
 
 class DeadlineMonitor:
-    """Queues reminders for passed deadlines. clock: the one that times blocks. Writer thread only."""
+    """Queues reminders for passed deadlines. Writer thread only."""
 
-    def __init__(self, sp: str, handlers: EntryHandlers, clock: MicrosecondClock) -> None:
+    def __init__(self, sp: str, handlers: EntryHandlers) -> None:
         self._sp = sp
         self._handlers = handlers
         self._secrets = handlers.secrets
-        self._clock = clock
         self._said: list[Reminder] = []
         self._pause = PAUSE_SECONDS_MIN
         self._silent_until = 0
 
     def poll(self, connection: sqlite3.Connection) -> bool:
         """Queue the reminders that are due, and return whether there were new ones."""
-        told, now = read_ledger_time(connection), self._clock()
+        told, now = read_ledger_time(connection), epoch_microseconds()
         due = list(self._due(connection, told)) if told else []
         new = [reminder for reminder in due if reminder not in self._said]
         self._said = due  # already queued

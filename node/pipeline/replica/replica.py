@@ -8,7 +8,6 @@ rule at every node. A gap in the sequence stops this node.
 import asyncio
 import hashlib
 import sqlite3
-import time
 from collections.abc import Callable, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass
@@ -17,6 +16,7 @@ from typing import NamedTuple
 
 import structlog
 
+from adapters.clock import monotonic
 from adapters.messages import CodedText
 from node.consortium.network_state.ledger_time import LedgerTime, from_microseconds
 from node.consortium.network_state.state import NetworkState
@@ -74,7 +74,7 @@ class CatchUpReporter:
     def begin(self, start: int, target: int) -> None:
         """Start tracking the catch-up from block sequence `start` to `target`."""
         self._start, self._target = start, target
-        self._began = self._shown = time.monotonic()
+        self._began = self._shown = monotonic()
         self._watcher(start, target)
         if target - start >= WORTH_TELLING_BLOCKS:
             log.info("catching up", blocks=target - start)
@@ -84,7 +84,7 @@ class CatchUpReporter:
         if sequence > self._target:
             return
         self._watcher(sequence, self._target)
-        now = time.monotonic()
+        now = monotonic()
         if now - self._shown >= SHOWN_EVERY_SECONDS:
             self._shown = now
             rate = (sequence - self._start) / (now - self._began)
@@ -100,7 +100,7 @@ class CatchUpReporter:
         """Log that the node has caught up, if it was far behind."""
         blocks = sequence - self._start
         if blocks >= WORTH_TELLING_BLOCKS:
-            seconds = time.monotonic() - self._began
+            seconds = monotonic() - self._began
             log.info(
                 "caught up",
                 blocks=blocks,

@@ -7,11 +7,11 @@ temporary directory that only this user can read, and takes about as much space 
 """
 
 import sqlite3
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
+from adapters.clock import monotonic
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
@@ -48,17 +48,17 @@ async def audit(
 
     Raises SettingsError or StoreError if the store cannot be read.
     """
-    began = time.monotonic()
+    began = monotonic()
     with ExitStack() as stack:
         source = stack.enter_context(open_audited_store(path, network))
         own = stack.enter_context(open_scratch_store())
         run = _Audit(network, source, own, keys)
         head = await run.replay(watcher)
-        replayed = time.monotonic() - began
+        replayed = monotonic() - began
         with include_archived(source.connection):
             relationships = run.compare()
             compared(source.connection, own.connection)
-    seconds = time.monotonic() - began
+    seconds = monotonic() - began
     return AuditReport(
         archive=str(path),
         network=network.name,

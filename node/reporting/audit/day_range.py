@@ -6,7 +6,6 @@ Matching depends on all earlier days, so only the whole audit replays it (node.r
 """
 
 import sqlite3
-import time
 from bisect import bisect_left
 from collections.abc import Iterator
 from contextlib import closing
@@ -14,6 +13,7 @@ from datetime import date, datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+from adapters.clock import monotonic
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.network_state.replay import load_network_state
@@ -49,7 +49,7 @@ def audit_days(
 
     Raises SettingsError or StoreError if the store or a day's file cannot be read.
     """
-    began, notes = time.monotonic(), AuditNotes()
+    began, notes = monotonic(), AuditNotes()
     with open_audited_store(path, network) as source, closing(memory_tree()) as tree:
         store = source.connection
         source.freeze()
@@ -63,7 +63,7 @@ def audit_days(
         notes.checked["blocks"] = span.last - span.after - len({one.sequence for one in found})
         reached, passed_over = run.compare_root(span.last, end), dict(run.count_passed_over(span))
     notes.not_checked.append("matching and the other days: an audit without a range of days replays them")
-    seconds = time.monotonic() - began
+    seconds = monotonic() - began
     return AuditReport(
         archive=str(path),
         network=network.name,

@@ -9,7 +9,8 @@ import sqlite3
 import threading
 from collections.abc import Awaitable, Callable
 from contextlib import closing, suppress
-from datetime import UTC, date, datetime, time
+from contextvars import copy_context
+from datetime import date, datetime, time
 from functools import partial
 from pathlib import Path
 from typing import NoReturn
@@ -18,6 +19,7 @@ from zoneinfo import ZoneInfo
 import structlog
 from pydantic import ValidationError
 
+from adapters.clock import current_time
 from adapters.messages import CodedText
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
@@ -64,7 +66,7 @@ async def run_nightly(
     job: Job,
     alarm: Alarm,
     *,
-    clock: Callable[[], datetime] = lambda: datetime.now(UTC),
+    clock: Callable[[], datetime] = current_time,
     minute: float = _MINUTE,
 ) -> NoReturn:
     """Run `job` daily at `at` in `zone`, save its report, and call `alarm` if it has findings.
@@ -134,7 +136,7 @@ async def scrub_in_background(
                 connection, open_block, follow=follow, rest=rest, rotation=rotation, verifier_at=later
             )
 
-    working = asyncio.get_running_loop().run_in_executor(None, work)
+    working = asyncio.get_running_loop().run_in_executor(None, copy_context().run, work)
     try:
         return await asyncio.shield(working)
     except asyncio.CancelledError:
@@ -172,6 +174,6 @@ def _as_json(report: ScrubReport) -> bytes:
 def _not_done(reason: str) -> ScrubReport:
     finding = ScrubFinding(sequence=None, text=f"the store cannot be read: {reason}")
     nothing = ScrubReport(
-        began=datetime.now(UTC), seconds=0, blocks=0, entries=0, bytes=0, messages=0, findings=(), found=1
+        began=current_time(), seconds=0, blocks=0, entries=0, bytes=0, messages=0, findings=(), found=1
     )
     return nothing.model_copy(update={"findings": (finding,)})

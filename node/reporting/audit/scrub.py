@@ -6,13 +6,13 @@ that was last when it began. The nightly scrub reads the live store and only a f
 
 import math
 import sqlite3
-import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any, NamedTuple
 
+from adapters.clock import current_time, monotonic
 from node.core.base.output_model import OutputModel
 from node.core.ledger.block import Block, BlockInvalidError, block_digest
 from node.core.ledger.host_epoch import find_new_host
@@ -104,7 +104,7 @@ def scrub(
     verifier_at: lets it skip days that are unreadable or not in turn. Without it, skipping a day leaves only
     the digests of the live store's blocks to check.
     """
-    began, start = datetime.now(UTC), time.monotonic()
+    began, start = current_time(), monotonic()
     run = _Scrub(connection, open_block, follow, rest)
     with closing(ArchivedDayReader(connection)) as reader:
         days = reader.all()
@@ -122,7 +122,7 @@ def scrub(
         run.find(None, text)
     return ScrubReport(
         began=began,
-        seconds=round(time.monotonic() - start, 3),
+        seconds=round(monotonic() - start, 3),
         blocks=run.blocks,
         entries=run.entries,
         bytes=run.volume,
@@ -181,7 +181,7 @@ class _Scrub:
     numbers: dict[str, int] = field(default_factory=dict)
     findings: list[ScrubFinding] = field(default_factory=list)
     found: int = 0
-    read: float = field(default_factory=time.monotonic)
+    read: float = field(default_factory=monotonic)
 
     def find(self, sequence: int | None, text: str, old_day: str | None = None) -> None:
         """Record a finding."""
@@ -191,8 +191,8 @@ class _Scrub:
 
     def pause(self) -> None:
         """Yield the CPU and the disk to other work."""
-        self.rest(time.monotonic() - self.read)
-        self.read = time.monotonic()
+        self.rest(monotonic() - self.read)
+        self.read = monotonic()
 
     def sealed_days(self, reader: ArchivedDayReader, days: list[ArchivedDay], read: set[str]) -> None:
         """Check the digests of the files of the days in `read`, and the presence and size of the others."""

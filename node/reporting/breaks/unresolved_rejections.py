@@ -5,7 +5,6 @@ trade. A checkpoint in the trade index lists the unresolved ones, so each submis
 """
 
 import json
-import time
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -14,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from pydantic import BaseModel
 from pydantic_core import from_json
 
+from adapters.clock import monotonic
 from canonical.problems import Rule
 from node.core.store import decrypted_table
 from node.core.store.archive_table import count_entries
@@ -98,8 +98,8 @@ def track_rejections(
     if state.size <= size:  # else another process has seen a later snapshot
         _add_new(view, state, size)
         _drop_gone(view, institution, state)
-        until = time.monotonic() + seconds_max
-        while _resolve_some(view, institution, state, finder, size) and time.monotonic() < until:
+        until = monotonic() + seconds_max
+        while _resolve_some(view, institution, state, finder, size) and monotonic() < until:
             pass
         state.size = size if state.waiting else 0  # nothing is written while nothing is rejected
         if (text := state.model_dump_json()) != saved:

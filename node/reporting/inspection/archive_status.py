@@ -1,9 +1,10 @@
 """The archived days of a node, and what holds up archiving, for `yakujo status`."""
 
 from collections.abc import Iterator, Mapping
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from adapters.messages import CodedText
 from node.core.base.output_model import OutputModel
 from node.core.store.store import fetch_all
@@ -37,7 +38,7 @@ def read_archived_days(view: StoreReader) -> ArchivedDaysStatus:
 def find_held_archiving(view: StoreReader, oldest: Mapping[str, datetime | None]) -> Iterator[CodedText]:
     """Name the clients whose waiting answers keep trades live past their time. oldest: queued, by client."""
     if (wanted := view.settings.old_days) is not None:
-        due = datetime.now(UTC) - timedelta(days=wanted.after_days)
+        due = current_time() - timedelta(days=wanted.after_days)
         for client, queued in oldest.items():
             if queued is not None and queued < due:
                 day = queued.astimezone(ZoneInfo(view.network.time_zone)).date()

@@ -4,10 +4,11 @@ import json
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from adapters.messages import CodedText
 from node.core.base.private_file import write_private
@@ -24,7 +25,7 @@ def record_backup_failure(data_folder: Path) -> Iterator[None]:
         why = str(error)
         if isinstance(error, OSError) and error.filename:
             why = f"{error.filename}: {error.strerror}"
-        told = {"at": datetime.now(UTC).isoformat(), "why": why}
+        told = {"at": current_time().isoformat(), "why": why}
         with suppress(OSError):  # the error itself matters more
             write_private(data_folder / _FILE, json.dumps(told).encode())
         raise

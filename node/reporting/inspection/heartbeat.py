@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import time
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from pathlib import Path
@@ -11,6 +10,7 @@ from typing import NamedTuple, Protocol
 import structlog
 from pydantic import BaseModel, ConfigDict, ValidationError
 
+from adapters.clock import epoch_seconds
 from adapters.link import ConnectedLink, Link, LogonLink, RefusedLogon, SessionLink, SessionStatus
 from node.consortium.watchdog.state import WatchdogState
 
@@ -97,13 +97,13 @@ async def write_heartbeats(
     The other arguments are polled each time: client sessions, the state of the ledger server's watchdog,
     recent operator actions, and catch-up progress.
     """
-    started = time.time()
+    started = epoch_seconds()
     while True:
         connected = sessions()
         pulse = Heartbeat(
             pid=os.getpid(),
             started=started,
-            written=time.time(),
+            written=epoch_seconds(),
             fix_engine_pid=connected.engine,
             sessions=connected.sessions,
             refused_logons=connected.refused_logons,

@@ -1,11 +1,11 @@
 """Find the fields of an answer or copy that a client's format cannot carry, by its current mappings."""
 
 from collections.abc import Mapping, Sequence
-from datetime import datetime
 from typing import Any
 
 from typing_extensions import override
 
+from adapters.clock import current_time
 from adapters.errors import YakujoError
 from adapters.mapping.losses import find_losses
 from canonical.answer import Answer, answers
@@ -32,7 +32,7 @@ class _Losing(Client):
         extra: Mapping[str, Any],
         chosen: Sequence[int] | None = None,
     ) -> list[bytes]:
-        beside = {"@now": datetime.now(self._zone), "@client": self._beside, **extra}
+        beside = {"@now": current_time(self._zone), "@client": self._beside, **extra}
         mappings = (self.mapping(name) for name in names)
         found = (loss for one in mappings for loss in find_losses(one, value, beside, self._codec(one)))
         self.lost = tuple(IgnoredField(field=at, value=said, text=text) for at, said, text in found)

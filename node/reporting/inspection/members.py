@@ -5,13 +5,13 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 from zoneinfo import ZoneInfo
 
+from adapters.clock import epoch_microseconds
 from adapters.messages import CodedText
 from node.consortium.network.act import JointStatement
 from node.consortium.network.act_descriptions import SHORT_DIGITS, describe_act
 from node.consortium.network_state.ledger_time import (
     MicrosecondClock,
     from_microseconds,
-    machine_clock,
     read_last_block_times,
     read_ledger_time,
 )
@@ -128,7 +128,7 @@ class LedgerTimeStatus(OutputModel):
 def read_time_status(
     connection: sqlite3.Connection,
     members: Sequence[str],
-    clock: MicrosecondClock = machine_clock,
+    clock: MicrosecondClock = epoch_microseconds,
     own: str = "",
 ) -> LedgerTimeStatus | None:
     """Compare ledger time with this node's clock; None before the first block.

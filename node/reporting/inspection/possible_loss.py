@@ -7,13 +7,14 @@ host had merely accepted, so the operator must ask the clients.
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
 from pydantic import ValidationError
 
 from adapters.catalog import FORMATS
+from adapters.clock import current_time
 from adapters.messages import CodedText
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.settings import NodeSettings
@@ -52,7 +53,7 @@ def record_possible_loss(settings: NodeSettings, *, is_backup: bool) -> Possible
         until = _find_last_activity(connection, settings.sp) if is_backup else None
     if (earlier := read_possible_loss(settings.data_folder)) is not None:  # that restore is repeated
         until = min(until, earlier.complete_until) if until and earlier.complete_until else None
-    has_page, now = settings.page is not None, datetime.now(UTC)
+    has_page, now = settings.page is not None, current_time()
     loss = PossibleLoss(restored=now, clients=tuple(sorted(senders)), page=has_page, complete_until=until)
     return _write(settings.data_folder, loss)
 
@@ -89,7 +90,7 @@ def read_possible_loss(data_folder: Path) -> PossibleLoss | None:
         loss = PossibleLoss.model_validate_json((data_folder / LOSS_FILE).read_bytes())
     except (OSError, ValidationError):
         return None
-    return loss if datetime.now(UTC) - loss.restored < SHOWN_FOR else None
+    return loss if current_time() - loss.restored < SHOWN_FOR else None
 
 
 def _find_last_activity(connection: sqlite3.Connection, sp: str) -> datetime | None:

@@ -2,9 +2,8 @@
 
 import shutil
 import sqlite3
-import time
 from collections.abc import Iterator, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from itertools import chain
 from pathlib import Path
 from typing import Any
@@ -12,6 +11,7 @@ from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
+from adapters.clock import current_time, epoch_seconds
 from adapters.link import RefusedLogon, SessionStatus
 from adapters.messages import CodedText, code_of
 from canonical.result import Awaited
@@ -253,14 +253,14 @@ def _of_disks(view: StoreReader) -> dict[str, Any]:
 
 
 def _expiring(view: StoreReader) -> tuple[Expiry, ...]:
-    today = datetime.now(ZoneInfo(view.network.time_zone)).date()
+    today = current_time(ZoneInfo(view.network.time_zone)).date()
     return tuple(list_expiries(view.register, view.settings.sp, today))
 
 
 def _of_heartbeat(pulse: Heartbeat | None) -> dict[str, Any]:
     """Return the status fields that come from the heartbeat; empty ones without it."""
     told = {name: getattr(pulse, name, ()) for name in ("sessions", "refused_logons", "operated")}
-    silent_seconds = round(time.time() - pulse.written, 1) if pulse else None
+    silent_seconds = round(epoch_seconds() - pulse.written, 1) if pulse else None
     own = {name: getattr(pulse, name, None) for name in ("pid", "guard", "reading")}
     processes = tuple(list_processes(pulse.pid)) if pulse else ()
     return {**told, **own, "silent_seconds": silent_seconds, "processes": processes}
@@ -316,7 +316,7 @@ def _pulse_findings(view: StoreReader, pulse: Heartbeat | None, *, running: bool
         yield CodedText("finding_from_backup", command=first)
     elif not running:
         yield CodedText("finding_not_running")
-    elif pulse is not None and (silent := time.time() - pulse.written) > SILENT_SECONDS_MAX:
+    elif pulse is not None and (silent := epoch_seconds() - pulse.written) > SILENT_SECONDS_MAX:
         free = shutil.disk_usage(settings.data_folder).free
         if free < settings.disk.low_bytes:  # the likely cause
             yield CodedText(
@@ -347,7 +347,7 @@ def _settings_findings(
 
 
 def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Iterator[CodedText]:
-    connection, now = view.connection, datetime.now(UTC)
+    connection, now = view.connection, current_time()
     yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
     row = connection.execute("SELECT MIN(received) FROM raw WHERE state = 'stored'").fetchone()
@@ -373,7 +373,7 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
 
 def _waiting_findings(view: StoreReader, without_sender: int) -> Iterator[CodedText]:
     """Yield findings for trades with overdue parts or an unknown sending client."""
-    now, waiting = datetime.now(UTC), list_incomplete(view.connection)
+    now, waiting = current_time(), list_incomplete(view.connection)
     for client in view.settings.clients:
         since = {key: from_microseconds(last) for (name, _, key), last in waiting if name == client.name}
         late = {

@@ -11,9 +11,9 @@ from datetime import date, time
 from enum import StrEnum
 from itertools import islice
 from threading import Lock
-from time import monotonic
 from typing import NamedTuple
 
+from adapters.clock import monotonic
 from canonical.message import Role
 from node.core.store import outcome_table
 from node.core.store.store import fetch_all

@@ -7,11 +7,11 @@ unread are recorded as gaps.
 
 import json
 import sqlite3
-import time
 from collections.abc import Iterator
 from contextlib import closing
 from datetime import timedelta
 
+from adapters.clock import monotonic
 from node.consortium.network_state.ledger_time import to_local_time
 from node.core.store.archived_days import read_store
 from node.core.store.store import STORE_FILE, fetch_all
@@ -42,7 +42,7 @@ _SHREDS = """SELECT 1 FROM act WHERE position > ? AND act LIKE '{"act":"shred"%'
 
 def catch_up(index: sqlite3.Connection, view: StoreReader, seconds_max: float) -> IndexProgress:
     """Update the index from the store for about `seconds_max`, and return how complete it is."""
-    until = time.monotonic() + seconds_max
+    until = monotonic() + seconds_max
     look = _UpdatePass(index, view)
     if look.finds_news():
         with write_transaction(index):
@@ -50,9 +50,9 @@ def catch_up(index: sqlite3.Connection, view: StoreReader, seconds_max: float) -
             while goes_on and look.is_short and seconds_max:  # readers never see a gap
                 goes_on = look.read_more()
             look.finish()
-        while goes_on and time.monotonic() < until:
+        while goes_on and monotonic() < until:
             with write_transaction(index):
-                goes_on = look.is_latest() and look.read_on(min(until, time.monotonic() + SECONDS_AT_ONCE))
+                goes_on = look.is_latest() and look.read_on(min(until, monotonic() + SECONDS_AT_ONCE))
     purge_log(index)
     return read_index_progress(index, view)
 
@@ -133,7 +133,7 @@ class _UpdatePass:
     def read_on(self, until: float) -> bool:
         """Index batches until the deadline, at least one, then flush. Return whether more remain."""
         goes_on = self.read_more()
-        while goes_on and time.monotonic() < until:
+        while goes_on and monotonic() < until:
             goes_on = self.read_more()
         self.finish()
         return goes_on

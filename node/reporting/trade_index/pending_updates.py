@@ -6,13 +6,13 @@ counted here and written to the file in larger batches. Open trades are held in 
 
 import json
 import sqlite3
-import time
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from datetime import date
 from typing import NamedTuple
 
+from adapters.clock import monotonic
 from canonical.message import Role
 from canonical.result import TradeStatus
 from node.core.store.store import fetch_all
@@ -186,7 +186,7 @@ class PendingUpdates:
 
     def _to_leave(self, heard: dict[int, bool], moment: StoreSnapshot) -> dict[int, tuple[float, bool]]:
         """Return the positions to defer to a later refresh. heard: whether each has a result."""
-        now, left = time.monotonic(), dict[int, tuple[float, bool]]()
+        now, left = monotonic(), dict[int, tuple[float, bool]]()
         for position, has_result in heard.items() if self._waits else ():
             since, _ = self._left.get(position, (now, has_result))
             is_open = moment.unsettled.get(position) == "open"

@@ -1,11 +1,11 @@
 """Count and add up all trades that match a search, by currency and side."""
 
 import sqlite3
-import time
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Final
 
+from adapters.clock import monotonic
 from canonical.amounts import total
 from canonical.result import TradeStatus
 from canonical.trade import Side
@@ -46,8 +46,8 @@ class SearchTotals:
 def total_search(index: sqlite3.Connection, institution: str, asked: SearchQuery) -> SearchTotals | None:
     """Add up a search on all of its pages; None if it has over TOTALLED_MAX trades, or takes too long."""
     query = SearchSql(index, institution, replace(asked, before=None))
-    until = time.monotonic() + SECONDS_MAX
-    index.set_progress_handler(lambda: time.monotonic() > until, _STEPS)
+    until = monotonic() + SECONDS_MAX
+    index.set_progress_handler(lambda: monotonic() > until, _STEPS)
     try:
         values = (*query.values(), TOTALLED_MAX + 1)
         [(trades,)] = index.execute(f"SELECT COUNT(*) FROM ({query.text()})", values)  # noqa: S608 - bound values

@@ -6,7 +6,6 @@ Substrings of references are first looked up by trigram, which leaves few rows t
 import json
 import re
 import sqlite3
-import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -15,6 +14,7 @@ from decimal import Decimal
 from functools import partial
 from typing import Any
 
+from adapters.clock import monotonic
 from adapters.mapping.short_references import parse_alias
 from canonical.amounts import plain
 from canonical.identifiers import INVISIBLE
@@ -101,8 +101,8 @@ def search(index: sqlite3.Connection, institution: str, asked: SearchQuery) -> S
     asked.check()
     limit = max(1, min(asked.limit, TRADES_MAX))
     query = SearchSql(index, institution, asked)
-    until = time.monotonic() + SECONDS_MAX
-    index.set_progress_handler(lambda: time.monotonic() > until, _STEPS)
+    until = monotonic() + SECONDS_MAX
+    index.set_progress_handler(lambda: monotonic() > until, _STEPS)
     try:
         rows = fetch_all(index, query.text(), *query.values(), limit + 1)
     except sqlite3.OperationalError as error:

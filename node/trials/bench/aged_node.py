@@ -7,6 +7,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
 from datetime import date, datetime, timedelta
 from datetime import time as time_of_day
 from functools import partial
@@ -15,6 +16,7 @@ from typing import Final, NamedTuple
 from unittest.mock import patch
 from zoneinfo import ZoneInfo
 
+from adapters.clock import SYSTEM_CLOCK, use_clock
 from node.consortium.network.loader import load_network
 from node.consortium.setup.data_folder import check_network, lock_data_folder, save_archive_folder
 from node.consortium.setup.node_folder import NODE_FILE, write_node, write_toml_data
@@ -97,7 +99,8 @@ async def _age(node: Path, days: int, messages: int) -> None:
     today = datetime.now(zone).date()
     dates = [add_weekdays(today, -back) for back in range(days, 0, -1)]
     clock.set(datetime.combine(dates[0], _AFTER_THE_CLOSE, zone))
-    with patch.object(time, "time_ns", clock.now), patch.object(background_work, "GENTLE_SHARE", 1.0):
+    simulated = replace(SYSTEM_CLOCK, microseconds=clock.now)
+    with use_clock(simulated), patch.object(background_work, "GENTLE_SHARE", 1.0):
         async with run_bench_node(settings, _HURRIED) as running:
             for number, (day, following) in enumerate(zip(dates, [*dates[1:], today], strict=True)):
                 if number:
@@ -118,14 +121,14 @@ class _SimulatedClock:
     """A clock that runs at the usual speed from the time that it was set to."""
 
     def __init__(self) -> None:
-        self._real, self._offset = time.time_ns, 0
+        self._real, self._offset = SYSTEM_CLOCK.microseconds, 0
 
     def set(self, at: datetime) -> None:
         """Continue from another time."""
-        self._offset = int(at.timestamp() * 1e9) - self._real()
+        self._offset = int(at.timestamp() * 1e6) - self._real()
 
     def now(self) -> int:
-        """Return the simulated nanoseconds since 1970."""
+        """Return the simulated microseconds since 1970."""
         return self._real() + self._offset
 
 

@@ -15,8 +15,9 @@ from typing import Any, Final, NamedTuple
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.link import Arrival
-from node.consortium.network_state.ledger_time import machine_clock, to_local_time
+from node.consortium.network_state.ledger_time import to_local_time
 from node.core.store.internal_errors import RESTART_SECONDS, report_error
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.history.pending_submissions import find_pending_by_name
@@ -128,7 +129,7 @@ async def resume_approvals(tools: HandlerContext) -> None:
 def _list_unfinished(tools: HandlerContext) -> list[UserAction]:
     found = list[UserAction]()
     with tools.view() as view:
-        first = to_local_time(machine_clock(), view.network.time_zone).date() - timedelta(days=DAYS_BACK)
+        first = to_local_time(epoch_microseconds(), view.network.time_zone).date() - timedelta(days=DAYS_BACK)
         for lei in sorted(view.register.now.served_by(view.settings.sp)):
             for deed, position, sp, _ in iter_user_actions(view.connection, lei, first=first):
                 if deed.did is UserActionKind.APPROVED and (position is None or sp == view.settings.sp):

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from node.consortium.network_state.ledger_time import machine_clock
+from adapters.clock import epoch_microseconds
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.web.users.user import User
 
@@ -10,4 +10,4 @@ from node.web.users.user import User
 def build_user_action(person: User, did: UserActionKind, **said: Any) -> UserAction:
     """Build the record of a user's action now. said: at least `id`, `trade`, `position`, `offer`."""
     who = {"institution": person.rights.institution, "person": person.name, "full_name": person.full_name}
-    return UserAction.model_validate({**who, "did": did, "at": machine_clock(), **said})
+    return UserAction.model_validate({**who, "did": did, "at": epoch_microseconds(), **said})

@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from canonical.contracts.facade import half_key
-from node.consortium.network_state.ledger_time import machine_clock
 from node.core.store import outcome_table
 from node.core.store.store import fetch_all
 from node.pipeline.trade_notes.case import TradeCase, build_case
@@ -106,7 +106,7 @@ def build_note(institution: str, wanted: NoteRequest, spoken: NoteThread) -> Tra
         trade=spoken.trade,
         saying=wanted.saying,
         person=wanted.person,
-        at=machine_clock(),
+        at=epoch_microseconds(),
         text=text,
         after=now if wanted.after is None else wanted.after,
     )

@@ -15,8 +15,8 @@ from typing import Any, Final
 import structlog
 from pydantic import TypeAdapter, ValidationError
 
+from adapters.clock import epoch_microseconds
 from canonical.settlement.standing_details import StandingDetail
-from node.consortium.network_state.ledger_time import machine_clock
 from node.core.ledger.entry import DocumentEntry
 from node.pipeline.clients.permissions import Permission
 from node.pipeline.publishing.outbox import queue_public
@@ -101,7 +101,7 @@ def _may(person: User, right: Permission) -> bool:
 
 
 def _by(person: User) -> dict[str, Any]:
-    return {"person": person.name, "full_name": person.full_name, "at": machine_clock()}
+    return {"person": person.name, "full_name": person.full_name, "at": epoch_microseconds()}
 
 
 async def _write(

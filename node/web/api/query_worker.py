@@ -7,13 +7,13 @@ import pickle
 import signal
 import sqlite3
 import sys
-import time
 from collections.abc import Callable
 from contextlib import closing, suppress
 from typing import Any, TypeVar
 
 import structlog
 
+from adapters.clock import monotonic
 from adapters.crash_report import error_location
 from adapters.links.http.call import HttpError, http_error
 from node.consortium.network.network_file import Network
@@ -47,10 +47,10 @@ def run_query(
     rules: KnownRules = dict,
 ) -> Answer:
     """Run a query on one snapshot of the store. Raises HttpError if it is too slow or lacks a day's file."""
-    deadline = time.monotonic() + seconds_max
+    deadline = monotonic() + seconds_max
 
     def is_over() -> bool:
-        return is_ending() or time.monotonic() > deadline
+        return is_ending() or monotonic() > deadline
 
     with readers.snapshot() as connection:
         connection.set_progress_handler(is_over, STEPS_BETWEEN_LOOKS)

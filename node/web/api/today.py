@@ -1,9 +1,8 @@
 """The API's overview of an institution's open trades on one trade date."""
 
-from datetime import UTC, datetime
-
 from pydantic import BaseModel, ConfigDict
 
+from adapters.clock import current_time
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.breaks.models import Today
@@ -24,6 +23,6 @@ class OverviewQuery(BaseModel):
 def load_day_overview(view: StoreReader, rights: AccessRights, asked: OverviewQuery) -> Today:
     """Load the overview of a trade date for the client's institution."""
     with TradeIndex(view.settings.data_folder) as index:
-        at = datetime.now(UTC)
+        at = current_time()
         queue = WorkQueueReader(rights.institution).read(view, index, at)
         return summarize_day(view, index, rights.institution, asked.trade_date, at, queue=queue)

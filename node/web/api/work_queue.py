@@ -4,11 +4,12 @@ The caller must check access: only those who may read all of the institution's t
 """
 
 from collections.abc import Iterator, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Annotated, Final
 
 from pydantic import ConfigDict, Field
 
+from adapters.clock import current_time
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import outcome_table
 from node.pipeline.clients.permissions import AccessRights
@@ -85,7 +86,7 @@ class WorkQueueReader:
 def load_work_queue(view: StoreReader, rights: AccessRights, asked: WorkQueueQuery) -> WorkQueue:
     """Load a page of the work queue for the client's institution."""
     with TradeIndex(view.settings.data_folder) as index:
-        queue = WorkQueueReader(rights.institution).read(view, index, datetime.now(UTC))
+        queue = WorkQueueReader(rights.institution).read(view, index, current_time())
     return select_page(queue, [one for one in queue.items if asked.matches(one)], asked.offset, asked.limit)
 
 

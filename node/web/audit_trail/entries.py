@@ -4,9 +4,10 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
+from adapters.clock import epoch_microseconds
 from canonical.message import Cancellation
 from node.consortium.network.act import AgreeRules
-from node.consortium.network_state.ledger_time import from_microseconds, machine_clock
+from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
@@ -159,7 +160,9 @@ def _unsent_outcome(
 def _is_current(view: StoreReader, proposal: UserAction) -> bool:
     """Check whether a proposal can still be sent: a trade is as it was, or an upload is recent."""
     if proposal.trade == WHOLE_UPLOAD:
-        return from_microseconds(machine_clock()) - from_microseconds(proposal.at) <= timedelta(DAYS_BACK + 1)
+        return from_microseconds(epoch_microseconds()) - from_microseconds(proposal.at) <= timedelta(
+            DAYS_BACK + 1
+        )
     return find_proposal(view, proposal.institution, proposal.id) is not None
 
 

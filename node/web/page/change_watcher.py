@@ -6,11 +6,11 @@ pages pause after each change.
 
 import asyncio
 import sqlite3
-import time
 from contextlib import closing
 
 import structlog
 
+from adapters.clock import epoch_seconds, monotonic
 from adapters.errors import YakujoError
 from node.consortium.setup.settings import NodeSettings
 from node.core.store.store import STORE_FILE, read_store
@@ -38,7 +38,7 @@ class StoreChangeWatcher:
     @property
     def mark(self) -> int:
         """A counter that changes whenever the store may have changed."""
-        if time.monotonic() >= self._next_look:
+        if monotonic() >= self._next_look:
             self._look()
         return self._mark
 
@@ -75,7 +75,7 @@ class StoreChangeWatcher:
         """Poll the store once, notify on a change, and return whether it is readable."""
         if self._connection is None:
             return False
-        now = time.monotonic()
+        now = monotonic()
         self._next_look = now + LOOK_SECONDS
         try:
             # data_version changes when another connection writes, and needs no file read
@@ -83,7 +83,7 @@ class StoreChangeWatcher:
         except sqlite3.Error as error:
             self._cannot_read(error)
             return False
-        seen = version, int(time.time()) // 60  # pages say how many minutes are left
+        seen = version, int(epoch_seconds()) // 60  # pages say how many minutes are left
         if seen != self._seen:
             self._seen, self._again = seen, [now + seconds for seconds in SETTLED_SECONDS]
             self.tell()

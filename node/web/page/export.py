@@ -10,7 +10,6 @@ begins, and a later failure writes a last line that says so.
 import csv
 import io
 import re
-import time
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
 from datetime import date, datetime
@@ -19,6 +18,7 @@ from http import HTTPStatus
 
 import structlog
 
+from adapters.clock import monotonic
 from adapters.formats.delimited.cells import escape_cell as text
 from adapters.links.http.call import HttpError, HttpResponse, current_client
 from adapters.messages import LANGUAGES
@@ -59,11 +59,11 @@ async def table_response(
 
 async def csv_response(name: str, header: Sequence[str], rows: AsyncIterator[Rows]) -> HttpResponse:
     """Stream batches of rows as a CSV download. Raises what reading the first rows raises."""
-    ready, size, deadline = [csv_bytes(header, ())], 0, time.monotonic() + READ_AHEAD_SECONDS
+    ready, size, deadline = [csv_bytes(header, ())], 0, monotonic() + READ_AHEAD_SECONDS
     async for some in rows:
         ready.append(_encode(some))
         size += len(ready[-1])
-        if size >= READ_AHEAD_BYTES or time.monotonic() >= deadline:
+        if size >= READ_AHEAD_BYTES or monotonic() >= deadline:
             break
     return _download(f"{name}.csv", CSV, _stream_csv(ready, rows))
 

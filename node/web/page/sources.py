@@ -7,11 +7,12 @@ from collections import deque
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import Any, TypeVar
 
 import structlog
 
+from adapters.clock import current_time
 from adapters.crash_report import error_location
 from adapters.errors import YakujoError
 from adapters.links.http.call import HttpError, http_error
@@ -71,7 +72,7 @@ class PageData:
         settings: NodeSettings,
         questions: QueryRunner,
         changes: StoreChangeWatcher,
-        clock: Callable[[], datetime] = lambda: datetime.now(UTC),
+        clock: Callable[[], datetime] = current_time,
     ) -> None:
         self.settings = settings
         self.now = clock

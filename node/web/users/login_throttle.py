@@ -7,10 +7,10 @@ known browser or by a one-time link.
 
 import asyncio
 import hashlib
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from adapters.clock import monotonic
 from adapters.rate_limit import RateLimiter
 from node.web.users.passwords import DEFAULT_COST, ScryptCost, hash_password, verify_password
 from node.web.users.second_factor import TotpStore
@@ -59,7 +59,7 @@ class PasswordLogin:
         self,
         sign_ins: PageSessions,
         codes: TotpStore,
-        clock: Callable[[], float] = time.monotonic,
+        clock: Callable[[], float] = monotonic,
         cost: ScryptCost = DEFAULT_COST,
     ) -> None:
         self._sign_ins = sign_ins

@@ -6,7 +6,6 @@ Each user's secret is a small file in data/sign-ins/codes. Deleting it makes the
 import base64
 import hmac
 import secrets
-import time
 from collections.abc import Callable, Collection
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from cryptography.hazmat.primitives.hashes import SHA1
 from cryptography.hazmat.primitives.twofactor.totp import TOTP
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from adapters.clock import epoch_seconds
 from node.core.base.private_file import write_private
 from node.web.users.roster import SIGN_INS, Entries
 from node.web.users.user import User
@@ -55,7 +55,7 @@ def render_qr_code(address: str) -> str:
 class TotpStore:
     """The TOTP secrets of a node's users. clock: seconds since 1970."""
 
-    def __init__(self, data_folder: Path, clock: Callable[[], float] = time.time) -> None:
+    def __init__(self, data_folder: Path, clock: Callable[[], float] = epoch_seconds) -> None:
         self._folder = data_folder / SIGN_INS / "codes"
         self._clock = clock
 

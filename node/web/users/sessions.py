@@ -7,7 +7,6 @@ can create one. Deleting the files signs everybody out. All calls are quick enou
 import hashlib
 import os
 import secrets
-import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -16,6 +15,7 @@ from pathlib import Path
 
 from pydantic import ValidationError
 
+from adapters.clock import epoch_seconds
 from node.consortium.setup.page_settings import PageSettings
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
@@ -69,7 +69,7 @@ class PageSessions:
         self,
         data_folder: Path,
         lasting: SessionLifetime | None = None,
-        clock: Callable[[], float] = time.time,
+        clock: Callable[[], float] = epoch_seconds,
     ) -> None:
         self.data_folder = data_folder
         self.roster = Roster(data_folder)

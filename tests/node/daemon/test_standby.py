@@ -13,8 +13,8 @@ from network_setup import client, network
 from scene import Node, in_folder, outcomes, until
 from standby_hosts import Host, TwoHosts, active_host, enabled, two_hosts, vote_for_takeover
 
+from adapters.clock import epoch_microseconds
 from node.consortium.network.act import EnableTakeover, InstalledContracts
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.ledger.entry import HostEntry
 from node.core.store.store import STORE_FILE
@@ -284,7 +284,7 @@ async def test_ledger_time_keeps_up_with_the_renewals_of_an_idle_network(tmp_pat
         await hosts.enable_takeover()
         sp3 = hosts.scene.sp3
         await until(lambda: hosts.scene.sp2.is_at_rest() and sp3.is_at_rest())
-        later = machine_clock() + 45_000_000
+        later = epoch_microseconds() + 45_000_000
         for node in hosts.scene.nodes.values():
             node.clock = lambda: later
         await until(lambda: sp3.rows("SELECT MAX(time) FROM archive") == [(later,)])

@@ -17,14 +17,13 @@ from scene import DAY, FROM_ACTS, Node, Scene, digest, first_answers, in_folder,
 from store_reader import seen
 
 from node.consortium.network.act import Delegate, DestroyDay, RemoveMember, Revoke
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.cards import build_card
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import NodeKeys
 from node.core.ledger.entry import ActEntry, EntryKind, SealedEntry
 from node.operations.governance.key_grants import next_secrets
 from node.operations.recovery.restore import restore_store
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.trades import list_trades
 
 
@@ -203,7 +202,7 @@ async def test_an_sp_whose_keys_were_lost_comes_to_the_same_again(tmp_path: Path
     scene = in_folder(tmp_path, MemoryLedger(), clients, served)
     async with running(scene):
         await traded(scene, 0, scene.sp2)
-        today = make_business_date_clock(scene.sp1.network, machine_clock)()
+        today = business_date(scene.sp1.network)
         scene.sp1.today = scene.sp2.today = scene.sp3.today = today
         await traded(scene, 1, scene.sp2)
         await scene.sp2.arrives("rival", file(block("R-1")))

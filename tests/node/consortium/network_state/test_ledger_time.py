@@ -17,11 +17,11 @@ from messages import report
 from network_setup import SERVED
 from scene import Scene, in_folder, running
 
+from adapters.clock import epoch_microseconds
 from node.consortium.network_state.ledger_time import (
     TIME_MAX,
     LedgerTime,
     from_microseconds,
-    machine_clock,
     majority_time,
     to_local_time,
 )
@@ -136,7 +136,7 @@ def set_clocks(scene: Scene, ahead: int) -> None:
     """Set sp1's clock so much ahead of the machine's, sp2's an hour more, and sp3's a second less."""
     for number, node in enumerate(scene.nodes.values()):
         off = ahead + (0, HOUR, -SECOND)[number]
-        node.clock = partial(lambda off: machine_clock() + off, off)
+        node.clock = partial(lambda off: epoch_microseconds() + off, off)
 
 
 async def test_all_nodes_keep_the_same(scene: Scene):

@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
 from functools import partial
 from pathlib import Path
-from time import monotonic
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -20,7 +19,8 @@ from network_setup import BROKER, INVESTOR, client
 from scene import PACE, Node, Scene, in_folder, running, until
 from structlog.testing import capture_logs
 
-from node.consortium.network_state.ledger_time import machine_clock, to_microseconds
+from adapters.clock import epoch_microseconds, monotonic
+from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.setup.settings import ApiSettings, MetricsSettings
 from node.core.store.store import STORE_FILE, Store
 from node.operations.monitoring.certificates import (
@@ -36,9 +36,9 @@ HOUR = timedelta(hours=1)
 
 def it_is(scene: Scene, now: datetime) -> None:
     """Set all clocks: they go on from there."""
-    off = to_microseconds(now) - machine_clock()
+    off = to_microseconds(now) - epoch_microseconds()
     for node in scene.nodes.values():
-        node.clock = lambda: machine_clock() + off
+        node.clock = lambda: epoch_microseconds() + off
 
 
 def alarms(scene: Scene, sp: str, kind: str) -> dict[str, str]:
@@ -80,7 +80,7 @@ async def test_open_trades_are_told_before_their_deadline(scene: Scene):
 async def test_a_member_that_is_away_is_told_until_it_is_back(scene: Scene):
     """Its node does not answer, whether anybody publishes or not."""
     off = [0.0]
-    scene.sp1.pace = replace(scene.sp1.pace, clock=lambda: monotonic() + off[0])
+    scene.sp1.monotonic = lambda: monotonic() + off[0]
 
     def away() -> dict[str, str]:
         off[0] += 400

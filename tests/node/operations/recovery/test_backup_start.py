@@ -21,7 +21,6 @@ from released_nodes import RELEASED, unpacked
 from running_node import yakujo
 from scene import Node, Scene, in_folder, outcomes, running
 
-from node.consortium.network_state.ledger_time import machine_clock
 from node.core.keys.node_keys import new_encryption_key
 from node.core.store.store import STORE_FILE, close_store, open_store, save_setting
 from node.operations.backup.create import BackupFile, BackupManifest, take_backup
@@ -29,7 +28,7 @@ from node.operations.backup.restore import check_backup_store, restore_backup
 from node.operations.backup.vault import Vault, create_vault, decrypt_vault_key, read_vault_header
 from node.operations.governance.key_grants import load_grantee_keys
 from node.operations.recovery.backup_start import MARKER_FILE, restore_node_store
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.possible_loss import LOSS_FILE, add_last_block, find_possible_loss
 
 READER = new_encryption_key()
@@ -48,7 +47,7 @@ def scene(tmp_path: Path) -> Scene:
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
     scene.sp2.clients = (*scene.sp2.clients, CUSTODIAN)
     for node in scene.nodes.values():
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     return scene
 
 

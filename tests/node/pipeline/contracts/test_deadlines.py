@@ -15,9 +15,10 @@ from network_setup import BROKER, INVESTOR, RIVAL
 from scene import PACE, Node, Scene, in_folder, outcomes, running, until
 from store_reader import seen
 
+from adapters.clock import epoch_microseconds
 from node.consortium.network.act import SetDeadlines
 from node.consortium.network.network_file import NetworkDeadlines
-from node.consortium.network_state.ledger_time import machine_clock, to_microseconds
+from node.consortium.network_state.ledger_time import to_microseconds
 from node.core.ledger.entry import EntryKind
 from node.core.store.store import STORE_FILE
 from node.reporting.audit.audit import audit
@@ -38,9 +39,9 @@ def scene(tmp_path: Path) -> Scene:
 
 def it_is(scene: Scene, now: datetime, *sps: str) -> None:
     """Set clocks, all of them if none is named: they go on from there."""
-    off = to_microseconds(now) - machine_clock()
+    off = to_microseconds(now) - epoch_microseconds()
     for sp in sps or scene.nodes:
-        scene.nodes[sp].clock = lambda: machine_clock() + off
+        scene.nodes[sp].clock = lambda: epoch_microseconds() + off
 
 
 def statuses(node: Node, client: str) -> list[str]:

@@ -11,7 +11,8 @@ from network_setup import BROKER, INVESTOR, PLAN
 from scene import PACE, Scene, in_folder, running, until
 from store_reader import seen
 
-from node.consortium.network_state.ledger_time import machine_clock, to_microseconds
+from adapters.clock import epoch_microseconds
+from node.consortium.network_state.ledger_time import to_microseconds
 from node.reporting.breaks.counterparty_timing import TimingTracker
 from node.reporting.breaks.day_summary import summarize_day
 from node.reporting.trade_index.index import TradeIndex
@@ -36,9 +37,9 @@ def founded_with_london(folder: Path) -> Scene:
 
 def it_is(scene: Scene, now: datetime) -> None:
     """Set all clocks: they go on from there."""
-    off = to_microseconds(now) - machine_clock()
+    off = to_microseconds(now) - epoch_microseconds()
     for node in scene.nodes.values():
-        node.clock = lambda: machine_clock() + off
+        node.clock = lambda: epoch_microseconds() + off
 
 
 def alleged(scene: Scene) -> list[str]:

@@ -1,13 +1,12 @@
 """While the other side's node is away, the rules may let a result go out: marked, and not for good."""
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from releases import Clock, finality, kinds, other_contract, told, worse
-from scene import PACE, Scene, in_folder, running
+from scene import Scene, in_folder, running
 
 WAIT = 30
 
@@ -21,7 +20,7 @@ def clock() -> Clock:
 def scene(tmp_path: Path, clock: Clock) -> Scene:
     """The rules of its relationships have a result wait for the other side's node, and then no longer."""
     made = in_folder(tmp_path, MemoryLedger(), provisional_after_seconds=WAIT)
-    made.sp1.pace = replace(PACE, clock=clock)
+    made.sp1.monotonic = clock
     return made
 
 

@@ -7,7 +7,6 @@ import secrets
 import shutil
 from contextlib import closing
 from pathlib import Path
-from typing import Any
 
 import pytest
 from memory_ledger import MemoryLedger
@@ -18,8 +17,8 @@ from network_setup import BROKER, INVESTOR, keys_of
 from scene import Node, Scene, in_folder, running
 from store_reader import seen
 
+from adapters.clock import epoch_microseconds
 from node.consortium.encryption.self_encryption import SelfCipher
-from node.consortium.network_state.ledger_time import machine_clock
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.block import Block
 from node.core.store.store import STORE_FILE, open_store
@@ -27,7 +26,7 @@ from node.operations.recovery.restore import restore_store
 from node.pipeline.clients import client
 from node.pipeline.history.message_state import MessageState, record_message
 from node.pipeline.publishing import origins
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.status import read_node_status
 from node.reporting.inspection.trade_trace import trace
 
@@ -38,21 +37,12 @@ SENT = (
 )
 
 
-class Noon(datetime.datetime):
-    """Answers say when they are written."""
-
-    @classmethod
-    def now(cls, tz: Any = None) -> "Noon":
-        """Always the same."""
-        return cls(2026, 11, 20, 12, tzinfo=tz)
-
-
 @pytest.fixture
 def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
     """Institutions with several clients each, on the present day."""
-    monkeypatch.setattr(client, "datetime", Noon)
+    monkeypatch.setattr(client, "current_time", lambda zone: datetime.datetime(2026, 11, 20, 12, tzinfo=zone))
     made = in_folder(tmp_path, MemoryLedger(), CLIENTS)
-    today = make_business_date_clock(made.sp1.network, machine_clock)()
+    today = business_date(made.sp1.network)
     for node in made.nodes.values():
         node.today = today
     return made
@@ -132,7 +122,7 @@ async def test_of_earlier_days_only_what_was_left_unsaid_is_told(scene: Scene):
     day = datetime.timedelta(days=1)
     for node in scene.nodes.values():
         node.today -= day
-        node.clock = lambda: machine_clock() - day // datetime.timedelta(microseconds=1)
+        node.clock = lambda: epoch_microseconds() - day // datetime.timedelta(microseconds=1)
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-0", order="B-0")))
         await scene.settled()

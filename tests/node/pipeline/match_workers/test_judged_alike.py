@@ -13,7 +13,7 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import INVESTOR, client, keys_of
 from releases import Clock, finality, kinds
-from scene import PACE, Node, Scene, in_folder, running, until
+from scene import Node, Scene, in_folder, running, until
 
 from node.consortium.encryption.cipher import encrypt_entry
 from node.consortium.network.network_file import Network
@@ -124,7 +124,7 @@ class SlowJudge:
 async def test_a_result_that_is_released_while_a_judge_works(tmp_path: Path) -> None:
     """It goes out as provisional, and is confirmed."""
     scene, clock = in_folder(tmp_path, MemoryLedger(), provisional_after_seconds=30), Clock()
-    scene.sp1.pace, judge = replace(PACE, clock=clock), SlowJudge(scene.sp1)
+    scene.sp1.monotonic, judge = clock, SlowJudge(scene.sp1)
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
         await scene.settled()

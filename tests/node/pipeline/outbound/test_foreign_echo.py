@@ -128,13 +128,9 @@ UNSAID = {
 """What a canonical message does not say, so that only the SP that has carried it can repeat it."""
 
 
-class StandingClock(datetime):
+def one_moment(zone: tzinfo) -> datetime:
     """Both SPs answer at one moment."""
-
-    @classmethod
-    def now(cls, tz: tzinfo | None = None) -> "StandingClock":
-        """The moment."""
-        return cls(2026, 11, 20, 15, 31, 2, tzinfo=tz)
+    return datetime(2026, 11, 20, 15, 31, 2, tzinfo=zone)
 
 
 def comparable(raw: bytes) -> bytes:
@@ -147,7 +143,7 @@ def comparable(raw: bytes) -> bytes:
 @pytest.mark.parametrize("case", SOUND)
 def test_answers_are_the_same_at_another_sp(case: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever carried a message, its sender's system gets the answer that it expects for it."""
-    monkeypatch.setattr(node.pipeline.clients.client, "datetime", StandingClock)
+    monkeypatch.setattr(node.pipeline.clients.client, "current_time", one_moment)
     here, there = client_for(case), client_for(case, "SPTWJPJT")
     done = readies(case)
     assert done

@@ -1,5 +1,6 @@
 """Each node signs what it has come to, all alike, and is silent then; who parts from the others is named."""
 
+import asyncio
 from dataclasses import replace
 from pathlib import Path
 
@@ -8,7 +9,7 @@ from forged_blocks import act, applied, entries, forged, public_state, queue
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import network
-from releases import Clock, kinds
+from releases import kinds
 from scene import PACE, Node, Scene, in_folder, running, until
 
 from node.consortium.network.act import RemoveMember
@@ -90,9 +91,6 @@ async def test_nodes_sign_the_size_that_another_has_signed(scene: Scene):
 
 async def test_nobody_answers_a_checkpoint_with_a_checkpoint(scene: Scene):
     """A network in which nobody says anything falls silent, also after restarts."""
-    clocks = {sp: Clock() for sp in scene.nodes}
-    for sp, node in scene.nodes.items():
-        node.pace = replace(PACE, clock=clocks[sp])
     async with running(scene):
         await traded(scene, 0)
         await scene.settled()
@@ -101,8 +99,7 @@ async def test_nobody_answers_a_checkpoint_with_a_checkpoint(scene: Scene):
             await node.start()
         await scene.settled()
         height = await scene.ledger.head()
-        for clock in [*clocks.values()] * 3:
-            await clock.looked_at()
+        await asyncio.sleep(20 * PACE.look)
         assert await scene.ledger.head() == height
 
 

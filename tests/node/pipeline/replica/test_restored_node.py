@@ -13,13 +13,12 @@ from releases import finality, kinds
 from scene import Node, Scene, digest, first_answers, in_folder, outcomes, running, until
 from store_reader import seen
 
-from node.consortium.network_state.ledger_time import machine_clock
 from node.core.ledger.entry import KeyEntry
 from node.core.store.store import STORE_FILE, close_store, open_store
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.origins import OriginRecorder
 from node.pipeline.publishing.publisher import ForeignBlockError
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.status import NodeStatus, read_node_status
 
 
@@ -111,7 +110,7 @@ async def test_an_empty_store_is_not_taken_for_a_restored_one(scene: Scene):
 async def test_an_open_trade_is_told_when_it_matches(scene: Scene, monkeypatch: pytest.MonkeyPatch):
     """Also after the next start, and where an earlier release has not told the ledger who has sent it."""
     monkeypatch.setattr(OriginRecorder, "build_entries", lambda *_: [])
-    today = make_business_date_clock(scene.sp1.network, machine_clock)()
+    today = business_date(scene.sp1.network)
     for node in scene.nodes.values():
         node.today = today
     async with running(scene):
@@ -181,7 +180,7 @@ async def test_a_part_that_was_lost_on_its_way_is_read_alone(scene: Scene):
 async def test_only_who_has_sent_a_message_is_answered(tmp_path: Path):
     """An institution's other client hears nothing of it when the store is restored whole."""
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["investor", "json"]})
-    today = make_business_date_clock(scene.sp1.network, machine_clock)()
+    today = business_date(scene.sp1.network)
     for node in scene.nodes.values():
         node.today = today
     async with running(scene):

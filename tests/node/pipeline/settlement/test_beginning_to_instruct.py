@@ -14,7 +14,7 @@ from native_messages import amended, broker_cancellation, response
 from network_setup import INVESTOR, keys_of
 from scene import Node, Scene, in_folder, running, until
 
-from node.consortium.network_state.ledger_time import machine_clock
+from adapters.clock import epoch_microseconds
 from node.consortium.setup.cards import SetupError
 from node.core.keys.keyring import KeyRing
 from node.operations.governance.custodian_notes import (
@@ -189,7 +189,7 @@ async def test_a_person_can_say_what_a_silent_custodian_does_not(scene: Scene):
         await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
         [reference] = found(r":20C::SEME//(\S+)", await custodians.told("sp2"))
         assert scene.sp2.alarms() == {}
-        scene.sp2.clock = lambda: machine_clock() + HOUR
+        scene.sp2.clock = lambda: epoch_microseconds() + HOUR
         await until(scene.sp2.alarms)
         [(about, text)] = scene.sp2.alarms().items()
         assert about == "custodian silent/custodian"

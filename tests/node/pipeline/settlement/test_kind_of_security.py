@@ -13,9 +13,9 @@ from one_fund_trade import allocation, report
 from pydantic import ValidationError
 from scene import Node, Scene, in_folder, running, until
 
+from adapters.clock import epoch_microseconds
 from adapters.formats.canonical_json.format import CANONICAL
 from canonical.identifiers import Instrument
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.security_list import SecurityList
 from node.consortium.setup.settings import ClientSettings
 from node.pipeline.clients.staff import encode_staff_messages
@@ -106,7 +106,7 @@ async def test_a_held_instruction_stays_after_its_settlement_date(scene: Scene):
     async with running(scene):
         await agree(scene, PER_UNIT, INTEREST)
         for node in scene.nodes.values():
-            node.clock = lambda: machine_clock() + TEN_DAYS
+            node.clock = lambda: epoch_microseconds() + TEN_DAYS
         await scene.sp1.arrives("broker", report("6=7", head="755=A9|71=0").replace(b"11=O1", b"11=1O"))
         await scene.settled()
         await with_list(scene, face_amount=["JP"])

@@ -13,7 +13,7 @@ from network_setup import INVESTOR, founded
 from scene import Scene, in_folder, running
 from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
 
-from node.consortium.network_state.ledger_time import machine_clock
+from adapters.clock import epoch_microseconds
 from node.operations.recovery.restore import restore_store
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionStatus
@@ -77,7 +77,7 @@ async def test_what_was_held_back_does_not_leave_once_its_day_is_over(scene: Sce
         assert await agreed(scene) == []
         assert scene.sp2.rows(STANDING, INVESTOR) == [(1, "incomplete")]
         for node in scene.nodes.values():
-            node.clock = lambda: machine_clock() + DAYS
+            node.clock = lambda: epoch_microseconds() + DAYS
         for account in ("11111", "22222"):
             await corrected(scene, account)
         assert await Custodians(scene).told("sp2") == []

@@ -12,7 +12,8 @@ from network_setup import INVESTOR
 from scene import Scene
 from settlement_views import confirmation
 
-from node.consortium.network_state.ledger_time import from_microseconds, machine_clock
+from adapters.clock import epoch_microseconds
+from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.setup.cards import SetupError
 from node.operations.governance.custodian_notes import build_phone_cancellation
 from node.pipeline.settlement.fund_status import list_settlement_statuses
@@ -73,7 +74,7 @@ async def test_people_hear_that_a_cancelled_trade_can_still_settle(scene: Scene)
     said = "The trade is cancelled, and your custodian has not cancelled its instruction."
     assert to_do(scene) == [said]
     with viewed(scene.sp2) as view:
-        told = explain_trade(view, INVESTOR, "B-1", from_microseconds(machine_clock()))
+        told = explain_trade(view, INVESTOR, "B-1", from_microseconds(epoch_microseconds()))
     assert told is not None
     assert told.reason.en == said
 

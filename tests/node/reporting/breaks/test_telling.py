@@ -171,12 +171,12 @@ async def test_what_is_sent_after_a_quiet_hour_has_its_own_hour(tmp_path: Path):
     """Ledger time stands while nobody publishes, and what was refused meanwhile is not the last word."""
     quiet = in_folder(tmp_path, MemoryLedger())
     for node in quiet.nodes.values():
-        node.clock = lambda: machine_clock() - HOUR
+        node.clock = lambda: epoch_microseconds() - HOUR
     async with running(quiet) as scene:
         await scene.sp1.arrives("broker", report("B1", order="ORDER-1"))
         await scene.settled()
         for node in scene.nodes.values():
-            node.clock = machine_clock
+            node.clock = epoch_microseconds
         await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", fund="NOFUND")))
         await scene.settled()
         assert "not accepted" in day_of(scene.sp2, INVESTOR).causes[0].title.en

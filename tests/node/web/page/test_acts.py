@@ -21,10 +21,9 @@ from trade_notes import known
 
 from adapters.links.http.call import HttpError, HttpRequest, HttpResponse
 from canonical.message import Kind
-from node.consortium.network_state.ledger_time import machine_clock
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import staff_name
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionRequest, ActionStatus
@@ -54,7 +53,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3", also=("F3",))
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     found.sp2.clients = tuple(
         one.model_copy(update={"staff": {Kind.INVESTOR_CALCULATION: "allocations"}})
         if one.name == "investor"

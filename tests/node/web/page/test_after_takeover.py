@@ -17,8 +17,7 @@ from page_views import sources_of
 from scene import in_folder, until
 from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts
 
-from node.consortium.network_state.ledger_time import machine_clock
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.web.uploads import storage
 from node.web.uploads.saved_layouts import LayoutFolder
 
@@ -32,7 +31,7 @@ async def investor_on_two_hosts(root: Path) -> AsyncIterator[TwoHosts]:
     scene = in_folder(root, MemoryLedger(), {"sp1": ["investor"], "sp2": ["broker"]}, SERVED)
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3")
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     async with two_hosts(root, scene, {"page": PAGE}) as hosts:
         await enabled(hosts)
         yield hosts

@@ -30,7 +30,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     node = found.sp2
     for each in found.nodes.values():
         each.network = founded(SERVED, "matching/3")
-        each.today = make_business_date_clock(each.network, machine_clock)()
+        each.today = business_date(each.network)
     node.desk = ActionDispatcher(node.settings.model_copy(update={"page": PAGE}), node.network)
     async with running(found):
         for number in range(1, 4):

@@ -139,7 +139,7 @@ async def worked_day(folder: Path) -> AsyncIterator[Day]:
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3")
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     node, archiver = scene.sp2, Archiver(scene.sp2)
     async with running(scene), AsyncExitStack() as stack:
         let_in(node.folder, *PEOPLE)

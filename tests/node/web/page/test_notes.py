@@ -20,9 +20,8 @@ from scene import Scene, in_folder, running
 from trade_notes import deed, did, heard
 
 from node.cli.page import format_user_actions
-from node.consortium.network_state.ledger_time import machine_clock
 from node.core.store.store import STORE_FILE, read_store
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace
 from node.reporting.inspection.user_activity import list_user_activity
@@ -45,7 +44,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     found = in_folder(tmp_path_factory.mktemp("notes"), MemoryLedger())
     for node in found.nodes.values():
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     async with running(found):
         for number in range(3):
             await found.sp1.arrives("broker", report(f"B{number}", order=f"T{number}"))

@@ -25,9 +25,8 @@ from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from canonical.submission import SUBMISSION
 from canonical.trade import SettlementSide
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.approvals import resume_approvals
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
@@ -49,7 +48,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     for node in found.nodes.values():
         node.network = founded(SERVED, "matching/3")
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     async with running(found):
         yield found
 

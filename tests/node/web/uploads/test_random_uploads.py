@@ -11,9 +11,8 @@ from scene import in_folder, running
 from uploading import answered, sent
 
 from canonical.submission import SUBMISSION
-from node.consortium.network_state.ledger_time import machine_clock
 from node.pipeline.clients.staff import staff_name
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
 SEEDS = range(5_000 if os.environ.get("YAKUJO_TESTS_SEARCH") else 300)
@@ -38,7 +37,7 @@ async def test_the_brokers_node_reads_the_same_trades_from_the_ledger(tmp_path: 
     for node in scene.nodes.values():
         node.network = founded(SERVED, "matching/3", also=("F3",))
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     expected = []
     async with running(scene):
         for upload in map(RandomUpload, range(25)):
