@@ -5,7 +5,6 @@ import re
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, closing, contextmanager
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any
 
@@ -19,6 +18,7 @@ from page_users import let_in, person
 from page_views import sources_of
 from scene import Node, Scene, in_folder, running
 
+from adapters.clock import current_time
 from adapters.links.http.call import HttpRequest
 from canonical.message import Kind
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
@@ -100,7 +100,7 @@ class Desk:
         with closing(self.node.reading()) as connection:
             view = StoreReader(self.node.settings, self.node.network, connection)
             listed = read_indexed_trade(connection, self.trade(name).trade, self.lei)
-            trade = read_open_trade(view, self.lei, listed, datetime.now(UTC))
+            trade = read_open_trade(view, self.lei, listed, current_time())
             return list_breaks([trade], build_viewer(view, self.lei))
 
     def status(self, name: str) -> str:

@@ -31,7 +31,7 @@ async def acting_page(folder: Path, **rules) -> AsyncIterator[tuple[Scene, Page]
     """The scene, and the page of `scene.sp2`, which follows its store. rules: of all relationships."""
     scene = in_folder(folder, MemoryLedger())
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3", **rules)
+        node.network = founded(SERVED, **rules)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     staff = {"staff": {Kind.INVESTOR_CALCULATION: "allocations"}}

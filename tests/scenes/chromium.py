@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
+import virtual_time
 from axe_playwright_python.async_playwright import Axe
 from page_browser import Page
 from playwright.async_api import Browser, async_playwright
@@ -23,6 +24,7 @@ async def chromium() -> AsyncIterator[Browser]:
     """One that serves all tests of a file."""
     if FOUND is None:
         pytest.skip("there is no chromium: `apt-get install chromium` makes this test run")
+    virtual_time.begin()  # first, so that time passes at the real rate for as long as the browser runs
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=FOUND, args=["--no-sandbox"])
         yield browser

@@ -5,7 +5,7 @@ from datetime import date
 from typing import NamedTuple
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from network_setup import BROKER, INVESTOR, identity_of, keys_of, network
+from network_setup import BROKER, INVESTOR, SERVED, founded, identity_of, keys_of, network
 from scene import DAY, Node, Scene, until
 
 from node.consortium.encryption.cipher import FIRST, DaySecret, encrypt_secret, new_secret
@@ -98,6 +98,14 @@ def stated(said: InstitutionAct, identity: InstitutionIdentity) -> ActEntry:
     """The entry of an institution's statement, signed by it."""
     signature = sign_statement(identity.signing, said.bytes_to_sign(network().id.hex()))
     return act(said.model_copy(update={"signature": signature}))
+
+
+def found_on(contract: str, scene: Scene, monkeypatch) -> None:
+    """Found a scene on an older matching version, and forge this test's blocks for that network."""
+    older = founded(SERVED, contract)
+    monkeypatch.setitem(globals(), "network", lambda: older)
+    for node in scene.nodes.values():
+        node.network = older
 
 
 def day_secret(investor: str = INVESTOR, day: date = DAY, previous: bytes = FIRST) -> DaySecret:

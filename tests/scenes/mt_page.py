@@ -30,7 +30,7 @@ def scene_of(folder: Path, clients: Clients) -> Scene:
     """A broker and an asset manager."""
     scene = in_folder(folder, MemoryLedger(), {sp: [client] for sp, client in clients.values()})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     return scene
 
 

@@ -29,6 +29,8 @@ def lei(name: str) -> str:
 
 BROKER, INVESTOR, RIVAL = lei("TESTBROKER"), lei("TESTINVESTOR"), lei("TESTRIVAL")
 SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": ()}
+OPEN_FIGURES = {"own_figures_first": False}
+"""The `agreeing` rules under which a side sees the other's figures before it has sent its own."""
 
 PLAN: Mapping[str, Any] = {
     "name": "scene",

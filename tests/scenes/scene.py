@@ -43,7 +43,7 @@ from node.web.action_handlers.dispatcher import ActionDispatcher
 
 PATIENCE_SECONDS = 20.0
 DAY = date(2026, 11, 20)
-PACE = TaskIntervals(look=0.03, stagger=0.01, away=0.05)
+PACE = TaskIntervals(look=0.1, stagger=0.01, away=0.05)
 
 # Where acts are found that people have given, not nodes of themselves.
 FROM_ACTS = """FROM act WHERE act NOT LIKE '{"act":"installed"%'"""

@@ -50,6 +50,10 @@ class VirtualTime:
         self._last_reading = max(self._last_reading + 1, self._epoch + round(self.seconds() * 1e6))
         return self._last_reading
 
+    def monotonic(self) -> float:
+        """Return the loop's time, likewise never twice."""
+        return (self.microseconds() - self._epoch) / 1e6
+
     def _select(self, select, timeout):
         self._threads = [one for one in self._threads if not one.done()]
         self._children = [one for one in self._children if one.get_returncode() is None]
@@ -100,8 +104,8 @@ def _current() -> VirtualTime | None:
 
 LOOP_CLOCK = Clock(
     microseconds=lambda: found.microseconds() if (found := _current()) else SYSTEM_CLOCK.microseconds(),
-    monotonic=lambda: found.seconds() if (found := _current()) else SYSTEM_CLOCK.monotonic(),
-    uptime=lambda: found.seconds() if (found := _current()) else SYSTEM_CLOCK.uptime(),
+    monotonic=lambda: found.monotonic() if (found := _current()) else SYSTEM_CLOCK.monotonic(),
+    uptime=lambda: found.monotonic() if (found := _current()) else SYSTEM_CLOCK.uptime(),
 )
 """The clock of all tests: the running loop's virtual time, or else the system's."""
 

@@ -15,7 +15,7 @@ from instructed_custodians import found, status
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
-from network_setup import BROKER, INVESTOR, RIVAL
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL
 from releases import finality, kinds, told
 from scene import DAY, Node, Scene, in_folder, running, until
 from shredded_days import shred
@@ -23,7 +23,7 @@ from store_reader import seen
 from versions import read, restarted, traded, waiting
 
 from canonical import difference_words
-from canonical.contracts.matching.v1 import diagnosing
+from canonical.contracts.matching.v5 import comparison
 from node.core.base.requests import send_request
 from node.core.store import internal_errors
 from node.core.store.set_aside import list_failed
@@ -303,7 +303,7 @@ async def test_a_rejection_that_cannot_be_written_is_sent_later(
 
 
 async def test_a_late_copy_does_not_follow_its_cancellation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, agreeing=OPEN_FIGURES)
     bug = Bug(monkeypatch, Client, "copy", lambda client, *_: client.name == "fix")
     async with running(scene):
         for raw in (report("B-1"), broker_cancellation("X-1", "B-1")):
@@ -388,7 +388,7 @@ async def test_a_custodians_answer_that_fails_counts_later(scene: Scene, monkeyp
 async def test_a_relationship_waits_in_order_where_its_matching_fails(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, how: str
 ):
-    bug = Bug(monkeypatch, diagnosing, "diagnose")
+    bug = Bug(monkeypatch, comparison, "diagnose")
     async with running(scene):
         await mismatched(scene)
         await traded(scene, 2)

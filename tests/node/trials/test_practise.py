@@ -9,6 +9,7 @@ from network_setup import network
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.answer_status import status_of
+from canonical.contracts import NEWEST
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.contracts.matching.v1.records import Half
 from canonical.identifiers import AccountScheme, FundAccount
@@ -31,7 +32,7 @@ class Practice:
 
     client: Role
     turn: PracticeOutcome
-    replica: Replica = field(default_factory=lambda: Replica(contract="matching/3"))
+    replica: Replica = field(default_factory=lambda: Replica(contract=NEWEST))
     said: dict[Role, list[tuple[Message, ...]]] = field(default_factory=lambda: {r: [] for r in Role})
     taken: list[str] = field(default_factory=list)
     heard: list[str] = field(default_factory=list)

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from network_setup import BROKER, INVESTOR, RIVAL, network
 from rule_agreements import document
 
+from canonical.contracts import NEWEST
 from canonical.rules import Rules
 from node.consortium.network.act import (
     ActInvalidError,
@@ -214,7 +215,7 @@ def test_a_contract_is_chosen_for_positions_to_come(register: NetworkState):
     for sp in ("sp1", "sp2"):
         register.apply(sp, ActivateContract(contract=CONTRACT, since=100), 10, DAY)
     chosen = register.contracts
-    assert [chosen.at(at).contract for at in (0, 99, 100)] == ["matching/1", "matching/1", CONTRACT]
+    assert [chosen.at(at).contract for at in (0, 99, 100)] == [NEWEST, NEWEST, CONTRACT]
     assert register.proposals.all[0].since == 100
 
 
@@ -247,12 +248,12 @@ def test_a_stop_takes_back_what_was_to_begin_later(register: NetworkState):
     assert not register.apply("sp1", ActivateContract(contract=CONTRACT, since=200), 11, DAY)
     assert register.apply("sp3", StopContract(), 50, DAY)
     chosen = register.contracts
-    assert [chosen.at(at).contract for at in (50, 51, 150)] == ["matching/1", None, None]
+    assert [chosen.at(at).contract for at in (50, 51, 150)] == [NEWEST, None, None]
     assert register.pending == {}  # what names a position is no way to go on
     assert "already" in refusal(register, "sp1", StopContract())
     for sp in ("sp1", "sp2"):
         register.apply(sp, ActivateContract(contract=CONTRACT), 70, DAY)
-    assert [chosen.at(at).contract for at in (50, 51, 150)] == ["matching/1", CONTRACT, CONTRACT]
+    assert [chosen.at(at).contract for at in (50, 51, 150)] == [NEWEST, CONTRACT, CONTRACT]
 
 
 ACTS: list[GovernanceAct] = [

@@ -82,7 +82,7 @@ def test_earlier_versions_know_no_markets(contract: str):
 
 def test_without_markets_a_register_is_what_it_was():
     """Its digest stands in the checkpoints of nodes of earlier releases."""
-    register = NetworkState(network())
+    register = NetworkState(founded(SERVED, "matching/1"))
     assert register.digest().hex() == DIGEST
     assert "markets" not in network().model_dump(mode="json", exclude_none=True)
 

@@ -12,13 +12,14 @@ from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, RIVAL
 from scene import Scene, in_folder, running
 
+from canonical.contracts import NEWEST
 from node.pipeline.replica import lookahead
 
 SERVED = {"sp1": (BROKER, INVESTOR), "sp2": (BROKER, INVESTOR, RIVAL), "sp3": (BROKER, INVESTOR, RIVAL)}
 ARCHIVE = ("", b"", "")
 
 
-def make_scene(folder: Path, contract: str = "matching/4") -> Scene:
+def make_scene(folder: Path, contract: str = NEWEST) -> Scene:
     """The broker's node matches in its writer, the investor's in workers. The third never archives."""
     scene = in_folder(
         folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["investor"]}, SERVED, contract=contract

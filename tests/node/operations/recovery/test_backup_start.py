@@ -7,7 +7,6 @@ import sqlite3
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -21,6 +20,7 @@ from released_nodes import RELEASED, unpacked
 from running_node import yakujo
 from scene import Node, Scene, in_folder, outcomes, running
 
+from adapters.clock import current_time
 from node.core.keys.node_keys import new_encryption_key
 from node.core.store.store import STORE_FILE, close_store, open_store, save_setting
 from node.operations.backup.create import BackupFile, BackupManifest, take_backup
@@ -126,10 +126,10 @@ async def test_a_client_gets_no_copies_from_before_it_was_added(scene: Scene, tm
         await lost.stop()
         lost.clients = (*lost.clients, lost.clients[0].model_copy(update={"name": "later"}))
         await lost.start()
-        began = datetime.now(UTC)
+        began = current_time()
         await agree(scene, "B-2")
         back_up(lost, tmp_path / "vault")
-        backed_up, before = datetime.now(UTC), {one.id for one in lost.link.sent}
+        backed_up, before = current_time(), {one.id for one in lost.link.sent}
         await agree(scene, "B-3")
         await lost.stop()
         node = scene.nodes["sp1"] = await from_backup(lost, tmp_path / "vault", tmp_path / "new")
@@ -146,7 +146,7 @@ async def test_a_client_gets_no_copies_from_before_it_was_added(scene: Scene, tm
 
 async def test_without_any_store_the_last_block_dates_the_loss(scene: Scene):
     async with running(scene):
-        began = datetime.now(UTC)
+        began = current_time()
         await agree(scene, "B-1")
         await scene.sp1.stop()
         assert restore_node_store(scene.sp1.settings, scene.sp1.network).possible_loss is None, "it was whole"
@@ -224,7 +224,7 @@ def test_an_earlier_releases_backup_restores_by_a_full_replay(archive: Path, tmp
         for path in old.rglob("*")
         if path.is_file() and (path.name == STORE_FILE or not path.is_relative_to(old / "data"))
     )
-    made = BackupManifest(at=datetime.now(UTC), sp="sp1", sequence=1, size=1, root="", files=files)
+    made = BackupManifest(at=current_time(), sp="sp1", sequence=1, size=1, root="", files=files)
     vault.put_manifest("20261120T000000Z", made.model_dump_json().encode())
     written = yakujo("backup", "restore", tmp_path / "vault", back, "--key", reader)
     assert written.returncode == 0, written.stdout + written.stderr

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from forged_blocks import applied, day_secret, for_both, forged
+from forged_blocks import applied, day_secret, for_both, forged, found_on
 from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, client
 from scene import in_folder, running
@@ -102,9 +102,11 @@ async def test_a_client_gets_the_cause_and_nothing_reaches_the_ledger(tmp_path: 
     [("F1 30000", {"bond": True}), ("F1 30000 accrued=-5", {}), ("F1 30000 settles=USD:5", {})],
 )
 async def test_an_entry_with_such_fields_is_skipped_as_by_earlier_releases(
-    tmp_path: Path, fund: str, terms: dict[str, Any]
+    tmp_path: Path, fund: str, terms: dict[str, Any], monkeypatch
 ):
-    scene, secret = in_folder(tmp_path, MemoryLedger()), day_secret()
+    scene = in_folder(tmp_path, MemoryLedger())
+    found_on("matching/4", scene, monkeypatch)
+    secret = day_secret()
     del scene.nodes["sp2"]  # the test writes its blocks
     raw = canonical_bytes(submission(INVESTOR, from_investor("K1", fund, **terms)))
     async with running(scene):

@@ -18,7 +18,7 @@ ISINS = {"Tokyo": "JP3633400001", "Euro area": "DE0007236101", "London": "GB0002
 def with_markets(**rules: Any) -> Network:
     listed = [*PLAN["securities"], *({"isin": ISINS[name]} for name in ("Euro area", "London"))]
     adopted = {name: [one.model_dump() for one in known] for name, known in _KNOWN.items()}
-    return founded(SERVED, contract="matching/4", plan={"securities": listed, **adopted}, **rules)
+    return founded(SERVED, plan={"securities": listed, **adopted}, **rules)
 
 
 _KNOWN = {"calendars": calendars(), "markets": markets()}

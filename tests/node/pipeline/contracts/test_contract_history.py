@@ -21,7 +21,7 @@ from node.reporting.audit.audit import audit
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger())
+    return in_folder(tmp_path, MemoryLedger(), contract=FIRST.name)
 
 
 async def history(scene: Scene) -> None:
@@ -55,7 +55,7 @@ async def test_a_restored_node_judges_history_as_it_was_judged(scene: Scene):
 async def test_a_later_reader_judges_history_as_it_was_judged(tmp_path: Path):
     """With the last secret that it is granted, it judges all at once, each entry by its own contract."""
     clients = {"sp1": ["broker"], "sp2": ["investor"], "sp3": ["investor"]}
-    scene = in_folder(tmp_path, MemoryLedger(), clients)
+    scene = in_folder(tmp_path, MemoryLedger(), clients, contract=FIRST.name)
     scene.sp3.keys = keys_of("sp3", (INVESTOR,))
     async with running(scene):
         await scene.settled()
@@ -70,7 +70,7 @@ async def test_a_later_reader_judges_history_as_it_was_judged(tmp_path: Path):
 async def test_a_later_reader_that_lacks_a_contract_waits_for_it(tmp_path: Path):
     """It judges what it can, in order, and the rest once it has the contract."""
     clients = {"sp1": ["broker"], "sp2": ["investor"], "sp3": ["investor"]}
-    scene = in_folder(tmp_path, MemoryLedger(), clients)
+    scene = in_folder(tmp_path, MemoryLedger(), clients, contract=FIRST.name)
     scene.sp3.keys, scene.sp3.make_handlers = keys_of("sp3", (INVESTOR,)), ONLY_FIRST
     async with running(scene):
         await scene.settled()

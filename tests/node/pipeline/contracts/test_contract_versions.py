@@ -34,7 +34,7 @@ from node.pipeline.replica.assembly import build_handlers
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger())
+    return in_folder(tmp_path, MemoryLedger(), contract=FIRST.name)
 
 
 async def test_another_contract_judges_from_where_the_vote_was_complete(scene: Scene):

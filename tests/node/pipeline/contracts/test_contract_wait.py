@@ -26,7 +26,7 @@ from node.reporting.inspection.trade_trace import TraceNotFoundError, trace
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger())
+    return in_folder(tmp_path, MemoryLedger(), contract=FIRST.name)
 
 
 def waits(node: Node) -> ContractWait | None:

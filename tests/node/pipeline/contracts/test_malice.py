@@ -14,6 +14,7 @@ from forged_blocks import (
     fault_of,
     for_both,
     forged,
+    found_on,
     public_state,
     say,
 )
@@ -22,6 +23,7 @@ from messages import report
 from network_setup import BROKER, INVESTOR, RIVAL, keys_of, network
 from scene import DAY, FROM_ACTS, Node, Scene, first_answers, in_folder, running
 
+from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import TrustBankAffirmation
@@ -43,7 +45,7 @@ from node.core.ledger.entry import (
 from node.pipeline.contracts.attestation import build_attestation
 from node.pipeline.contracts.identity import contract_id
 
-CONTRACT = contract_id("matching/1")
+CONTRACT = contract_id(NEWEST)
 
 
 @pytest.fixture
@@ -103,8 +105,9 @@ async def test_words_that_make_no_sense_stop_nobody(scene: Scene, name: str):
         assert scene.sp1.alarms() == scene.sp3.alarms() == {}
 
 
-async def test_a_kind_that_the_matching_version_does_not_know_stops_nobody(scene: Scene):
+async def test_a_kind_that_the_matching_version_does_not_know_stops_nobody(scene: Scene, monkeypatch):
     """Nodes of earlier releases cannot read it: the others pass over it alike."""
+    found_on("matching/1", scene, monkeypatch)
     parties = {"broker": Party(lei=BROKER), "investor": Party(lei=INVESTOR)}
     said = TrustBankAffirmation(reference="T-1", answers="B-1", affirmed=True, **parties)
     raw = canonical_bytes(Submission(sender=INVESTOR, source="0" * 64, messages=(said,)))

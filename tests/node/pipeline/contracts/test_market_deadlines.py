@@ -29,7 +29,7 @@ def founded_with_london(folder: Path) -> Scene:
         "calendars": [one.model_dump() for one in calendars()],
         "markets": [market("London").model_dump()],
     }
-    made = in_folder(folder, MemoryLedger(), contract="matching/4", plan={"securities": securities, **known})
+    made = in_folder(folder, MemoryLedger(), plan={"securities": securities, **known})
     for node in made.nodes.values():
         node.pace = replace(PACE, watch=0.05)
     return made

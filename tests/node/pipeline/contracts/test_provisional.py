@@ -8,6 +8,8 @@ from messages import block, file, report
 from releases import Clock, finality, kinds, other_contract, told, worse
 from scene import Scene, in_folder, running
 
+from canonical.contracts import NEWEST
+
 WAIT = 30
 
 
@@ -107,5 +109,5 @@ def assert_disputed(scene: Scene, expected: list[str]) -> None:
         assert finality(node) == expected
         (position,) = [at for (at,) in node.rows("SELECT position FROM decided WHERE finality = 'disputed'")]
         text = node.alarms()[f"disputed/{position}"]
-        assert f"{other} with matching version matching/1" in text
+        assert f"{other} with matching version {NEWEST}" in text
         assert f"entry {position}" in text

@@ -59,7 +59,7 @@ async def test_an_amendment_holds_with_one_message_of_the_other_side(scene: Scen
 async def test_a_corrected_confirmation_is_agreed_by_a_row_of_a_file(scene: Scene):
     """The broker has confirmed each fund by itself, and nobody but the investor has stated the block."""
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
         await scene.settled()

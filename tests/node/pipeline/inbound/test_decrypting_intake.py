@@ -29,7 +29,7 @@ from node.daemon import compose
 from node.pipeline.clients import keyrings
 from node.pipeline.inbound import decrypting_intake
 
-pytestmark = needs_gpg
+pytestmark = [needs_gpg, pytest.mark.real_time]
 
 CONF = Path(__file__).parents[4] / "conf"
 CLIENT = "manager-openpgp"

@@ -239,7 +239,7 @@ async def test_each_message_hears_of_its_own_fund(tmp_path: Path, monkeypatch: p
     scene = in_folder(tmp_path, MemoryLedger())
     scene.sp1.clients, scene.sp2.clients = clients_of_brokers(), clients_of_managers()
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3", also=("F3",))
+        node.network = founded(SERVED, also=("F3",))
     rows = [(number, row, scene.sp2 if row.block else scene.sp1) for number, row in enumerate(ROWS)]
     async with running(scene):
         for fund in FUNDS:

@@ -185,7 +185,7 @@ async def test_a_confirmation_with_no_more_than_the_standard_asks_for(tmp_path: 
     """It names no order. It belongs to the notice of the same quantity, or stands for it."""
     scene = scene_of(tmp_path, "fix50sp2", "fix50sp2")
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/4")
+        node.network = founded(SERVED)
     split = "78=1|79=F1|80=30000|12=85365|13=3|154=85458901|136=1|137=8536|138=JPY|139=9|"
     figures = "79=F1|80=30000|381=85365000|13=3|136=1|137=8536|138=JPY|139=9|"
     confirmed = f"773=1|665=4|{TERMS}6=2845.5|{MANAGER}862=1|528=A|863=30000|{figures}"

@@ -33,7 +33,7 @@ def scene_of(folder: Path) -> Scene:
     third |= {"reads": {}, "copies": {"confirmation": "AK"}}
     scene.sp2.clients = (client("fix", copies=copies), client("rival", **third))
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3", also=("F3",))
+        node.network = founded(SERVED, also=("F3",))
     return scene
 
 

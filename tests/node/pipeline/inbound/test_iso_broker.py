@@ -99,7 +99,7 @@ def fund_by_fund(folder: Path) -> Scene:
     by_fund = client("iso", institution=BROKER, reads=reads).model_copy(update={"name": "by-fund"})
     scene.sp1.clients = (*scene.sp1.clients, by_fund)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     return scene
 
 
@@ -170,7 +170,7 @@ async def test_three_funds_that_are_confirmed_one_by_one_match_in_any_order(tmp_
     scene = iso_scene(tmp_path)
     scene.sp2.clients = (speaking_json("investor"),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3", also=("F3",))
+        node.network = founded(SERVED, also=("F3",))
     orders = list(enumerate(itertools.permutations(("F1", "F2", "F3", "split")), start=1))
     async with running(scene):
         for turn in range(4):
@@ -194,7 +194,7 @@ async def test_one_fund_is_cancelled_and_sent_again(tmp_path: Path):
     """The broker names its own message for the fund. The new one need not wait for the others."""
     scene = iso_scene(tmp_path)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     whole = said("B1")
     wrong = whole.replace(b">28455<", b">28456<").replace(b">28486300<", b">28486301<")
     [fund] = [one for one in re.findall(rb"<Document.*?</Document>", whole, re.DOTALL) if b">B1-2<" in one]

@@ -112,7 +112,7 @@ def scene_of(folder: Path) -> Scene:
     scene.sp1.clients = (client("broker", reads=reads, copies={"allocation_instruction": "J"}),)
     scene.sp2.clients = (client("iso"),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     return scene
 
 

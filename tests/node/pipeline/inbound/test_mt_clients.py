@@ -25,7 +25,7 @@ UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
 def scene(tmp_path: Path) -> Scene:
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["mt", "iso"]})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     return scene
 
 

@@ -16,7 +16,7 @@ from scene import Scene, in_folder, running
 def scene(tmp_path: Path) -> Scene:
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["mt", "iso"]})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/3")
+        node.network = founded(SERVED)
     return scene
 
 

@@ -15,6 +15,7 @@ from rich.console import Console
 from scene import Node, Scene, in_folder, running
 from store_reader import seen
 
+from canonical.contracts import NEWEST
 from node.cli.market_clock import MarketClock
 from node.cli.status import print_status
 from node.cli.trace_summary import print_timeline, print_trace_summary
@@ -30,7 +31,7 @@ RULES = {"agreeing": {"trust_bank_affirms": True}}
 BANK = {"drop_copy": "agreed", "copies": {"confirmation": "setr.027"}, "result": "setr.044"}
 
 
-def scene_of(folder: Path, contract: str = "matching/3") -> Scene:
+def scene_of(folder: Path, contract: str = NEWEST) -> Scene:
     scene = in_folder(folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
     bank = client("iso", reads={"setr.030.001.03": "setr.030"}, **BANK)
     scene.sp2.clients = (*scene.sp2.clients, bank.model_copy(update={"name": "bank"}))
@@ -189,7 +190,7 @@ async def test_it_speaks_and_hears_of_the_funds_that_it_holds(tmp_path: Path):
 async def test_it_says_nothing_else(tmp_path: Path):
     """Nor can a network's older matching version take its word for the asset manager's."""
     for contract, word, text in (
-        ("matching/3", "CALC", "can say nothing else here"),
+        (NEWEST, "CALC", "can say nothing else here"),
         ("matching/2", "AFFI", "knows no affirmation by a trust bank"),
     ):
         async with running(scene_of(tmp_path / contract[-1], contract)) as scene:

@@ -19,6 +19,8 @@ from node.pipeline.publishing import block_builder
 from node.pipeline.replica import lookahead
 from node.pipeline.replica.replica import Replica
 
+pytestmark = pytest.mark.real_time  # the writer thread works beside the match workers
+
 SERVED = {"sp1": (BROKER, INVESTOR), "sp2": (INVESTOR, RIVAL), "sp3": (BROKER, INVESTOR, RIVAL)}
 JUDGES = {"sp1": 0, "sp2": 1, "sp3": 3}
 AT_ALL = (

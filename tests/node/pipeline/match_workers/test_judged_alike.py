@@ -15,6 +15,7 @@ from network_setup import INVESTOR, client, keys_of
 from releases import Clock, finality, kinds
 from scene import Node, Scene, in_folder, running, until
 
+from canonical.contracts import NEWEST
 from node.consortium.encryption.cipher import encrypt_entry
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
@@ -32,7 +33,7 @@ from node.pipeline.replica import lookahead
 from node.pipeline.replica.assembly import build_handlers
 from node.pipeline.replica.entry_applier import EntryHandlers
 
-CONTRACT = contract_id("matching/1")
+CONTRACT = contract_id(NEWEST)
 COUNTS = [0, 1, 2]
 
 

@@ -39,7 +39,7 @@ def made(tmp_path: Path) -> Scene:
     found.sp1.clients = tuple(client(name, **figures.get(name, {})) for name in BROKERS)
     found.sp2.clients = tuple(client(name, **notices.get(name, {})) for name in MANAGERS)
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/4", agreeing=AGREEING)
+        node.network = founded(SERVED, agreeing=AGREEING)
     return found
 
 

@@ -112,7 +112,7 @@ async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scen
 
 async def test_a_trade_that_is_agreed_by_withdrawing_a_fund_is_instructed_without_it(scene: Scene):
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3", also=("F3",))
+        node.network = founded(SERVED, also=("F3",))
         node.desk = ActionDispatcher(node.settings, node.network)  # lets staff send canonical messages
     common = {"broker": BROKER, "investor": INVESTOR, "links": {"client_order": "1"}}
     confirmation = {"confirmation": "K-1", "block": False, "funds": ("F1 20000", "F2 10000", "F3 500")}

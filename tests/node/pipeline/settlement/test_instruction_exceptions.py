@@ -184,7 +184,7 @@ async def test_instructed_is_shown_once_the_link_has_delivered(tmp_path: Path):
 async def test_a_detail_that_cannot_be_written_holds_the_instruction(tmp_path: Path):
     scene = with_custodian(tmp_path)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
     async with running(scene):
         for node, agent, account in ((scene.sp1, "AGNTJPJT", "2"), (scene.sp2, "CUSTJPJT", "1" * 40)):
             own = SettlementSide(agent=agent, account=account)

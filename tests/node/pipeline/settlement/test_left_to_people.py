@@ -29,7 +29,7 @@ def scene(tmp_path: Path) -> Scene:
     """The asset manager has a custodian that answers."""
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
     for node in made.nodes.values():
-        node.network = founded(WITH_BACKUP, "matching/3")
+        node.network = founded(WITH_BACKUP)
         node.desk = ActionDispatcher(node.settings, node.network)
     custodian = custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR)
     made.sp2.clients = (*made.sp2.clients, custodian)

@@ -46,7 +46,7 @@ def of_broker(claim: str = "", place: str = "JJSDJPJT", **head: str):
 def scene(tmp_path: Path):
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, WITH_BACKUP)
     for node in made.nodes.values():
-        node.network = founded(WITH_BACKUP, "matching/3")
+        node.network = founded(WITH_BACKUP)
         node.desk = ActionDispatcher(node.settings, node.network)
     made.sp2.clients = (*made.sp2.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR))
     return made

@@ -26,7 +26,7 @@ PRICE = {"value": "100", "currency": "JPY"}
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """Whoever is alone with a trade hears of it at once: its trade date is over."""
-    rules = {"contract": "matching/4", "deadlines": {"remind_at": [time(16)]}}
+    rules = {"deadlines": {"remind_at": [time(16)]}}
     scene = in_folder(tmp_path, MemoryLedger(), {}, dict(SERVED), **rules)
     for node, lei in ((scene.sp1, BROKER), (scene.sp2, INVESTOR)):
         plain = {"format": "canonical", "mappings": "canonical", "reads": {"submission": "canonical"}}

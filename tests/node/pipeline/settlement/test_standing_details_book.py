@@ -36,7 +36,7 @@ def scene(tmp_path: Path) -> Scene:
     """The investor has a custodian and a backup SP."""
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
     for node in made.nodes.values():
-        node.network = founded(WITH_BACKUP, "matching/3")
+        node.network = founded(WITH_BACKUP)
         node.desk = ActionDispatcher(node.settings, node.network)
     custodian = custodian_settings("mt", {}, institution=client("iso").institution)
     made.sp2.clients = (*made.sp2.clients, custodian)
@@ -118,7 +118,7 @@ async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
     """A released node passes over the book; where two entries fit alike, the client hears of both."""
     made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["investor"]})
     for node in made.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
     made.sp3.keys = keys_of("sp3", (INVESTOR,))
     made.sp2.desk = ActionDispatcher(made.sp2.settings, made.sp2.network)
 

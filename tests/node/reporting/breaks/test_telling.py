@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import AsyncIterator
-from datetime import UTC, datetime, time, timedelta
+from datetime import time, timedelta
 from pathlib import Path
 
 import pytest
@@ -14,7 +14,7 @@ from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, client
 from scene import DAY, Scene, in_folder, running, until
 
-from node.consortium.network_state.ledger_time import machine_clock
+from adapters.clock import current_time, epoch_microseconds
 from node.daemon import compose
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.counterparty_timing import (
@@ -68,7 +68,7 @@ async def test_messages_that_wait_for_the_ledger_are_told(scene: Scene):
     scene.sp1.ledger.available = False
     await scene.sp1.arrives("broker", report("B4", order="T4"))
     await until(lambda: scene.sp1.rows("SELECT 1 FROM outbox WHERE kind = 'submission'"))
-    now = datetime.now(UTC)
+    now = current_time()
     told = day_of(scene.sp1, BROKER, now + timedelta(minutes=1)).headline
     assert told.en.endswith("open. 1 needs you. One of your messages has not reached the other side yet.")
     assert told.ja.endswith("貴社送信分1件がまだ相手方に届いていません。")
@@ -180,7 +180,7 @@ async def test_what_is_sent_after_a_quiet_hour_has_its_own_hour(tmp_path: Path):
         await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", fund="NOFUND")))
         await scene.settled()
         assert "not accepted" in day_of(scene.sp2, INVESTOR).causes[0].title.en
-        before = datetime.now(UTC)
+        before = current_time()
         await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", commission="50000")))
         await scene.settled()
         assert day_of(scene.sp2, INVESTOR).causes[0].title.en.startswith("Commission")

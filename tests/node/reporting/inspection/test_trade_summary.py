@@ -9,6 +9,7 @@ import pytest
 from network_setup import BROKER, INVESTOR, network
 from trade_days import TradeDays, calculated, noticed
 
+from canonical.contracts import NEWEST
 from canonical.result import TradeStatus
 from node.consortium.setup.settings import ExternalLedger, NodeSettings
 from node.core.store.archived_days import read_store
@@ -34,7 +35,7 @@ class OneTrade:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.days = TradeDays(folder / STORE_FILE)
-        self.days._contract.contract = "matching/3"
+        self.days._contract.contract = NEWEST
 
     def say(self, sender: str, *messages: dict[str, Any]) -> int:
         """Submit messages that cause a result, unless they are the first; return their position."""

@@ -13,6 +13,7 @@ import pytest
 from audits import altered, own, stores, value
 from network_setup import BROKER, INVESTOR, RIVAL, network
 
+from canonical.contracts import NEWEST
 from node.core.store.store import read_store
 from node.reporting.stats.outcome_counter import StatisticsError
 from node.reporting.stats.replay_check import build_verified_report
@@ -43,7 +44,7 @@ def test_both_sides_nodes_count_the_same(made: dict[str, Path]):
     assert (found.total.trades, found.total.agreed_exactly, found.total.mismatched) == (4, 3, 1)
     assert found.position == value(made["sp1"], "SELECT SUM(entries) FROM archive WHERE fault IS NULL") - 1
     assert found.root == str(value(made["sp1"], "SELECT value FROM setting WHERE name = 'head'")).split()[2]
-    assert [one.split(":")[0] for one in found.contracts] == ["matching/1"]
+    assert [one.split(":")[0] for one in found.contracts] == [NEWEST]
     for institution in (BROKER, INVESTOR, RIVAL):
         assert counted(made["sp1"], institution=institution) == counted(made["sp2"], institution=institution)
 

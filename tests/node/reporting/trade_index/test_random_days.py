@@ -10,6 +10,7 @@ from network_setup import BROKER
 from random_talk import Talk
 from scene import DAY
 
+from canonical.contracts import NEWEST
 from node.reporting.inspection.trade_summary import OPEN
 from node.reporting.trade_index import index_update, pending_updates
 from node.reporting.trade_index.file import INDEX_FILE
@@ -32,7 +33,7 @@ def of(expected: dict[str, Any]) -> tuple[dict[str, int], dict[str, Any]]:
     return counts, {name: trade for name, trade in expected.items() if trade["status"] in OPEN}
 
 
-@pytest.mark.parametrize("contract", ["matching/1", "matching/3"])
+@pytest.mark.parametrize("contract", ["matching/1", NEWEST])
 @pytest.mark.parametrize("seed", [0, 1, 10, 38, 73])
 def test_it_has_what_the_api_lists(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, contract: str, seed: int):
     monkeypatch.setattr(index_update, "ROWS_AT_ONCE", 5)

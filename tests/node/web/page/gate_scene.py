@@ -23,10 +23,9 @@ from scene import Node, Scene, in_folder, running
 from adapters.links.http.call import HttpRequest
 from canonical.message import Cancellation
 from canonical.submission import SUBMISSION
-from node.consortium.network_state.ledger_time import machine_clock
 from node.consortium.setup.page_settings import Act, ApprovalSettings, PageSettings
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
@@ -88,9 +87,9 @@ class Firm(NamedTuple):
 async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene]:
     found = in_folder(tmp_path_factory.mktemp("gate"), MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
         node.desk = ActionDispatcher(node.settings, node.network)
-        node.today = make_business_date_clock(node.network, machine_clock)()
+        node.today = business_date(node.network)
     async with running(found):
         yield found
 

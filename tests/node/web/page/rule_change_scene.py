@@ -5,7 +5,7 @@ import re
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, closing
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from pathlib import Path
 
 import pytest_asyncio
@@ -17,6 +17,7 @@ from page_users import let_in, person
 from rule_agreements import document
 from scene import Scene, in_folder, running
 
+from adapters.clock import current_time
 from canonical.rules import Rules
 from node.core.keys.keyring import KeyRing
 from node.operations.governance.signing_requests import SigningRequest, build_signing_request, sign_request
@@ -25,7 +26,7 @@ from node.web.api.query_runner import QueryRunner
 from node.web.page.change_watcher import StoreChangeWatcher
 from node.web.page.sources import PageData
 
-SINCE = datetime.now(UTC).date() + timedelta(days=30)
+SINCE = current_time().date() + timedelta(days=30)
 RULES = Rules.model_validate_json(
     json.dumps({"compare": {"fund": {"net": {"code": "MNMX", "below": "1", "above": "1"}}}})
 )

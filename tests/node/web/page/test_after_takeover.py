@@ -30,7 +30,7 @@ MISMATCH_REPORTED = "SELECT 1 FROM delivery WHERE status = 'funds_mismatched' AN
 async def investor_on_two_hosts(root: Path) -> AsyncIterator[TwoHosts]:
     scene = in_folder(root, MemoryLedger(), {"sp1": ["investor"], "sp2": ["broker"]}, SERVED)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
         node.today = business_date(node.network)
     async with two_hosts(root, scene, {"page": PAGE}) as hosts:
         await enabled(hosts)

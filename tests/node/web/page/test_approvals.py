@@ -15,8 +15,7 @@ from page_users import let_in
 from page_views import sources_of
 from scene import Scene, in_folder, running
 
-from node.consortium.network_state.ledger_time import machine_clock
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.pipeline.trade_notes.user_action import UserActionKind, iter_user_actions
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
@@ -29,7 +28,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     found = in_folder(tmp_path_factory.mktemp("approvals"), MemoryLedger())
     node = found.sp2
     for each in found.nodes.values():
-        each.network = founded(SERVED, "matching/3")
+        each.network = founded(SERVED)
         each.today = business_date(each.network)
     node.desk = ActionDispatcher(node.settings.model_copy(update={"page": PAGE}), node.network)
     async with running(found):

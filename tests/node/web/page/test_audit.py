@@ -31,11 +31,11 @@ from playwright.async_api import expect
 from python_calamine import CalamineWorkbook
 from scene import Node, Scene, in_folder, running, until
 
+from adapters.clock import current_time
 from adapters.links.http.call import HttpError
-from node.consortium.network_state.ledger_time import machine_clock
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.publisher import RESTORING
-from node.pipeline.replica.assembly import make_business_date_clock
+from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers import approvals
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.page import workbook
@@ -137,7 +137,7 @@ async def day(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Day]:
 async def worked_day(folder: Path) -> AsyncIterator[Day]:
     scene = in_folder(folder, MemoryLedger())
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     node, archiver = scene.sp2, Archiver(scene.sp2)
@@ -210,7 +210,7 @@ async def test_search_by_person_and_day_and_in_pages(day: Day):
     assert len(audit(node, person="ＳＵＺＵＫＩ")["entries"]) == 7, "five answers, and two SSI changes"
     assert audit(node, person="%")["entries"] == []
     last, first = (datetime.fromisoformat(whole[at]["by"]["at"]).date() for at in (0, -1))
-    assert abs(last - datetime.now(ZoneInfo("Asia/Tokyo")).date()) <= timedelta(1)
+    assert abs(last - current_time(ZoneInfo("Asia/Tokyo")).date()) <= timedelta(1)
     assert audit(node, first=first, last=last + timedelta(1))["entries"] == whole
     assert audit(node, last=first - timedelta(1))["entries"] == []
     assert audit(node, first=last + timedelta(2))["entries"] == []

@@ -24,7 +24,7 @@ async def test_views_name_a_firm_in_one_language_under_the_same_keys(tmp_path: P
     firms = [{**one, "name": NAMES.get(one["lei"], one["name"])} for one in PLAN["institutions"]]
     scene = with_custodian(tmp_path)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3", plan={"institutions": firms})
+        node.network = founded(SERVED, plan={"institutions": firms})
     async with running(scene), viewing(scene.sp1) as seen:
         own = StandingDetail(
             since=date(2020, 1, 1), place="JJSDJPJT", own=SettlementSide(agent="CUSTJPJT", account="1")

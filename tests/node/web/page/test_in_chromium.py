@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
@@ -20,6 +20,7 @@ from page_views import sources_of
 from playwright.async_api import Browser, expect
 from scene import Scene, in_folder, running
 
+from adapters.clock import current_time
 from node.web.page.access import csrf_token
 
 pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
@@ -120,12 +121,12 @@ async def test_who_is_signed_out_hears_it_and_the_page_asks_no_more(shown: Shown
     """By the market's clock, wherever the reader is."""
     async with signed_in(shown.browser, shown.page, "tanaka", timezone_id="America/New_York") as tab:
         await expect(tab.locator("#state")).to_be_hidden()
-        before = datetime.now(TOKYO)
+        before = current_time(TOKYO)
         for cookie in await tab.context.cookies():
             shown.page.sign_ins.end(cookie["value"])
         await shown.scene.sp2.arrives("investor", file(block("A4", order="T4")))
         await expect(tab.locator("#state")).to_contain_text("Your sign-in has ended")
-        times = {f"{at:%H:%M}" for at in (before - timedelta(minutes=1), before, datetime.now(TOKYO))}
+        times = {f"{at:%H:%M}" for at in (before - timedelta(minutes=1), before, current_time(TOKYO))}
         said = await tab.locator("#state").inner_text()
         assert any(time in said for time in times)
         asked = list[str]()

@@ -16,6 +16,7 @@ from page_views import PageViewer, viewing
 from running_node import Daemon, free_ports, yakujo
 from scene import in_folder, running
 
+from adapters.clock import current_time
 from canonical.problems import Problem, Rule
 from node.consortium.setup.settings import load_valid_settings
 from node.pipeline.clients.client import Client
@@ -100,6 +101,6 @@ async def test_a_clients_file_that_is_wrong_says_what_is_wrong_with_it(tmp_path:
         with (folder / "clients" / "manager-cp932.toml").open("a") as file:
             file.write('colour = "red"\n')
         with open_reader(settings) as store:
-            found = build_node_page(datetime.now(UTC), store, no_index).status.findings
+            found = build_node_page(current_time(), store, no_index).status.findings
     assert any("there is no colour here" in text for text in found)
     assert not any("differ from those in effect" in text for text in found)

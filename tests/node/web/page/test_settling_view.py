@@ -109,7 +109,7 @@ async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Pat
     """The broker has another agent for the investor than the investor's book, and has not named its own."""
     scene = with_custodian(tmp_path)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
     own = StandingDetail(
         since=date(2020, 1, 1), place="JJSDJPJT", own=SettlementSide(agent="CUSTJPJT", account="1")
     )

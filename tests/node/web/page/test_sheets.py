@@ -46,7 +46,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     """Both nodes have pages, and nothing was sent yet."""
     found = in_folder(tmp_path_factory.mktemp("sheets"), MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     async with running(found):

@@ -14,6 +14,7 @@ from page_browser import QUICK, served_page
 from page_users import let_in
 from structlog.testing import capture_logs
 
+from adapters.clock import epoch_seconds
 from node.web.users.login_throttle import TRIES
 from node.web.users.passwords import hash_password
 from node.web.users.second_factor import build_provisioning_uri, render_qr_code
@@ -69,7 +70,7 @@ async def test_a_password_needs_a_code_where_the_persons_file_asks_for_one(tmp_p
         wrong = await browser.post("/second-factor", secret=secret, code="000")
         assert "another code" in wrong.text
         app = TOTP(b32decode(secret), 6, SHA1(), 30)  # noqa: S303 - as all apps do
-        first, then = (app.generate(int(time.time()) + later).decode() for later in (0, 30))
+        first, then = (app.generate(int(epoch_seconds()) + later).decode() for later in (0, 30))
         assert (await browser.post("/second-factor", secret=secret, code=first)).to == "/"
         other = page.browser()
         await other.get("/sign-in")

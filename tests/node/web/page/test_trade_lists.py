@@ -10,7 +10,7 @@ import pytest
 import pytest_asyncio
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, RIVAL, client, network
+from network_setup import BROKER, OPEN_FIGURES, RIVAL, client, network
 from page_tables import table
 from page_users import person
 from page_views import PageViewer, viewing
@@ -28,7 +28,7 @@ FORMULA = "=1+1"
 async def seen(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[PageViewer]:
     """T1 is agreed, T2 differs in the tax; =1+1 is a reference; R1 is another manager's."""
     folder: Path = tmp_path_factory.mktemp("page")
-    async with running(in_folder(folder, MemoryLedger())) as scene:
+    async with running(in_folder(folder, MemoryLedger(), agreeing=OPEN_FIGURES)) as scene:
         await scene.sp1.arrives("broker", report("B1", order="T1"))
         await scene.sp2.arrives("investor", file(block("A1", order="T1")))
         await scene.sp1.arrives("broker", report("B2", order="T2"))
@@ -131,7 +131,7 @@ async def test_a_fund_pays_once_where_the_two_sides_trades_are_not_one_yet(tmp_p
     """The quantity of F2 keeps them apart. Each side reads its own, and what the other's would change."""
     more = block("A1", order="").replace("30,000", "30,100")
     more = more.replace("F2,2,10000,28455000,28455,2845,28486300", "F2,2,10100,28739550,28455,2845,28770850")
-    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+    async with running(in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)) as scene:
         await scene.sp1.arrives("broker", report("B1", order="T1"))
         await scene.sp2.arrives("investor", file(more))
         await scene.settled()
@@ -152,7 +152,7 @@ async def test_a_fund_pays_once_where_the_two_sides_trades_are_not_one_yet(tmp_p
 
 
 async def test_a_fund_pays_once_where_a_correction_was_sent_as_a_new_trade(tmp_path: Path):
-    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+    async with running(in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)) as scene:
         await scene.sp1.arrives("broker", report("B1", order="T1"))
         await scene.sp2.arrives("investor", file(block("A1", order="T1", commission="50000")))
         await scene.settled()

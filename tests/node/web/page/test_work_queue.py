@@ -22,6 +22,7 @@ from page_views import AT, viewing
 from random_days import PlannedTrade, Story, plan_contested_days, plan_days, send_days
 from scene import Node, Scene, in_folder, running
 
+from adapters.clock import current_time
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
@@ -98,7 +99,7 @@ async def test_the_queue_equals_what_the_messages_imply(tmp_path: Path, seed: in
         for lei, node in firms.items():
             delete_index(node.folder / INDEX_FILE)
             check_queue(queue_of(node, lei), lei, trades)
-            years_later = queue_of(node, lei, datetime.now(UTC) + timedelta(days=1000))
+            years_later = queue_of(node, lei, current_time() + timedelta(days=1000))
             assert sorted(references(years_later)) == sorted(references(queue_of(node, lei)))
             assert years_later.overdue == years_later.count
 

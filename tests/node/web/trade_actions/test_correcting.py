@@ -5,6 +5,7 @@ from offer_scene import BOTH, Talk, differing
 from trades import Replica
 
 from canonical.amounts import plain
+from canonical.contracts import NEWEST
 from canonical.message import Role
 from node.web.trade_actions.corrections import CorrectionForm, FigureFault, build_correction
 from node.web.trade_actions.offers import PartyTradeState
@@ -14,7 +15,7 @@ F1 = "jasdec:F1/0"
 
 @pytest.fixture
 def talk() -> Talk:
-    found = Talk(Replica(contract="matching/3"))
+    found = Talk(Replica(contract=NEWEST))
     differing(found)
     return found
 

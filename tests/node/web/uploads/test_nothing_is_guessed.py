@@ -1,7 +1,7 @@
 """Everything that an upload states is sent, checked, asked about, or marked as an error."""
 
 from collections.abc import Sequence
-from datetime import UTC, date, datetime
+from datetime import date
 from decimal import Decimal
 from io import BytesIO
 from pathlib import Path
@@ -16,6 +16,7 @@ from openpyxl.comments import Comment
 from openpyxl.styles import Font
 from uploading import NETWORK, answered, confirmed, empty_view, errors, open_topics, sent
 
+from adapters.clock import current_time
 from node.web.page.renderer import get_translator
 from node.web.uploads.plausibility import find_warnings
 from node.web.uploads.preview import Preview, Upload, preview_upload
@@ -246,7 +247,7 @@ def test_a_header_of_two_rows():
 def test_saved_answers_hold_unless_a_file_states_something_else(tmp_path: Path):
     layouts = LayoutFolder(tmp_path, INVESTOR)
     first = confirmed(saved.text(HEAD, ["12/01/2026", "12/03/2026", *ROW[2:]]), date_order="month")
-    about = {"file": "first.csv", "person": "Tanaka", "at": datetime.now(UTC)}
+    about = {"file": "first.csv", "person": "Tanaka", "at": current_time()}
     layouts.save(SavedLayout(id=first.layout_id, answers=answers_to_save(first.form), **about))
 
     def asked(*rows: list[Any]) -> list[str]:

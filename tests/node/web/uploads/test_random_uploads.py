@@ -35,7 +35,7 @@ def test_what_is_sent_equals_the_trades_and_nearly_all_sound_files_are_sent(reco
 async def test_the_brokers_node_reads_the_same_trades_from_the_ledger(tmp_path: Path):
     scene = in_folder(tmp_path, MemoryLedger())
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/3", also=("F3",))
+        node.network = founded(SERVED, also=("F3",))
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     expected = []

@@ -10,6 +10,7 @@ from typing import Any
 
 from network_setup import INVESTOR, SERVED, founded
 
+from canonical.contracts import NEWEST
 from node.core.store import store
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
@@ -20,7 +21,7 @@ from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.questions import Question
 from node.web.uploads.table import column_letter
 
-NETWORK = founded(SERVED, "matching/3", also=("F3",))
+NETWORK = founded(SERVED, also=("F3",))
 UPLOADED = date(2026, 11, 20)
 
 
@@ -28,7 +29,7 @@ UPLOADED = date(2026, 11, 20)
 def empty_view() -> Any:
     connection = sqlite3.connect(":memory:", check_same_thread=False)
     connection.executescript((Path(store.__file__).parent / "schema.sql").read_text())
-    contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract="matching/3"))
+    contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract=NEWEST))
     return SimpleNamespace(
         register=SimpleNamespace(now=NETWORK, contracts=contracts), connection=connection, language=None
     )
