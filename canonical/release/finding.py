@@ -1,6 +1,10 @@
 """A reason why the release check holds an instruction."""
 
+from typing import Final
+
 from canonical.base import Canonical, Term
+
+_MANUAL: Final = ("overdue", "own_condition", "condition", "chain", "unread_details")
 
 
 class Supplier(Term):
@@ -22,6 +26,11 @@ class Finding(Canonical):
     code: str
     supplier: Supplier
     values: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def is_manual(self) -> bool:
+        """Whether the trade may be right as it is, and is then instructed by other means."""
+        return self.code in _MANUAL
 
 
 def build_finding(code: str, supplier: Supplier, /, **values: str) -> Finding:

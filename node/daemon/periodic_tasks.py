@@ -209,7 +209,7 @@ class PeriodicTasks:
     def _look_after_custodians(self, connection: sqlite3.Connection) -> None:
         self._handlers.instructing.announce_start(connection, self._sp, count_entries(connection))
         review_inherited(connection, self._handlers.instructing, self._sp, self._handlers.register.now)
-        self._handlers.instructing.retry_held(connection, self._sp)
+        self._handlers.instructing.retry_held(connection, self._sp, self._today())
         raise_silence_alarms(connection, epoch_microseconds())
 
     async def _write(self, job: Job[Result]) -> Result:

@@ -81,6 +81,10 @@ class RulesHistory:
                 return self._documents[act.document].rules
         return network.first_rules[sides]
 
+    def count_known(self) -> int:
+        """Count the agreements and decrypted documents. The count rises whenever rules become usable."""
+        return len(self._documents) + sum(map(len, self._agreed.values()))
+
     def next_version(self, broker: str, investor: str) -> int:
         """Return the version number that a relationship's next rules must have."""
         return len(self._agreed.get((broker, investor), ())) + FIRST_VERSION + 1

@@ -112,6 +112,13 @@ def delete_replayed(connection: sqlite3.Connection, reference: str) -> None:
     connection.execute(query, (reference,))
 
 
+def delete_never_sent(connection: sqlite3.Connection, reference: str) -> None:
+    """Delete the deliveries that a replay has made of a message to a custodian that never left."""
+    query = """DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.'
+        AND (delivered IS NULL OR delivered = queued)"""
+    connection.execute(query, (reference,))
+
+
 def delete_restored_copies(connection: sqlite3.Connection, client: str, after: int, position: int) -> None:
     """Delete a client's copies after a number that a restore made of entries before a ledger position."""
     query = """DELETE FROM delivery WHERE number > ? AND client = ? AND kind = 'copy' AND delivered = queued

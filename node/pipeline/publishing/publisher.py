@@ -29,7 +29,6 @@ from node.core.store.store import Store, drop_setting, read_setting
 from node.pipeline.history.after_restore import mark_delivered_so_far, release_unconfirmed_deliveries
 from node.pipeline.history.message_state import list_unpublished, mark_ordered, requeue_lost_messages
 from node.pipeline.publishing.block_builder import BlockBuilder, UnconfirmedBlock, is_second_block_worthwhile
-from node.pipeline.publishing.host_records import HostRecords
 from node.pipeline.publishing.host_state import RESTORING as RESTORING  # noqa: PLC0414 - also imported from here
 from node.pipeline.publishing.host_state import HostSupersededError, is_following, read_active_host
 from node.pipeline.publishing.origins import OriginRecorder
@@ -99,7 +98,7 @@ class OwnBlockTracker:
         self.host: str | None = None
         self.is_following = False
         self.before_takeover = 0
-        self._records: HostRecords | None = None
+        self._readers: tuple[Callable[[sqlite3.Connection, Block], None], ...] = ()
         self._is_restoring = False
         self._landed: int | None = None
         self._next: MakeFlight | None = None
@@ -122,9 +121,9 @@ class OwnBlockTracker:
         """
         self._origins, self._today = origins, today
 
-    def read_records(self, records: HostRecords) -> None:
-        """From now on, apply the records that a predecessor's blocks hold for its standby."""
-        self._records = records
+    def read_records(self, *readers: Callable[[sqlite3.Connection, Block], None]) -> None:
+        """From now on, apply the records that a predecessor's blocks hold for its successor."""
+        self._readers = readers
 
     def begin(self, connection: sqlite3.Connection) -> None:
         """Load from the store whether a restore is in progress."""
@@ -149,8 +148,8 @@ class OwnBlockTracker:
         """Remove an own block's rows from the outbox. Raises ForeignBlockError if it was not built here."""
         if block.sp != self._sp:
             return
-        if self._is_restoring and self._records is not None:
-            self._records.restore_from(connection, block)
+        for read in self._readers if self._is_restoring else ():
+            read(connection, block)
         if self._is_restoring and self._origins is not None:
             self._origins.restore_from(connection, block)
             if block.time < self._today:

@@ -44,6 +44,7 @@ from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.settlement.hold_journal import PURPOSE, HoldJournal
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
@@ -95,7 +96,7 @@ async def build_replica(
     midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
     boxes = SelfCipher(register.id, settings.sp, ring)
     replica.own.read_origins(OriginRecorder(boxes), to_microseconds(midnight))
-    replica.own.read_records(HostRecords(boxes, records))
+    replica.own.read_records(handlers.instructing.replay_holds, HostRecords(boxes, records).restore_from)
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica
@@ -113,7 +114,8 @@ def build_handlers(
     secrets = DaySecrets(sp, register, ring)
     records = MatchStateCache()
     deliveries.set_record_source(records.get)
-    instructing = SettlementInstructor(register, deliveries)
+    journal = HoldJournal(SelfCipher(register.id, sp, ring, PURPOSE), deliveries)
+    instructing = SettlementInstructor(register, deliveries, journal)
     results = FinalityTracker(
         sp=sp,
         register=register,

@@ -28,6 +28,7 @@ from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.history import message_state
 from node.pipeline.publishing.outbox import queue_attestation, remove_with_keys
+from node.pipeline.settlement import holds
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.trade_notes.recorder import CaseworkRecorder, delete_trade_notes
 
@@ -113,6 +114,7 @@ def _purge(connection: sqlite3.Connection, key_ids: Iterable[bytes]) -> None:
     message_state.list_destroyed_parts(connection)
     remove_destroyed(connection, "gone")
     for owner in (
+        holds,
         instruction_table,
         outcome_table,
         decrypted_table,

@@ -7,15 +7,17 @@ from typing import Final, TypeAlias
 
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
+from canonical.release.finding import Finding
 from canonical.result import OUTCOME, Result
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
-from node.core.store import instruction_table
+from node.core.store import delivery_table, instruction_table
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt
+from node.pipeline.settlement.hold_journal import FormerHost, HoldChange, compare_former_host
 from node.pipeline.settlement.holds import (
     HoldReason,
     InstructionHold,
@@ -23,7 +25,8 @@ from node.pipeline.settlement.holds import (
     record_hold,
     withdraw_unsent,
 )
-from node.pipeline.settlement.records import InstructionRecord
+from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.release_gate import ReleaseGate
 
 FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
 """Finds the evidence for the kind of security in a trade's messages, for one institution."""
@@ -43,7 +46,8 @@ _WRITABLE: Final = {
 class InstructionDispatcher:
     """Sends or holds the instructions that `SettlementInstructor` has recorded. Writer thread only."""
 
-    def __init__(self, deliveries: DeliveryRouter, find_evidence: FindEvidence) -> None:
+    def __init__(self, deliveries: DeliveryRouter, find_evidence: FindEvidence, gate: ReleaseGate) -> None:
+        self._gate = gate
         self._deliveries = deliveries
         self._find_evidence = find_evidence
 
@@ -55,8 +59,9 @@ class InstructionDispatcher:
             connection, self._deliveries, which, lambda: holds.append(self._queue(connection, told, message))
         )
         hold = holds[0] if is_done else self._diagnose(connection, message)
-        is_past = self._deliveries.is_restoring()  # what went out before is not sent again
-        if hold is not None and not (is_past and hold.reason is HoldReason.NO_CUSTODIAN):
+        # A former host with other files may have sent it. If it did not, its journal says so.
+        may_be_sent = compare_former_host(connection, self._deliveries, lei) is not FormerHost.SAME
+        if hold is not None and not (may_be_sent and hold.reason is HoldReason.NO_CUSTODIAN):
             record_hold(connection, lei, message.reference, hold)
         return hold is None
 
@@ -85,10 +90,25 @@ class InstructionDispatcher:
         if record.hold is not None and record.hold.reason is HoldReason.DISMISSED:
             return
         clear_failed_attempt(connection, (record.institution, record.trade, reference))
-        if self._deliveries.is_restoring():  # the ledger has it, if it was held then
-            clear_hold(connection, reference)
-        else:
+        if not self._deliveries.is_restoring():
             withdraw_unsent(connection, record.institution, reference)
+        elif compare_former_host(connection, self._deliveries, record.institution) is FormerHost.UNCHECKED:
+            clear_hold(connection, reference)  # no journal will end it; the ledger has any withdrawal
+
+    def replay_change(self, connection: sqlite3.Connection, change: HoldChange) -> None:
+        """Start or end a hold as the former host did, whatever this replay has decided."""
+        record, reference = find_instruction(connection, change.reference), change.reference
+        if record is None:
+            return  # its day is destroyed
+        if change.hold is not None:
+            is_checked = change.hold.reason in (HoldReason.UNPROVEN, HoldReason.OVERDUE)
+            findings = record.hold.findings if record.hold is not None and is_checked else ()
+            delivery_table.delete_never_sent(connection, reference)
+            record_hold(connection, change.institution, reference, change.hold._replace(findings=findings))
+            return
+        if record.standing is Standing.INSTRUCTED or reference != record.instruction.reference:
+            self.release(connection, record, reference)
+        clear_hold(connection, reference)
 
     def _queue(
         self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction
@@ -105,6 +125,8 @@ class InstructionDispatcher:
             kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})
             if isinstance(kind, KindDoubt):
                 return InstructionHold(HoldReason.KIND_IN_DOUBT, (kind.value,))
+            if findings := self._check(connection, told, message):
+                return InstructionHold(HoldReason.UNPROVEN, findings=findings)
             message = replace(message, quantity_type=kind)
             if kind is QuantityType.FACE_AMOUNT or _looks_like_bond(message):  # plain shares need no record
                 instruction_table.set_content(
@@ -113,6 +135,16 @@ class InstructionDispatcher:
         for client in custodians:
             self._deliveries.queue_instruction(connection, client, told, message)
         return None
+
+    def _check(
+        self, connection: sqlite3.Connection, result: Result, instruction: SettlementInstruction
+    ) -> tuple[Finding, ...]:
+        """Run the release check. A replay reports only the findings that the former host had too."""
+        former = compare_former_host(connection, self._deliveries, instruction.owner.lei or "")
+        if former is FormerHost.UNCHECKED:
+            return ()
+        findings = self._gate.check(connection, result, instruction)
+        return tuple(findings)
 
     def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
         """Find which settlement details make a message unwritable, by trying each alone."""

@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from decimal import Decimal
 
-from adapters.messages import render_both
+from adapters.messages import TEXTS, render_both
 from canonical.amounts import Money
+from canonical.release.finding import Finding
 from canonical.settlement.answer import Stage
 from canonical.settlement.lifecycle import State, delivered
 from canonical.settlement.next_step import Standing
@@ -140,10 +141,23 @@ def _reasons(record: InstructionRecord) -> Iterator[tuple[str, str]]:
         yield render_both("custodian_status", status=code)
 
 
+def describe_finding(finding: Finding) -> tuple[tuple[str, str], tuple[str, str]]:
+    """Return what a finding misses, and its remedy, each in English and Japanese."""
+    values = {
+        name: render_both(f"release_word_{value}") if f"release_word_{value}" in TEXTS["en"] else value
+        for name, value in finding.values
+    }
+    code = f"release_{finding.code}"
+    return render_both(code, **values), render_both(f"{code}_remedy", **values)
+
+
 def _hold_in_words(hold: InstructionHold | None) -> Iterator[tuple[str, str]]:
     if hold is not None and hold.doubt is not None:
         reason, remedy = DOUBTS[hold.doubt]
         yield render_both("hold_doubt", reason=reason, remedy=remedy)
+    elif hold is not None and hold.list_findings():
+        for reason, remedy in map(describe_finding, hold.list_findings()):
+            yield render_both("release_held_reason", reason=reason, remedy=remedy)
     elif hold is not None:
         details = f" ({', '.join(hold.details)})" if hold.details else ""
         yield render_both(f"hold_{hold.reason}", details=details)

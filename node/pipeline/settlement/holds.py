@@ -3,6 +3,7 @@
 A hold is local: the institution's other providers assume that the message was sent. So only the holder
 releases it, and tells them on the ledger if it withdraws it instead (`withdraw_unsent`). Holds are rows of
 `read_setting`, which match workers cannot write, so a reload cannot race with a worker.
+A restore and a standby learn them from `hold_journal`.
 """
 
 import sqlite3
@@ -12,6 +13,7 @@ from typing import Final, NamedTuple
 from adapters.messages import CodedText
 from canonical.base import Term
 from canonical.encoding import canonical_bytes
+from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
 from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.quantity_type import KindDoubt
@@ -19,13 +21,14 @@ from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
 from node.core.store.instruction_table import touch_instructions
 from node.core.store.set_aside import WorkItem, WorkKind
-from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
+from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting, settings_matching
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.instructing_range import load_instructing_range
 from node.pipeline.settlement.notes import CustodianResponseNote
 
 _FILE_ALARM: Final = "custodian missing/"
 _KIND_ALARM: Final = "kind of security/"
+_CHECK_ALARM: Final = "release check/"
 _WAITS: Final = "waits for a custodian/"  # its value is the institution
 _REASON: Final = "hold reason/"  # none for a missing file, as earlier releases have stored it
 
@@ -35,6 +38,8 @@ class HoldReason(Term):
 
     NO_CUSTODIAN = "no_custodian"  # no client's file here names the fund
     KIND_IN_DOUBT = "kind_in_doubt"
+    UNPROVEN = "unproven"  # the release check has findings
+    OVERDUE = "overdue"  # it had findings until after its settlement date
     UNWRITABLE = "unwritable"  # writing it, or reading it back, has failed
     DISMISSED = "dismissed"  # dismissed by the operator: it is instructed manually
 
@@ -44,6 +49,24 @@ class InstructionHold(NamedTuple):
 
     reason: HoldReason
     details: tuple[str, ...] = ()
+    findings: tuple[Finding, ...] = ()
+
+    @property
+    def depends_on_trade(self) -> bool:
+        """Whether a later result of the trade can end the hold without changing the instruction."""
+        return self.reason in (HoldReason.KIND_IN_DOUBT, HoldReason.UNPROVEN)
+
+    def expire(self) -> "InstructionHold":
+        """Return the hold that follows this one after the settlement date, and is never released."""
+        if self.doubt is not None:
+            return InstructionHold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
+        return InstructionHold(HoldReason.OVERDUE, findings=self.findings)
+
+    def list_findings(self) -> tuple[Finding, ...]:
+        """List the findings to show, beginning with the one whose remedy applies."""
+        if self.reason is HoldReason.OVERDUE and not any(one.is_manual for one in self.findings):
+            return (build_finding("overdue", Supplier.OPERATOR), *self.findings)
+        return self.findings
 
     @property
     def doubt(self) -> KindDoubt | None:
@@ -71,18 +94,22 @@ _SPEAKING = "SELECT institution FROM spoke JOIN instructing USING (institution) 
 
 
 def parse_hold(text: str) -> InstructionHold:
-    """Parse a stored hold."""
-    reason, *details = text.split()
-    return InstructionHold(HoldReason(reason), tuple(details))
+    """Parse a stored hold: a line with reason and details, then a line for each finding."""
+    head, *findings = text.split("\n")
+    reason, *details = head.split()
+    return InstructionHold(
+        HoldReason(reason), tuple(details), tuple(map(Finding.model_validate_json, findings))
+    )
 
 
 def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: InstructionHold) -> None:
     """Record a hold on a custodian message, which awaits release unless dismissed or overdue."""
-    if hold.reason is HoldReason.DISMISSED or hold.doubt is KindDoubt.OVERDUE:
+    if hold.reason in (HoldReason.DISMISSED, HoldReason.OVERDUE) or hold.doubt is KindDoubt.OVERDUE:
         drop_setting(connection, f"{_WAITS}{reference}")
     else:
         save_setting(connection, f"{_WAITS}{reference}", lei)
-    save_setting(connection, f"{_REASON}{reference}", " ".join((hold.reason.value, *hold.details)))
+    lines = (" ".join((hold.reason.value, *hold.details)), *(one.model_dump_json() for one in hold.findings))
+    save_setting(connection, f"{_REASON}{reference}", "\n".join(lines))
     touch_instructions(connection, (reference,))
 
 
@@ -121,6 +148,19 @@ def list_held_messages(connection: sqlite3.Connection) -> list[tuple[str, str, I
     return [(reference, lei, parse_hold(text)) for reference, lei, text in rows]
 
 
+def read_hold_reasons(connection: sqlite3.Connection) -> dict[str, str]:
+    """Return the stored reason of every hold, without its findings, by the message's reference."""
+    stored = settings_matching(connection, f"{_REASON}*")
+    return {name.removeprefix(_REASON): text.partition("\n")[0] for name, text in stored.items()}
+
+
+def delete_destroyed(connection: sqlite3.Connection) -> None:
+    """Delete the holds of the instructions at the positions in the table `gone`: findings have figures."""
+    query = "SELECT reference FROM instruction WHERE position IN (SELECT position FROM gone)"
+    for reference in read_hold_reasons(connection).keys() & {row[0] for row in fetch_all(connection, query)}:
+        clear_hold(connection, reference)
+
+
 def raise_hold_alarms(
     connection: sqlite3.Connection, sp: str, network: Network, known: Collection[str]
 ) -> None:
@@ -139,6 +179,12 @@ def raise_hold_alarms(
         for lei in sorted(unlisted & network.by_lei.keys())
     }
     sync_alarms(connection, _KIND_ALARM, found)
+    unproven = {lei for _, lei, hold in waiting if not all(one.is_manual for one in hold.findings)}
+    found = {
+        f"{_CHECK_ALARM}{lei}": CodedText("alarm_release_check", name=network.by_lei[lei].name)
+        for lei in sorted(unproven & network.by_lei.keys())
+    }
+    sync_alarms(connection, _CHECK_ALARM, found)
 
 
 def _raise_missing_custodian_alarms(

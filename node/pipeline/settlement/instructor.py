@@ -5,6 +5,7 @@ instructs (node/pipeline/settlement/instructing_range.py). The provider through 
 them. Trades agreed outside that range were instructed by other means, and are never touched.
 """
 
+import datetime
 import sqlite3
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -22,12 +23,13 @@ from canonical.settlement.identifiers import instruction_reference, unique_trade
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
-from canonical.settlement.quantity_type import KindDoubt, KindEvidence
+from canonical.settlement.quantity_type import KindEvidence
 from canonical.settlement.would_fail import lacking
 from canonical.submission import Submission
 from canonical.trade import Side
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network_state.state import NetworkState
+from node.core.ledger.block import Block
 from node.core.store import decrypted_table, instruction_table, outcome_table
 from node.core.store.set_aside import WorkItem
 from node.core.store.shared_ids import find_stored_id, list_qualified
@@ -39,9 +41,9 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.attempts import attempt_instruction
 from node.pipeline.settlement.dispatch import InstructionDispatcher
+from node.pipeline.settlement.hold_journal import FormerHost, HoldJournal, compare_former_host
 from node.pipeline.settlement.holds import (
     HoldReason,
-    InstructionHold,
     awaits_release,
     clear_hold,
     list_held_messages,
@@ -58,6 +60,7 @@ from node.pipeline.settlement.instructing_range import (
 from node.pipeline.settlement.kind_evidence import collect_evidence
 from node.pipeline.settlement.notes import HandoverInstruction
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
+from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
 
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
@@ -67,10 +70,15 @@ _STANDS = (TradeStatus.CHANGE_REQUESTED,)
 class SettlementInstructor:
     """Creates, cancels and replaces settlement instructions as trades change. Writer thread only."""
 
-    def __init__(self, register: NetworkState, deliveries: DeliveryRouter) -> None:
+    def __init__(
+        self, register: NetworkState, deliveries: DeliveryRouter, journal: HoldJournal | None = None
+    ) -> None:
+        self._journal = journal  # a match worker has none
+        self._gate = ReleaseGate(register, self._earlier_submissions)
+        self._retried_at: tuple[datetime.date, int] | None = None  # the day, and the count of signed rules
         self._register = register
         self._deliveries = deliveries
-        self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence)
+        self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence, self._gate)
         self._said = set[str]()
         self._looked_among: ServedClients | None = None  # last searched for held messages
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
@@ -154,8 +162,8 @@ class SettlementInstructor:
             self._issue(connection, told, key, _with_free_reference(connection, told, instruction), last)
         elif last is not None and _has_settled_otherwise(agreed, last.instructed):
             instruction_table.set_standing(connection, last.instruction.reference, Standing.KEPT.value)
-        elif last is not None and last.hold is not None and last.hold.doubt is not None:
-            self._review_kind(connection, told, last)
+        elif last is not None and last.hold is not None and last.hold.depends_on_trade and agreed is not None:
+            self._review_hold(connection, told, last, agreed)
 
     def is_following(self, connection: sqlite3.Connection, lei: str) -> bool:
         """Return whether this node only records instructions: another provider sends, or it replays."""
@@ -202,16 +210,29 @@ class SettlementInstructor:
         """Send an institution's incomplete instructions whose missing details its SSIs now supply."""
         for trade in instruction_table.incomplete_trades(connection, lei):
             self.advance(connection, lei, trade)
+        for reference, owner, hold in list_held_messages(connection):
+            if owner == lei and hold.reason is HoldReason.UNPROVEN:
+                self._release(connection, reference)
 
-    def _review_kind(self, connection: sqlite3.Connection, told: Result, held: InstructionRecord) -> None:
-        """Send an instruction that was held for its kind, under the same reference, or hold it again."""
-        reference = held.instruction.reference
-        if held.progress.state is not State.HELD:
+    def _review_hold(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        held: InstructionRecord,
+        due: SettlementInstruction,
+    ) -> None:
+        """Send a held instruction as it is due now, under the same reference, or hold it again."""
+        reference, lei = held.instruction.reference, held.institution
+        if held.hold is None or held.progress.state is not State.HELD:
+            return
+        if compare_former_host(connection, self._deliveries, lei) is FormerHost.OTHER_SETTINGS:
             return
         if may_be_settled_manually(connection, held.instructed, self._register.now.time_zone):
-            overdue = InstructionHold(HoldReason.KIND_IN_DOUBT, (KindDoubt.OVERDUE.value,))
-            record_hold(connection, held.institution, reference, overdue)
-        elif self._dispatcher.send(connection, told, held.instruction):
+            record_hold(connection, lei, reference, held.hold.expire())
+            return
+        due = replace(due, reference=reference)
+        instruction_table.set_content(connection, reference, canonical_bytes(due).decode())
+        if not _is_held(told, due) and self._dispatcher.send(connection, told, due):
             clear_hold(connection, reference)
 
     def _load_funds(self, connection: sqlite3.Connection, result: Result) -> Sequence[AgreedFund] | None:
@@ -286,16 +307,27 @@ class SettlementInstructor:
             self._evidence = told.id, collect_evidence(connection, served, network, told, sources)
         return self._evidence[1][lei]
 
-    def retry_held(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Retry held messages after a change of settings or master data, and raise alarms for the rest."""
-        served = self._deliveries.served
+    def retry_held(self, connection: sqlite3.Connection, sp: str, today: datetime.date) -> None:
+        """Retry held messages when settings, master data, rules or the day change; report the rest."""
+        if self._deliveries.is_restoring():
+            return
+        served, moment = self._deliveries.served, (today, self._register.agreed.count_known())
         is_changed = served is not self._looked_among or self._register.now is not self._network
+        is_changed, self._retried_at = is_changed or moment != self._retried_at, moment
+        self._gate.reset()
         if self._register.now is not self._network:
             self._network, self._evidence = self._register.now, ("", {})
         for reference, _, _ in list_held_messages(connection) if is_changed else ():
             self._release(connection, reference)
         self._looked_among = served
         raise_hold_alarms(connection, sp, self._register.now, self._deliveries.list_instructing_firms())
+        if self._journal is not None:
+            self._journal.write_changes(connection, today)
+
+    def replay_holds(self, connection: sqlite3.Connection, block: Block) -> None:
+        """Apply the holds that a block of this member's former host starts or ends."""
+        for change in self._journal.read_changes(connection, block) if self._journal is not None else ():
+            self._dispatcher.replay_change(connection, change)
 
     def _release(self, connection: sqlite3.Connection, reference: str) -> None:
         """Send a held message, unless it is not wanted any more."""
@@ -304,7 +336,7 @@ class SettlementInstructor:
         record = find_instruction(connection, reference)
         if record is None:
             clear_hold(connection, reference)
-        elif record.hold is not None and record.hold.doubt is not None:
+        elif record.hold is not None and record.hold.depends_on_trade and record.progress.state is State.HELD:
             self.advance(connection, record.institution, record.trade)
         else:
             self._dispatcher.release(connection, record, reference)

@@ -154,9 +154,11 @@ class SettlementItems:
 
 
 def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakViewer) -> Iterator[QueueItem]:
-    """Yield one item with all of a trade's exceptions. Only an overdue one can be dismissed."""
-    issues = find_settlement_issues(builder.view, trade, viewer, builder.institution, is_late=False)
-    texts = list({one.said.identity: one.said for one in issues if one.acts is not Acts.THEY}.values())
+    """Yield one item with all of a trade's exceptions. Only an overdue or manual one can be dismissed."""
+    found = find_settlement_issues(builder.view, trade, viewer, builder.institution, is_late=False)
+    issues = [one for one in found if one.acts is not Acts.THEY or one.finding is not None]
+    is_manual = all(one.finding is not None and one.finding.is_manual for one in issues)
+    texts = list({one.said.identity: one.said for one in issues}.values())
     if texts:
         other = trade.investor if trade.broker == builder.institution else trade.broker
         item = builder.for_trade(
@@ -167,7 +169,7 @@ def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakVie
             title=join_words("join_sentences", (one.title for one in texts)),
             step=texts[0].step,
         )
-        yield item.model_copy(update={"dismissible": item.key}) if item.overdue else item
+        yield item.model_copy(update={"dismissible": item.key}) if item.overdue or is_manual else item
 
 
 def _list_manual_changes(builder: QueueItemBuilder) -> Iterator[QueueItem]:

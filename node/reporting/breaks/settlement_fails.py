@@ -6,13 +6,18 @@ from datetime import date
 from typing import NamedTuple
 
 from canonical.message import Role
+from canonical.release.finding import Finding, Supplier
 from canonical.result import Difference, TradeStatus, is_settlement_detail
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing
 from canonical.settlement.quantity_type import DOUBTS
 from canonical.settlement.would_fail import DISPUTED, Turn, knows_best
 from node.pipeline.history.trade_results import find_current_result
-from node.pipeline.settlement.fund_status import FundSettlementStatus, list_settlement_statuses
+from node.pipeline.settlement.fund_status import (
+    FundSettlementStatus,
+    describe_finding,
+    list_settlement_statuses,
+)
 from node.pipeline.settlement.ssi_enrichment import list_disputes
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.break_texts import acting_party
@@ -37,6 +42,7 @@ class SettlementIssue(NamedTuple):
     said: FailText
     yours: str | None = None
     theirs: str | None = None
+    finding: Finding | None = None  # of the release check
 
 
 def list_settlement_fails(
@@ -136,6 +142,7 @@ def _instructed(
         yield SettlementIssue(trade, one.account, None, Acts.YOU, describe_fail("fail_twice"))
     for found in list_exceptions(one, reader, name):
         yield SettlementIssue(trade, one.account, *found)
+    yield from _list_findings(trade, one, reader)
     match one.standing:
         case Standing.INCOMPLETE if one.doubt is not None:
             reason, remedy = DOUBTS[one.doubt]
@@ -159,6 +166,18 @@ def _instructed(
             acts = _TURNS[one.turn]
             said = describe_fail(f"fail_pending_{acts}", name=name, reason=why)
             yield SettlementIssue(trade, one.account, None, acts, said)
+
+
+def _list_findings(
+    trade: IndexedTrade, fund: FundSettlementStatus, reader: Role
+) -> Iterator[SettlementIssue]:
+    """Yield the findings for which the release check holds a fund's instruction."""
+    owners = {Supplier.BROKER: Role.BROKER, Supplier.INVESTOR: Role.INVESTOR, Supplier.OPERATOR: reader}
+    for finding in fund.hold.list_findings() if fund.hold is not None else ():
+        reason, remedy = describe_finding(finding)
+        text = describe_fail("release_held", reason=reason, remedy=remedy)
+        acts = _of_owner(owners.get(finding.supplier), reader)
+        yield SettlementIssue(trade, fund.account, None, acts, text, finding=finding)
 
 
 def _of_owner(owner: Role | None, reader: Role) -> Acts:

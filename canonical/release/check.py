@@ -1,0 +1,215 @@
+"""Compare the record of an agreed trade with what each side stated, affirmed or signed."""
+
+from collections.abc import Iterator
+from decimal import Decimal, localcontext
+from functools import cached_property
+from itertools import chain
+from typing import Final
+
+from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
+from canonical.amounts import total
+from canonical.calculation.calculation import Calculation
+from canonical.message import CalculationRequest, Role
+from canonical.release.arithmetic import CONTEXT, find_amount_error, price_step
+from canonical.release.comparison import Deviation, compare_claim, compare_terms, format_number
+from canonical.release.evidence import Claim, Evidence
+from canonical.release.finding import Finding, Supplier, build_finding
+from canonical.release.signed_rules import TradeRules, is_tolerated
+from canonical.settlement.instruction import Movement, SettlementInstruction
+from canonical.trade import BlockFigures, FundFigures, Side, Terms
+
+_OTHER: Final = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
+_COARSE_AVERAGE: Final = Decimal("0.0005")  # an average price rounded to four digits
+
+
+class ReleaseCheck:
+    """The check of one revision of a trade. Each method returns the first fact that is not proven, if any."""
+
+    def __init__(self, record: AgreedTrade, evidence: Evidence, rules: TradeRules) -> None:
+        self._record, self._evidence, self._rules = record, evidence, rules
+        self._decimals = rules.rules.average_price.decimals if rules.is_signed else None
+        self._funds = {fund.account.code: fund for fund in record.funds}
+        self._numbers = {part.id: number for number, part in enumerate(record.parts)}
+
+    def check_instruction(self, instruction: SettlementInstruction) -> Finding | None:
+        """Check an instruction's fund, and that the instruction moves what is recorded for it."""
+        fund = self._funds.get(instruction.account.code)
+        found = self.check_fund(fund) if fund is not None else None
+        if found is None and (fund is None or not _is_as_recorded(instruction, fund)):
+            return build_finding("record", Supplier.BOTH)
+        return found
+
+    def check_fund(self, fund: AgreedFund) -> Finding | None:
+        """Check the parts of one fund, and that all funds together make up the block."""
+        with localcontext(CONTEXT):
+            return next(chain.from_iterable(map(self._check_part, fund.parts)), self._block_finding)
+
+    @cached_property
+    def _block_finding(self) -> Finding | None:
+        stated = (one.block for role in Role for one in self._evidence.list_statements(role))
+        blocks = [one for one in stated if one is not None] or [self._record.block]
+        parts = [part.figures for part in self._record.parts]
+        quantity = total(one.quantity for one in parts)
+        if all(quantity != one.quantity for one in blocks):
+            values = {"recorded": format_number(quantity), "stated": format_number(blocks[0].quantity)}
+            return build_finding("sum", Supplier.BOTH, **values)
+        average = total(one.quantity * one.price.value for one in parts) / quantity
+        if not any(self._is_average(average, one, parts) for one in blocks):
+            scale = 100 if self._record.terms.bond is not None else 1
+            prices = (format_number(round(one * scale, 8)) for one in (average, blocks[0].price.value))
+            return build_finding("average", Supplier.BOTH, recorded=next(prices), stated=next(prices))
+        return None
+
+    def _is_average(self, average: Decimal, block: BlockFigures, parts: list[FundFigures]) -> bool:
+        rules, prices = self._rules.rules, {one.price for one in parts}
+        bound = max(price_step(one, self._record.terms, self._decimals) for one in (block.price, *prices))
+        if len(prices) > 1 and not rules.agreeing.confirm_by_calculation:  # the broker has seen each price
+            bound = max(bound, average * _COARSE_AVERAGE)
+        if abs(average - block.price.value) < bound:
+            return True
+        return self._rules.is_signed and is_tolerated(rules.compare.fund.price, block.price.value, average)
+
+    def _check_part(self, part: AgreedPart) -> Iterator[Finding]:
+        for one in compare_terms(part.terms, self._record.terms):
+            yield _describe(one._replace(code="terms"), Role.BROKER, part)
+        if (error := find_amount_error(part.figures, part.terms, self._decimals)) is not None:
+            amounts = (f"{format_number(one)} {error.currency}" for one in (error.stated, error.expected))
+            yield _describe(Deviation(error.field, next(amounts), next(amounts), "amount"), None, part)
+        for role in Role:
+            if (deviation := self._find_deviation(part, role)) is not None:
+                yield _describe(deviation, role if deviation.code == "unstated" else None, part, role)
+        if not self._has_origin(part):
+            yield build_finding("record", Supplier.BOTH)
+
+    def _find_deviation(self, part: AgreedPart, role: Role) -> Deviation | None:
+        """Return None if anything binds a side to a part; otherwise the deviation of what comes nearest."""
+        attempts = self._compare_side(part, role)
+        if self._evidence.accepts_counterparty(role, part.figures.account):
+            attempts = chain(attempts, self._compare_side(part, _OTHER[role]))
+        failed = []
+        for deviations in attempts:
+            if not deviations:
+                return None
+            failed.append(deviations)
+        return min(failed, key=len)[0] if failed else _unstated("net", part.figures.net.amount)
+
+    def _compare_side(self, part: AgreedPart, role: Role) -> Iterator[list[Deviation]]:
+        """Yield a part's deviations from each thing that a side has stated, affirmed, adopted or signed."""
+        account, agreeing = part.figures.account, self._rules.rules.agreeing
+        stated = self._evidence.list_stated(role, account)
+        for claim in chain(stated, self._evidence.iter_affirmed(role, account)):
+            yield list(compare_claim(Claim(part.terms, part.figures), claim, role, self._rules))
+        if (adoption := self._evidence.find_adoption(role, account)) is not None:
+            yield list(self._compare_adopted(part, role, adoption))
+        elif not stated and (
+            agreeing.confirm_by_calculation if role is Role.BROKER else agreeing.auto_affirm
+        ):
+            yield [*self._compare_inputs(part, role), *self._compare_calculated(part, role)]
+
+    def _compare_adopted(
+        self, part: AgreedPart, role: Role, adoption: CalculationRequest
+    ) -> Iterator[Deviation]:
+        """Compare a part with the calculation that a side has adopted, which may move its settlement date."""
+        days = {one.terms.settlement_date for each in Role for one in self._evidence.list_statements(each)}
+        calculation, day = self._calculation, part.terms.settlement_date
+        is_known = day in days or (calculation is not None and day == calculation.settlement_date)
+        deviations = self._compare_stated_terms(part, role)
+        yield from (one for one in deviations if one.field != "settlement_date" or not is_known)
+        is_seen = calculation is not None and adoption.net == calculation.totals.net
+        yield from self._compare_calculated(part, role, is_seen=is_seen)
+
+    def _compare_stated_terms(self, part: AgreedPart, role: Role) -> list[Deviation]:
+        account = part.figures.account
+        terms = [one.terms for one in self._evidence.list_statements(role, account)]
+        terms += (one.terms for one in self._evidence.iter_affirmed(role, account))
+        nothing = [_unstated("quantity", part.figures.quantity)]
+        return min((list(compare_terms(part.terms, one)) for one in terms), key=len, default=nothing)
+
+    def _compare_inputs(self, part: AgreedPart, role: Role) -> Iterator[Deviation]:
+        """Yield the inputs that a side has not stated, where the calculation speaks for it unasked."""
+        yield from self._compare_stated_terms(part, role)
+        figures, factor = part.figures, _get_factor(part.terms)
+        statements = self._evidence.list_statements(role)
+        if factor != 1 and all(_get_factor(one.terms) != factor for one in statements):
+            yield _unstated("factor", factor)
+        has_coupon = self._calculation is not None and self._calculation.days_accrued is not None
+        if figures.accrued is not None and figures.accrued.amount and not has_coupon:
+            yield _unstated("accrued", figures.accrued.amount)
+        if figures.settlement_amount is not None:
+            yield _unstated("settlement_amount", figures.settlement_amount.net.amount)
+        currencies = {one.block.price.currency for one in statements if one.block is not None}
+        if currencies and figures.price.currency not in currencies:
+            yield Deviation("currency", figures.price.currency, min(currencies))
+
+    def _compare_calculated(
+        self, part: AgreedPart, role: Role, *, is_seen: bool = False
+    ) -> Iterator[Deviation]:
+        """Compare a part with the calculation. is_seen: the side has itself stated the calculated total."""
+        figures, number = part.figures, self._numbers[part.id]
+        if all(one.quantity != figures.quantity for one in self._evidence.list_allocations(figures.account)):
+            yield _unstated("quantity", figures.quantity)
+        net = _unstated("net", figures.net.amount)
+        if self._calculation is None:
+            yield net
+            return
+        calculated = self._calculation.funds[number]
+        yield from compare_claim(Claim(part.terms, figures), Claim(part.terms, calculated), role, self._rules)
+        if not is_seen and not self._rules.is_signed:
+            yield net._replace(code="unsigned")
+        elif not is_seen and (self._covered is None or self._covered.funds[number].net != calculated.net):
+            yield net._replace(code="tariff_currency")
+
+    def _has_origin(self, part: AgreedPart) -> bool:
+        """Return whether a part's amount is exactly a stated or the calculated one, and not merely near."""
+        figures = part.figures
+        lines = self._evidence.list_allocations(figures.account)
+        stated = [one for one in lines if isinstance(one, FundFigures)]
+        if figures.settlement_amount is not None and not any(one.settlement_amount for one in stated):
+            return False
+        if any(one.net == figures.net for one in stated):
+            return True
+        calculation = self._calculation
+        return calculation is not None and calculation.funds[self._numbers[part.id]].net == figures.net
+
+    @cached_property
+    def _calculation(self) -> Calculation | None:
+        return self._rules.calculate(self._record)
+
+    @cached_property
+    def _covered(self) -> Calculation | None:
+        return self._rules.calculate(self._record, covered_only=True)
+
+
+def _is_as_recorded(instruction: SettlementInstruction, fund: AgreedFund) -> bool:
+    """Add up a fund's parts again, and compare the totals and terms with the instruction's."""
+    paid = [(part.figures.settlement_amount or part.figures).net for part in fund.parts]
+    is_buyer = (instruction.terms.side is Side.BUY) == (instruction.role is Role.INVESTOR)
+    return (
+        instruction.quantity == total(part.figures.quantity for part in fund.parts)
+        and instruction.net.amount == total(one.amount for one in paid)
+        and all(one.currency == instruction.net.currency for one in paid)
+        and all(part.figures.account.code == instruction.account.code for part in fund.parts)
+        and is_buyer == (instruction.movement is Movement.RECEIVE)
+        and not any(compare_terms(instruction.terms, fund.parts[0].terms))
+    )
+
+
+def _describe(one: Deviation, supplier: Role | None, part: AgreedPart, party: Role = Role.BROKER) -> Finding:
+    """Build the finding for a deviation. supplier: None for both sides. party: whose statement deviates."""
+    return build_finding(
+        one.code,
+        Supplier(supplier.value) if supplier is not None else Supplier.BOTH,
+        figure=one.field,
+        recorded=one.recorded,
+        stated=one.stated,
+        firm=party.value,
+        currency=part.figures.net.currency,
+    )
+
+
+def _unstated(field: str, value: Decimal) -> Deviation:
+    return Deviation(field, format_number(value), "", "unstated")
+
+
+def _get_factor(terms: Terms) -> Decimal:
+    return (terms.bond.factor if terms.bond is not None else None) or Decimal(1)

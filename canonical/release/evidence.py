@@ -1,0 +1,133 @@
+"""Read what each side of a trade stated or accepted from its original messages."""
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple, TypeAlias
+
+from canonical.identifiers import FundAccount
+from canonical.message import (
+    Affirmation,
+    AllocationInstruction,
+    AllocationResponse,
+    BlockResponse,
+    CalculationRequest,
+    ChangeResponse,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Kind,
+    Message,
+    Role,
+    whole_reference,
+)
+from canonical.result import Result, Source
+from canonical.submission import Submission
+from canonical.trade import Allocation, FundFigures, Terms
+
+Statement: TypeAlias = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
+_Response: TypeAlias = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
+_Key: TypeAlias = tuple[Role, Kind, str]
+
+
+class Claim(NamedTuple):
+    """The terms and figures of one part of a fund, as a message or the calculation has them."""
+
+    terms: Terms
+    figures: FundFigures
+
+
+class Evidence:
+    """A trade's accepted messages. The result says only which of them are in force for the block and a fund.
+
+    submissions: those in force, and optionally earlier ones, as an affirmation outlives what it affirmed.
+    """
+
+    def __init__(self, result: Result, submissions: Iterable[Submission]) -> None:
+        self._messages: dict[_Key, Message] = {}
+        for submission in submissions:
+            role = Role.BROKER if submission.sender == result.broker else Role.INVESTOR
+            for one in submission.messages:
+                if (one.broker.lei, one.investor.lei) == (result.broker, result.investor):
+                    self._messages[role, one.kind, one.reference] = one
+        self._block = self._index(result.block.sources)
+        self._funds: dict[str, dict[_Key, Message]] = {}
+        for fund in result.funds:
+            self._funds.setdefault(fund.account.code, {}).update(self._index(fund.sources))
+        self._claims: dict[str, dict[_Key, list[Claim]]] = {}
+        self._allocations: dict[str, list[Allocation | FundFigures]] = {}
+        self._acceptances: dict[tuple[Role, str], list[_Response]] = {}
+        for key, message in self._messages.items():
+            self._read(key, message)
+
+    def _index(self, sources: Iterable[Source]) -> dict[_Key, Message]:
+        keys = ((one.author, one.kind, one.reference) for one in sources)
+        return {key: self._messages[key] for key in keys if key in self._messages}
+
+    def _read(self, key: _Key, message: Message) -> None:
+        if isinstance(message, Confirmation | InvestorCalculation):
+            for fund in message.funds:
+                claims = self._claims.setdefault(fund.account.code, {})
+                claims.setdefault(key, []).append(Claim(message.terms, fund))
+                self._allocations.setdefault(fund.account.code, []).append(fund)
+        elif isinstance(message, AllocationInstruction):
+            for allocation in message.allocations:
+                self._allocations.setdefault(allocation.account.code, []).append(allocation)
+        elif isinstance(message, _Response) and self._accepts_amounts(key, message):
+            for reference in {message.answers, whole_reference(message.answers)[0]}:
+                self._acceptances.setdefault((key[0], reference), []).append(message)
+
+    def _accepts_amounts(self, key: _Key, message: _Response) -> bool:
+        """Tell an affirmation or a consent from a refusal, and from a routine acknowledgement."""
+        if isinstance(message, Affirmation):
+            return message.affirmed and message.kind is Kind.AFFIRMATION
+        if isinstance(message, AllocationResponse):
+            return message.agreed and key in self._block
+        if isinstance(message, BlockResponse):
+            return message.agreed and any(key in fund for fund in self._funds.values())
+        return message.agreed
+
+    def list_stated(self, role: Role, account: FundAccount) -> list[Claim]:
+        """List the amounts of a fund in a side's own messages that are in force."""
+        claims = self._claims.get(account.code, {})
+        return [one for key in self._in_force(role, account) for one in claims.get(key, ())]
+
+    def iter_affirmed(self, role: Role, account: FundAccount) -> Iterator[Claim]:
+        """Yield the amounts of a fund in the counterparty's messages that a side has accepted by name."""
+        in_force = self._in_force(role, account).values()
+        for key, claims in self._claims.get(account.code, {}).items():
+            responses = self._acceptances.get((role, key[2]), ()) if key[0] is not role else ()
+            if any(one in in_force or self._names_fund(one, key, account) for one in responses):
+                yield from claims
+
+    def _names_fund(self, response: _Response, answered: _Key, account: FundAccount) -> bool:
+        if isinstance(response, Affirmation) and response.account is not None:
+            return response.account.code == account.code
+        number = whole_reference(response.answers)[1]
+        if response.answers == answered[2] or number is None:
+            return True
+        funds: tuple[FundFigures, ...] = getattr(self._messages[answered], "funds", ())
+        return any(one.account.code == account.code for one in funds[number - 1 : number])
+
+    def accepts_counterparty(self, role: Role, account: FundAccount) -> bool:
+        """Return whether a side's affirmation or consent is in force for a fund."""
+        messages = self._in_force(role, account).items()
+        return any(isinstance(one, _Response) and self._accepts_amounts(key, one) for key, one in messages)
+
+    def find_adoption(self, role: Role, account: FundAccount) -> CalculationRequest | None:
+        """Return the request by which a side has adopted the calculation for a fund."""
+        messages = self._in_force(role, account).values()
+        return next((one for one in messages if isinstance(one, CalculationRequest) and one.adopts), None)
+
+    def list_statements(self, role: Role, account: FundAccount | None = None) -> list[Statement]:
+        """List a side's statements in force about the block or a fund; without any, its earlier ones."""
+        in_force = (self._in_force(role, account) if account else {}, self._block, self._messages)
+        for messages in in_force:
+            if found := [m for key, m in messages.items() if key[0] is role and isinstance(m, Statement)]:
+                return found
+        return []
+
+    def list_allocations(self, account: FundAccount) -> list[Allocation | FundFigures]:
+        """List the parts of a fund in either side's messages, with or without amounts."""
+        return self._allocations.get(account.code, [])
+
+    def _in_force(self, role: Role, account: FundAccount) -> dict[_Key, Message]:
+        return {key: one for key, one in self._funds.get(account.code, {}).items() if key[0] is role}

@@ -1,0 +1,75 @@
+"""Run the release check (canonical.release) on an instruction, with messages and rules from the store."""
+
+import sqlite3
+from collections.abc import Callable, Iterable, Sequence
+
+from canonical.agreed.record import AgreedTrade
+from canonical.contracts import WITH_BONDS
+from canonical.release.check import ReleaseCheck
+from canonical.release.evidence import Evidence
+from canonical.release.finding import Finding, Supplier, build_finding
+from canonical.release.signed_rules import TradeRules
+from canonical.result import Result
+from canonical.rules.spread import Remainder
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.submission import Submission
+from node.consortium.network_state.rules_consent import are_rules_signed
+from node.consortium.network_state.state import NetworkState
+from node.core.store import decrypted_table
+from node.pipeline.history.agreed_trades import load_agreed
+
+
+class ReleaseGate:
+    """Checks instructions, reading a result's evidence once for all its funds and both sides.
+
+    load_earlier: gives the submissions behind a trade's earlier results, which few trades need.
+    """
+
+    def __init__(
+        self, state: NetworkState, load_earlier: Callable[[sqlite3.Connection, Result], Sequence[Submission]]
+    ) -> None:
+        self._state = state
+        self._load_earlier = load_earlier
+        self._result = ""
+        self._checks: dict[bool, ReleaseCheck] = {}
+
+    def check(
+        self, connection: sqlite3.Connection, result: Result, instruction: SettlementInstruction
+    ) -> list[Finding]:
+        """List what the parties' messages and rules do not prove about a new instruction."""
+        if result.id != self._result:
+            self._result, self._checks = result.id, {}
+        finding: Finding | None = None
+        for with_history in (False, True):
+            if with_history not in self._checks:
+                if (record := load_agreed(connection, result)) is None:
+                    return [build_finding("record", Supplier.BOTH)]
+                earlier = self._load_earlier(connection, result) if with_history else ()
+                evidence = Evidence(result, (*earlier, *_load_in_force(connection, result)))
+                self._checks[with_history] = ReleaseCheck(record, evidence, self._load_rules(result, record))
+            if (finding := self._checks[with_history].check_instruction(instruction)) is None:
+                break
+        return [finding] if finding is not None else []
+
+    def reset(self) -> None:
+        """Drop the cached evidence, as rules may have been signed since."""
+        self._result, self._checks = "", {}
+
+    def _load_rules(self, result: Result, record: AgreedTrade) -> TradeRules:
+        which = (record.broker, record.investor, record.terms.trade_date, record.position)
+        network, version = self._state.at(record.position), result.contract.partition(":")[0]
+        security = network.security_terms.get(record.terms.instrument.isin or "")
+        return TradeRules(
+            self._state.rules_for(*which),
+            is_signed=are_rules_signed(self._state, *which),
+            is_in_tokyo=network.time_zone == "Asia/Tokyo",
+            security=security if version in WITH_BONDS else None,
+            calendars=network.calendars,
+            remainder=Remainder.LARGEST_FUND if version == "matching/1" else Remainder.LARGER_FRACTION,
+        )
+
+
+def _load_in_force(connection: sqlite3.Connection, result: Result) -> Iterable[Submission]:
+    sources = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
+    for raw in dict.fromkeys(one.raw for one in sources):
+        yield from decrypted_table.submissions_of(connection, raw, distinct=True)
