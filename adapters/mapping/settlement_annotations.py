@@ -19,7 +19,13 @@ from adapters.mapping.rules import FieldRule, MappingFile, RuleLevel
 from adapters.mapping.settlement_parties import PARTY_READERS, Position, Sides, StatedParty
 from canonical.contracts.facade import Stating
 from canonical.message import AllocationInstruction, Message, Role
-from canonical.settlement.annotations import Annotation, AnnotationKind, annotate, list_parts
+from canonical.settlement.annotations import (
+    VALUE_CHARACTERS_MAX,
+    Annotation,
+    AnnotationKind,
+    annotate,
+    list_parts,
+)
 from canonical.settlement.participants import is_among, list_details
 from canonical.trade import Allocation, FundFigures, Settlement, SettlementSide, Side
 
@@ -31,7 +37,6 @@ SHORT_SALES: Final = {
     "iso20022": ("TradDtls/Sd", {"SESH": "short", "SSEX": "short_exempt"}),
 }
 """The field of the side in each format, and its codes for short sales."""
-_VALUE_CHARACTERS_MAX: Final = 64
 _OF_SECURITIES: Final = (Position.AGENT, Position.INTERMEDIARY, Position.CUSTODIAN, Position.OWNER)
 
 
@@ -136,7 +141,7 @@ def _read_code(value: object) -> str:
 
 def _clean(text: str) -> str:
     text = text if text.isalnum() else sanitize_remark(text).replace("\n", " ")
-    return text[:_VALUE_CHARACTERS_MAX]
+    return text[:VALUE_CHARACTERS_MAX]
 
 
 def _list_statements(

@@ -11,9 +11,23 @@ from canonical.agreed.from_messages import recover_lines
 from canonical.amounts import Charge, Fees, Money, Price
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.identifiers import FundAccount, LinkKind
-from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message, Role
+from canonical.message import (
+    AllocationInstruction,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Message,
+    Role,
+)
 from canonical.result import Result, Source
+from canonical.settlement.annotations import (
+    StatedAnnotation,
+    find_annotations,
+    read_notice_ssi,
+    with_custodians,
+)
 from canonical.settlement.instruction import CounterpartyClaim
+from canonical.settlement.participants import is_among
 from canonical.submission import Submission
 from canonical.trade import (
     Accrued,
@@ -36,7 +50,7 @@ class AgreedFund:
     statements: the details that each side states, also about the other. last_known: each side's details as
     last stated by the other, even in a message corrected since. settlement_currency: where a side states
     another than the trade's. settlement_amount: None unless all of the fund's parts have one in it.
-    terms: the trade's, completed from the fund's messages.
+    terms: the trade's, completed from the fund's messages. annotations: the parties and conditions beyond these.
     """
 
     account: FundAccount
@@ -56,6 +70,7 @@ class AgreedFund:
     settlement_currency: str | None = None
     settlement_amount: SettlementAmount | None = None
     terms: Terms | None = None
+    annotations: tuple[StatedAnnotation, ...] = ()
 
     @property
     def paid(self) -> Money:
@@ -94,12 +109,18 @@ def add_settlement_details(
     earlier: the trade's earlier submissions, in order: an affirmation does not repeat settlement details.
     """
     messages = [(one.source, message) for one in submissions for message in one.messages]
-    before = [message for one in earlier for message in one.messages]
+    past = [(one.source, message) for one in earlier for message in one.messages]
+    before = [message for _, message in past]
+    notices = [
+        message
+        for raw, message in (*past, *messages)
+        if isinstance(message, ExecutionNotice) and _is_meant(raw, message, result.block.sources)
+    ]
     states, found = group_agreed_parts(result), []
     for fund in funds:
         sources = [source for state in states[account_key(fund.account)] for source in state.sources]
         resting = [message for raw, message in messages if _is_meant(raw, message, sources)]
-        found.append(_with_details(fund, resting, before))
+        found.append(_with_details(fund, resting, before, notices))
     return tuple(found)
 
 
@@ -118,11 +139,14 @@ def agreed_funds(
 
 
 def _with_details(
-    fund: record.AgreedFund, resting: Sequence[Message], before: Sequence[Message]
+    fund: record.AgreedFund, resting: Sequence[Message], before: Sequence[Message], notices: Sequence[Message]
 ) -> AgreedFund:
     account, currency = fund.account, fund.settlement_currency
     statements = {role: _statement(before, resting, role, account, currency) for role in Role}
+    if statements[Role.BROKER] == Settlement() and not any(isinstance(one, Confirmation) for one in resting):
+        statements[Role.BROKER] = _from_notice((*before, *notices), statements[Role.INVESTOR].place, currency)
     return AgreedFund(
+        annotations=find_annotations(before, (*notices, *resting), account),
         account=account,
         terms=fund.terms,
         quantity=fund.quantity,
@@ -151,6 +175,14 @@ def _with_details(
             if link.kind is LinkKind.COMMON
         ),
     )
+
+
+def _from_notice(messages: Sequence[Message], place: str | None, currency: str | None) -> Settlement:
+    """Return the SSI in a broker's notice, unless the investor states another place or currency."""
+    ssi = read_notice_ssi(messages)
+    if ssi is None or currency is not None or (place and ssi.place and not is_among(place, (ssi.place,))):
+        return Settlement()
+    return ssi
 
 
 def _is_meant(raw: str, message: Message, sources: Iterable[Source]) -> bool:
@@ -182,7 +214,8 @@ def _details(
     for message in reversed(messages):
         for part in _parts(message, account) if message.author is role else ():
             if part.settlement is not None:
-                yield part.settlement if other_currency(part) == currency else without_cash(part.settlement)
+                details = with_custodians(part.settlement, message, account)
+                yield details if other_currency(part) == currency else without_cash(details)
 
 
 def without_cash(details: Settlement) -> Settlement:

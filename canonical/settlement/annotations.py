@@ -49,6 +49,7 @@ class StatedAnnotation(NamedTuple):
     annotation: Annotation
 
 
+VALUE_CHARACTERS_MAX: Final = 64
 _PREFIX: Final = "YKJO/"
 _LINE: Final = TypeAdapter(Annotation)
 _OVERFLOW: Final = Annotation(AnnotationKind.OVERFLOW, "remarks", "-")
@@ -153,7 +154,6 @@ def read_notice_ssi(messages: Iterable[Message]) -> Settlement | None:
         if ssi := {
             one.field: one.value for one in read_annotations(notice) if one.kind is AnnotationKind.SSI
         }:
-            agent, participant, account = map(ssi.get, ("agent", "participant", "account"))
-            side = SettlementSide(agent=agent, participant=participant, account=account)
+            side = SettlementSide(**{name: ssi.get(name) for name in SettlementSide.model_fields})
             return Settlement(place=ssi.get("place"), broker=side)
     return None

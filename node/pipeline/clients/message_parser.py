@@ -175,6 +175,11 @@ class MessageParser:
         """Return the LEIs of an institution's counterparties."""
         return self._directory.partners(own.lei)
 
+    def has_calculation(self, message: Message) -> bool:
+        """Return whether the rules for a message's trade can supply its figures."""
+        rules = self._directory.find_rules(message.model_dump(exclude_none=True))
+        return rules is not None and bool(rules.agreeing.confirm_by_calculation or rules.commission.tariffs)
+
     def items(self, client: Client, digest: str, raw: bytes) -> list[Item]:
         """Parse `raw` into submissions, replies and unresolved messages, in order. digest: its SHA-256."""
         [found] = run_in_lockstep([self.steps(client, digest, raw)])

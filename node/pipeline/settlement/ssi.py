@@ -147,6 +147,12 @@ def has_ssis(connection: sqlite3.Connection, institution: str) -> bool:
     )
 
 
+def has_fund_ssis(connection: sqlite3.Connection, institution: str) -> bool:
+    """Return whether an institution has an approved SSI for a single fund."""
+    query = "SELECT 1 FROM standing_detail WHERE institution = ? AND account > '' LIMIT 1"
+    return bool(fetch_all(connection, query, institution))
+
+
 def _read_proposals(
     connection: sqlite3.Connection, institution: str
 ) -> Iterator[tuple[str, SsiProposal | SsiDecision]]:

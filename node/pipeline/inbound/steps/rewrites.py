@@ -4,6 +4,7 @@ import sqlite3
 from collections.abc import Callable
 from typing import Final, NamedTuple, TypeAlias
 
+from canonical.message import ExecutionNotice
 from canonical.problems import Problem
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
@@ -28,7 +29,7 @@ from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.implied_block import with_implied_block
 from node.pipeline.inbound.steps.reuploads import rewrite_reupload
-from node.pipeline.inbound.steps.ssi_defaults import apply_ssis
+from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 
 
 class RewriteContext(NamedTuple):
@@ -123,6 +124,9 @@ def _under_earlier_names(sent: RewriteContext, said: Submission) -> RewriteResul
 def _settling_by_the_book(sent: RewriteContext, said: Submission) -> RewriteResult:
     if not sent.parser.all_fields_known or not sent.has_book(said.sender):
         return said
+    first, *others = said.messages
+    if isinstance(first, ExecutionNotice) and not others and sent.parser.has_calculation(first):
+        return add_ssi_to_notice(sent.connection, said, first)
     return apply_ssis(sent.connection, said, sent.client.institution.role)
 
 

@@ -7,13 +7,27 @@ import sqlite3
 from collections.abc import Callable
 from typing import TypeVar
 
-from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message, Role
+from canonical.message import (
+    AllocationInstruction,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Message,
+    Role,
+)
 from canonical.problems import Problem, Rule
 from canonical.settlement.agreed import other_currency
+from canonical.settlement.annotations import (
+    VALUE_CHARACTERS_MAX,
+    Annotation,
+    AnnotationKind,
+    annotate,
+    read_annotations,
+)
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Settlement, Terms
-from node.pipeline.settlement.ssi import find_ssis
+from node.pipeline.settlement.ssi import find_ssis, has_fund_ssis
 
 _Choose = Callable[[Traded], StandingDetail | None]
 _Part = TypeVar("_Part", Allocation, FundFigures)
@@ -36,6 +50,31 @@ def apply_ssis(connection: sqlite3.Connection, submission: Submission, role: Rol
     if messages == submission.messages:
         return submission
     return submission.model_copy(update={"messages": messages})
+
+
+def add_ssi_to_notice(
+    connection: sqlite3.Connection, submission: Submission, notice: ExecutionNotice
+) -> Submission:
+    """Annotate a notice with the broker's SSI, for a trade that may be agreed without its confirmation.
+
+    A notice names no fund, so a broker with SSIs for single funds has to confirm.
+    """
+    terms, book = notice.terms, find_ssis(connection, submission.sender, "")
+    traded = Traded("", notice.block.price.currency, terms.instrument.isin, None, terms.settlement_date)
+    try:
+        found = chosen(book, traded)
+    except TwoFitError:  # the instructions are held for the missing agent
+        return submission
+    if found is None or found.own is None or has_fund_ssis(connection, submission.sender):
+        return submission
+    fields = {"place": found.place, **found.own.model_dump()}
+    ssi = (
+        Annotation(AnnotationKind.SSI, name, value[:VALUE_CHARACTERS_MAX])
+        for name, value in fields.items()
+        if value
+    )
+    others = (one for one in read_annotations(notice) if one.kind is not AnnotationKind.SSI)
+    return submission.model_copy(update={"messages": (annotate(notice, (*others, *ssi)),)})
 
 
 def _with_details(message: Message, role: Role, choose: _Choose) -> Message:

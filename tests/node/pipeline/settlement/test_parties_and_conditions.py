@@ -1,0 +1,236 @@
+"""No stated settlement party or condition is left unread, and instructions go to the firm's custodian."""
+
+from dataclasses import replace
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+from client_reading import read
+from custodians import custodian_of, custodian_settings
+from instruction_samples import assert_valid, instruction
+from iso_trade import text_of
+from mapping_scene import TESTS
+from network_setup import client, network
+from one_fund_trade import allocation
+
+from canonical.amounts import Price
+from canonical.identifiers import FundAccount
+from canonical.message import MESSAGE, Message, Role
+from canonical.release.parties import Recipient, check_annotations, check_receiver
+from canonical.settlement.annotations import (
+    Annotation,
+    AnnotationKind,
+    annotate,
+    find_annotations,
+    list_parts,
+    with_custodians,
+)
+from canonical.settlement.instruction import Movement, QuantityType
+from canonical.trade import Settlement, SettlementSide
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.read_back import ReadBackError
+
+MT515 = (TESTS / "golden/swift_mt/confirmation_of_a_fund/message.fin").read_bytes().decode()
+F1 = FundAccount(code="F1")
+
+
+def fix(*parties: str, source: int = 2, more: str = "", sender: str | Client = "fix", **head: str) -> Message:
+    """Read a J. parties: each as "role BIC account"."""
+    chain = "".join(
+        f"782={bic}|783=B|784={role}|" + "".join(f"801=1|785={one}|786=10|" for one in account)
+        for role, bic, *account in map(str.split, parties)
+    )
+    group = f"85=1|165={source}|787=S|781={len(parties)}|{chain}" if parties else ""
+    return read(sender, allocation("6=2", f"154=2000000|{more}|{group}", **head)).submission.messages[-1]
+
+
+def mt(*parties: str, trade: str = "", settlement: str = "SETR//TRAD") -> Message:
+    """Read an MT515. parties: each as "qualifier BIC account"."""
+    lines = [f":22F::{one}" for one in settlement.split()]
+    for name, bic, *account in map(str.split, (*(parties or ["DEAG AGNTJPJT"]), "PSET JJSDJPJT")):
+        lines += [
+            ":16R:SETPRTY",
+            f":95P::{name}//{bic}",
+            *(f":97A::SAFE//{one}" for one in account),
+            ":16S:SETPRTY",
+        ]
+    text = MT515[: MT515.index(":22F::SETR")] + "\r\n".join([*lines, MT515[MT515.index(":16R:AMT") :]])
+    text = text.replace("FUND-0071", "F1").replace("PRIC//AVER", trade or "PRIC//AVER")
+    return read("mt-broker", text.encode()).submission.messages[-1]
+
+
+def iso(*parties: str, parameters: str = "") -> Message:
+    """Read an asset manager's setr.027. parties: each as "BIC account"."""
+    chain = "".join(
+        f"<Pty{n}><Id><AnyBIC>{bic}</AnyBIC></Id>{''.join(f'<SfkpgAcct>{a}</SfkpgAcct>' for a in account)}</Pty{n}>"
+        for n, (bic, *account) in enumerate(map(str.split, parties), start=1)
+    )
+    text = f"<SttlmParams><SttlmTxTp><Cd>TRAD</Cd></SttlmTxTp>{parameters}</SttlmParams>"
+    text += f"<RcvgSttlmPties>{chain}</RcvgSttlmPties>" if chain else ""
+    return read("iso", text_of(settlement=text).encode()).submission.messages[-1]
+
+
+def details(message: Message) -> Settlement:
+    return with_custodians(list_parts(message)[0].settlement or Settlement(), message, F1)
+
+
+def holds(message: Message) -> tuple[str, ...]:
+    """Return why the author's instruction is held, and why its counterparty's."""
+    assert MESSAGE.validate_json(message.model_dump_json()) == message
+    side, sample = getattr(details(message), message.author.value), instruction(Movement.RECEIVE)
+    other = next(one for one in Role if one is not message.author)
+    both = replace(sample, role=message.author, own=side), replace(sample, role=other, other=side)
+    stated = find_annotations((), (message,), F1)
+    return tuple(" ".join(sorted({each.code for each in check_annotations(one, stated)})) for one in both)
+
+
+@pytest.mark.parametrize(
+    ("write", "parties", "of_counterparty"),
+    [
+        (fix, ("28 CUSTJPJT A1",), ""),
+        (fix, ("30 CUSTJPJT", "28 CUSTJPJTXXX A1"), ""),
+        (fix, ("30 CUSTJPJT", "27 ASMGJPJT A1"), ""),
+        (fix, ("30 SUBCDEFF OMNI", "28 CUSTJPJT A1"), "chain"),
+        (fix, ("30 SUBCDEFF", "29 INTMGB2L", "28 CUSTJPJT OMNI", "27 ASMGJPJT A1"), "chain"),
+        (mt, ("SELL BRKAJPJTXXX A1", "DEAG CUSTJPJT"), ""),
+        (mt, ("SELL BRKAJPJT A1", "DEAG CUSTJPJT CSD7"), "chain"),
+        (mt, ("SELL BRKAJPJT A1", "DECU CUSTJPJT OMNI", "DEAG SUBCDEFF CSD7"), "chain"),
+        (iso, ("CUSTJPJT", "ASMGJPJT A1"), ""),
+        (iso, ("SUBCDEFF", "CUSTJPJT OMNI", "ASMGJPJT A1"), "chain"),
+    ],
+)
+def test_a_chain_gives_the_custodian_and_the_owners_account(write, parties, of_counterparty):
+    message = write(*parties)
+    assert getattr(details(message), message.author.value) == SettlementSide(agent="CUSTJPJT", account="A1")
+    assert holds(message) == ("", of_counterparty)
+
+
+def test_details_from_the_investor_are_read_like_those_from_the_institution():
+    parties = "10 JJSDJPJT", "28 CUSTJPJT A1"
+    assert fix(*parties, source=3) == fix(*parties)
+
+
+def test_an_omnibus_account_is_never_the_owners():
+    assert holds(mt("SELL BRKAJPJT", "DECU CUSTJPJT OMNI", "DEAG SUBCDEFF CSD7")) == ("no_ssi", "chain")
+
+
+def test_a_party_of_unknown_position_holds_both_instructions():
+    for message in (
+        mt("SELL AFFLGB2L A1", "DEAG AGNTDEFF"),
+        iso("SUBCDEFF", "CUSTJPJT OMNI"),
+        fix("28 CUSTJPJT A1", "28 OTHRJPJT"),
+        fix("28 CUSTJPJT A1", "32 OTHRJPJT"),
+        fix("28 CUSTJPJT A1", more="539=1|524=OTHRJPJT|525=B|538=28"),
+        fix("28 CUSTJPJT A1", more="539=1|524=DTC|525=C|538=10"),
+    ):
+        assert holds(message) == ("unread_party", "unread_party")
+    assert holds(fix("28 CUSTJPJT A1", more="539=1|524=DAKVDEFFXXX|525=B|538=10")) == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("write", "field", "text", "default", "is_own"),
+    [
+        (mt, "trade", "SETG//NOGE", "SETG//GENS", True),
+        (mt, "trade", "TTCO//SPEX", "TTCO//CDIV", False),
+        (mt, "settlement", "SETR//PLAC", "SETR//TRAD", False),
+        (mt, "settlement", "SETR//TRAD STCO//PART STCO//PHYS", "SETR//TRAD STCO//PART", False),
+        (mt, "settlement", "SETR//TRAD STAM/CRST/GBSX", "SETR//TRAD BENE//YBEN", False),
+        (iso, "parameters", "<HldInd>1</HldInd>", "<HldInd>false</HldInd>", True),
+        (iso, "parameters", "<PrtlSttlmInd>false</PrtlSttlmInd>", "<PrtlSttlmInd>true</PrtlSttlmInd>", False),
+        (fix, "more", "780=4", "780=0", False),
+    ],
+)
+def test_a_condition_holds_and_its_default_passes(write, field, text, default, is_own):
+    assert holds(write(**{field: text})) == (("own_condition", "") if is_own else ("condition", "condition"))
+    assert holds(write(**{field: default})) == ("", "")
+
+
+def test_a_condition_outlasts_an_affirmation_and_ends_with_a_correction():
+    first = fix("30 SUBCDEFF", "28 CUSTJPJT A1", more="780=4")
+    head = "70=J2|71=1|72=J1|796=1|626=1"
+
+    def in_force(*current: Message) -> set[str]:
+        return {one.annotation.value for one in find_annotations((first,), current, F1)}
+
+    assert in_force(mt()) == {"4", "CUSTJPJT"}
+    assert in_force(fix(head=head)) == {"CUSTJPJT"}  # the parties that it leaves out are kept
+    assert in_force(fix("28 CUSTJPJT A1", head=head)) == set()
+
+
+def test_annotations_without_room_hold_everything():
+    many = (Annotation(AnnotationKind.DETAIL, "785", f"A{number}") for number in range(200))
+    assert holds(annotate(replace(fix(), remarks="x" * 2000), many)) == ("unread_details",) * 2
+
+
+def with_own_mapping(settings, folder: Path, name: str, text: str) -> Client:
+    """Build a client whose mappings extend the shipped ones, and one of them by `text`."""
+    for one in (TESTS.parent / "mappings" / settings.mappings).glob("*.toml"):
+        own = text if one.stem == name else ""
+        (folder / one.name).write_text(f'extends = "{settings.mappings}/{one.stem}"\n{own}')
+    return Client(settings.model_copy(update={"mappings": str(folder)}), network(), "YKJOJPJT")
+
+
+def test_a_mapping_can_ignore_a_condition_and_a_party(tmp_path: Path):
+    sender = with_own_mapping(client("fix"), tmp_path, "J", 'ignores = ["780", "784=32"]')
+    assert holds(fix("28 CUSTJPJT A1", "32 OTHRJPJT", more="780=4", sender=sender)) == ("", "")
+
+
+def test_a_copy_keeps_a_short_sale_and_has_no_annotation():
+    broker = Client(client("broker", copies={"investor_calculation": "J"}), network(), None)
+    [raw] = broker.copy(fix(side="5", more="780=4"))
+    assert b"\x0154=5\x01" in raw
+    assert b"YKJO/" not in raw
+
+
+@pytest.mark.parametrize(
+    ("own", "bic", "expected"),
+    [
+        (SettlementSide(agent="CUSTDEFF"), None, []),
+        (SettlementSide(agent="CUSTDEFFXXX"), "CUSTDEFF", []),
+        (SettlementSide(agent="SUBCDEFF"), "CUSTDEFF", ["other_custodian"]),
+        (SettlementSide(participant="123"), None, ["no_receiver"]),
+        (SettlementSide(participant="123"), "CUSTDEFF", []),
+        (SettlementSide(agent="ASMGJPJTXXX"), None, ["no_receiver"]),
+        (None, None, ["no_ssi"]),
+        (None, "CUSTDEFF", ["no_ssi"]),
+    ],
+)
+def test_the_receiver_is_the_custodian(own, bic, expected):
+    due = replace(instruction(Movement.RECEIVE), own=own)
+    assert [one.code for one in check_receiver(due, Recipient("bank", bic), has_ssis=False)] == expected
+    for standard, receiver in () if expected else (("mt", "{2:I541CUSTDEFF"), ("iso", "<BICFI>CUSTDEFF")):
+        [raw] = Client(custodian_settings(standard, {}, bic=bic), network(), "YKJOJPJT").instruct(due)
+        assert receiver in raw.decode()
+
+
+@pytest.mark.parametrize(
+    ("name", "at", "to", "field"),
+    [
+        ("MT541", "header/receiver", "owner/bic", "receiver"),
+        ("MT541", "SETDET/SETPRTY[95DEAG.option=P]/95DEAG/bic", "own/agent", "counterparty's agent"),
+        ("MT541", "SETDET/SETPRTY[95SELL.option=P]/95SELL/bic", "owner/bic", "counterparty"),
+        ("sese.023", "AppHdr/To/FIId/FinInstnId/BICFI", "other/agent", "receiver"),
+        ("sese.023", "DlvrgSttlmPties/Pty2/SfkpgAcct/Id", "own/account", "counterparty's account"),
+    ],
+)
+def test_a_mapping_that_writes_another_party_is_caught(tmp_path: Path, name, at, to, field):
+    settings = custodian_settings("mt" if name == "MT541" else "iso", {})
+    custodian = with_own_mapping(settings, tmp_path, name, f'[[field]]\nat = "{at}"\nto = "{to}"')
+    with pytest.raises(ReadBackError, match=f"in {field}:"):
+        custodian.instruct(instruction(Movement.RECEIVE))
+
+
+@pytest.mark.parametrize("standard", ["mt", "iso"])
+@pytest.mark.parametrize("kind", QuantityType)
+def test_a_long_price_and_a_trade_off_exchange_are_instructed(standard: str, kind: QuantityType):
+    due, price = instruction(Movement.RECEIVE), Price(value=Decimal("45123.3333333333"), currency="EUR")
+    due = replace(due, price=price, quantity_type=kind, terms=replace(due.terms, venue="XOFF"))
+    [raw] = custodian_of(standard, {}).instruct(due)
+    assert [word for word in (b"OTCO", b"EXCH", b"33333", b"115517") if word in raw] == [b"OTCO", b"115517"]
+    assert_valid(raw, standard)
+
+
+def test_a_long_price_is_rounded_in_a_copy():
+    [message, *_] = read("fix", allocation("6=45123.6666666667", quantity="3")).submission.messages
+    [raw] = Client(client("mt-broker"), network(), "YKJOJPJT").copy(message)
+    assert b"ACTU/JPY45123,666666667\r" in raw
