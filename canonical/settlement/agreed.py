@@ -50,7 +50,7 @@ class AgreedFund:
     statements: the details that each side states, also about the other. last_known: each side's details as
     last stated by the other, even in a message corrected since. settlement_currency: where a side states
     another than the trade's. settlement_amount: None unless all of the fund's parts have one in it.
-    terms: the trade's, completed from the fund's messages. annotations: the parties and conditions beyond these.
+    terms: the trade's, completed from the fund's messages. annotations: further parties, and conditions.
     """
 
     account: FundAccount

@@ -193,12 +193,9 @@ class ClientSettings(SettingsModel):
             raise ValueError('funds: only who has drop_copy = "agreed" hears of some funds alone')
         if self.instructions and self.drop_copy != "agreed":
             raise ValueError('instructions: they follow from agreed trades, so set drop_copy = "agreed"')
-        if (self.securities.face_amount or self.securities.units) and not self.instructions:
-            raise ValueError(
-                "securities: the list belongs in the file of a custodian, which has instructions"
-            )
-        if self.bic and not self.instructions:
-            raise ValueError("bic: it belongs in the file of a custodian, which has instructions")
+        if (self.bic or self.securities.face_amount or self.securities.units) and not self.instructions:
+            subject = "bic: it" if self.bic else "securities: the list"
+            raise ValueError(f"{subject} belongs in the file of a custodian, which has instructions")
         if self.instructions and self.format.unmapped:
             text = 'give the custodian a format with mappings, such as "iso20022", "swift_mt" or "json"'
             raise ValueError(f'instructions: format "{self.format.kind}" has none: {text}')

@@ -62,7 +62,8 @@ def mt(*parties: str, trade: str = "", settlement: str = "SETR//TRAD") -> Messag
 def iso(*parties: str, parameters: str = "") -> Message:
     """Read an asset manager's setr.027. parties: each as "BIC account"."""
     chain = "".join(
-        f"<Pty{n}><Id><AnyBIC>{bic}</AnyBIC></Id>{''.join(f'<SfkpgAcct>{a}</SfkpgAcct>' for a in account)}</Pty{n}>"
+        f"<Pty{n}><Id><AnyBIC>{bic}</AnyBIC></Id>"
+        f"{''.join(f'<SfkpgAcct>{a}</SfkpgAcct>' for a in account)}</Pty{n}>"
         for n, (bic, *account) in enumerate(map(str.split, parties), start=1)
     )
     text = f"<SttlmParams><SttlmTxTp><Cd>TRAD</Cd></SttlmTxTp>{parameters}</SttlmParams>"
