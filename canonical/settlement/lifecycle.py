@@ -116,6 +116,7 @@ class Progress:
     is_cancellation_refused: the custodian or the network has rejected the cancellation request.
     cancellation_nak: the network's rejection of that request, until a copy of the request arrives.
     is_reinstated: the custodian has reported it as cancelled and then as live. Either may be the later one.
+    settled_amount: the confirmed part of the instruction's net amount.
     """
 
     state: State
@@ -126,6 +127,7 @@ class Progress:
     is_cancellation_refused: bool = False
     cancellation_nak: str | None = None
     is_reinstated: bool = False
+    settled_amount: Decimal = Decimal(0)
 
     @property
     def is_dead(self) -> bool:
@@ -163,6 +165,7 @@ def progress_of(
     return Progress(
         state=state,
         settled=max(replay.tally.balance, Decimal(0)),
+        settled_amount=replay.tally.amount,
         status=replay.status,
         unknown_codes=tuple(replay.unknown_codes),
         discrepancies=replay.tally.discrepancies,

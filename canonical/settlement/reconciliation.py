@@ -160,6 +160,24 @@ class Tally:
         """The differences of all confirmations that are not reversed."""
         return tuple(dict.fromkeys(one for entry in self._open for one in entry.discrepancies))
 
+    @property
+    def amount(self) -> Decimal:
+        """The cash that has settled, with the currency and sign of the instruction's net amount.
+
+        Confirmations without an amount count with their quantity's share.
+        """
+        whole, net = self.instruction.quantity, self.instruction.net
+        if self.balance <= 0:
+            return Decimal(0)
+        cash = Fraction(0)
+        for answer, part, discrepancies in self._open:
+            share = Fraction(net.amount) * Fraction(part.quantity) / Fraction(whole)
+            moved = abs(share if part.amount is None else Fraction(part.amount.amount))
+            if not discrepancies:
+                cash += -moved if answer.takes_back else moved
+        decimals = MINOR_UNITS[net.currency]
+        return Decimal(round(cash * 10**decimals)).scaleb(-decimals).copy_sign(net.amount)
+
     def add(self, answer: CustodianAnswer, part: SettledPart) -> bool:
         """Take a confirmation or a reversal; return whether it has changed the balance."""
         if self._is_repeated(answer, part) or self._replace_duplicate(answer, part):

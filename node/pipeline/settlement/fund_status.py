@@ -85,10 +85,13 @@ def load_settlement_statuses(
 ) -> dict[str, FundSettlementStatus]:
     """Return the settlement status of each fund of a trade, keyed by `account_key`."""
     funds = load_instructions(connection, institution, trade)
-    return {account: _settling(connection, records) for account, records in funds.items()}
+    return {account: build_fund_status(connection, records) for account, records in funds.items()}
 
 
-def _settling(connection: sqlite3.Connection, records: list[InstructionRecord]) -> FundSettlementStatus:
+def build_fund_status(
+    connection: sqlite3.Connection, records: list[InstructionRecord]
+) -> FundSettlementStatus:
+    """Build a fund's status from its instructions, the latest last."""
     *earlier, last = records
     told, progress, standing = last.instruction, last.progress, last.standing
     if progress.state is State.WRITTEN:

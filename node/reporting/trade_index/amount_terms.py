@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from decimal import Decimal
 from typing import Final
 
+from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.message import Role
 from node.reporting.inspection.half_outline import HalfOutline
@@ -20,12 +21,19 @@ _CHARACTERS: Final = re.compile("[\U000f0000-\U000fffff]")
 _BOTH: Final = "both"
 
 
-def build_amount_terms(halves: Sequence[HalfOutline], funds: Sequence[HalfFunds]) -> str:
-    """Return the terms for each side's block gross, fund nets and their sum, joined without a separator."""
+def build_amount_terms(
+    halves: Sequence[HalfOutline], funds: Sequence[HalfFunds], agreed: AgreedTrade | None
+) -> str:
+    """Return the terms for block gross, fund nets and their sum, stated or agreed, without a separator."""
     found = {(_BOTH, half.block["gross"].partition(" ")[0]) for half in halves if "gross" in half.block}
     for own in funds:
         for nets in (own.nets, own.converted):
             found.update(_list_nets(own, nets))
+    if agreed is not None:
+        paid = [fund.paid for fund in agreed.funds]
+        found.update((_BOTH, plain(one.amount)) for one in paid)
+        for currency in {one.currency for one in paid}:
+            found.add((_BOTH, plain(total(one.amount for one in paid if one.currency == currency))))
     return "".join(_encode(readers, amount) for readers, amount in sorted(found))
 
 

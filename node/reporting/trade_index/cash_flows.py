@@ -1,8 +1,9 @@
 """Compute each fund's cash flow from a trade, as each side sees it.
 
-An agreed trade has one amount, repeated for each side that has instructed or settled it. For an open trade, a
-side's own figure counts, or else the counterparty's, unless the side's own funds already fill its block. Date
-and direction are always those of the side whose view it is.
+An agreed trade has the amounts of its record. Instructed and settled amounts come from each side's
+instructions and its custodians' confirmations, whatever has become of the trade. For an open trade, a side's
+own figure counts, or else the counterparty's, unless the side's own funds already fill its block. Date and
+direction are always those of the side whose view it is.
 """
 
 import json
@@ -13,14 +14,13 @@ from typing import NamedTuple
 
 from pydantic_core import from_json
 
+from canonical.agreed.record import AgreedFund, AgreedTrade
 from canonical.amounts import difference, plain, total
 from canonical.contracts.facade import account_key, half_key
 from canonical.message import Role
 from canonical.result import TradeStatus
-from canonical.settlement.next_step import Standing
 from canonical.trade import Side
 from node.core.store.store import fetch_all
-from node.pipeline.history.trade_results import find_current_result
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.own_terms import ARE_AGREED
 from node.reporting.inspection.trade_summary import TradeSummary
@@ -68,8 +68,9 @@ class CashFlow(NamedTuple):
     """A fund's cash flow from a trade: positive if received, negative if paid, None if unstated.
 
     standing: the total that it belongs to. This is "agreed", or the role of the side whose figures it uses.
-    If some figures are undisclosed, it is the viewer's role plus "open" (own figures) or "theirs". An agreed
-    amount is repeated with a role plus "instructed" or "settled". settles: the settlement date as an ordinal.
+    If some figures are undisclosed, it is the viewer's role plus "open" (own figures) or "theirs". Amounts
+    at a custodian have a role plus "instructed" or "settled", and "excess" as far as they are not agreed.
+    settles: the settlement date as an ordinal.
     """
 
     standing: str
@@ -96,25 +97,26 @@ def read_funds(store: sqlite3.Connection, halves: Sequence[HalfOutline]) -> dict
     return found
 
 
-def compute_flows(
-    store: sqlite3.Connection,
-    views: Mapping[Role, TradeSummary],
-    halves: Sequence[HalfFunds],
-    told: InstructionStatuses,
-) -> list[CashFlow]:
-    """Compute a trade's flows per fund. views: the trade for each side. told: its instructions' status."""
+def list_agreed_flows(agreed: AgreedTrade) -> list[CashFlow]:
+    """List an agreed trade's flows per fund."""
+    return [_agreed_flow(fund) for fund in agreed.funds]
+
+
+def _agreed_flow(fund: AgreedFund) -> CashFlow:
+    paid, terms = fund.paid, fund.terms
+    currency = fund.settlement_currency or paid.currency
+    amount = _signed(paid.amount, terms.side) if paid.currency == currency else None
+    return CashFlow(AGREED, account_key(fund.account), currency, amount, terms.settlement_date.toordinal())
+
+
+def list_stated_flows(views: Mapping[Role, TradeSummary], halves: Sequence[HalfFunds]) -> list[CashFlow]:
+    """List the flows per fund of a trade without an agreed record. views: the trade for each side."""
     trade = views[Role.BROKER]
     if trade.status in _ARE_OVER:
         return []
     stated = {half.role: half.nets for half in halves}
-    broker, investor = stated.get(Role.BROKER, {}), stated.get(Role.INVESTOR, {})
-    if trade.status in ARE_AGREED:
-        role = Role.BROKER if broker else Role.INVESTOR  # whose amounts settlement instructions have
-        nets = stated.get(role, {})
-        if investor and broker != investor:
-            nets = _held(store, trade.id, role, nets, {key for half in halves for key in half.converted})
-        agreed = list(_read_by(AGREED, nets, investor, trade))
-        return [*agreed, *_carried_out(agreed, told)]
+    if trade.status in ARE_AGREED:  # the record was destroyed with one side's day
+        return list(_read_by(AGREED, stated.get(Role.BROKER, {}), stated.get(Role.INVESTOR, {}), trade))
     known = {half.role: half.disclosed for half in halves}
     by_role, found = {half.role: half for half in halves}, list[CashFlow]()
     for reader, other in ((Role.BROKER, Role.INVESTOR), (Role.INVESTOR, Role.BROKER)):
@@ -137,12 +139,26 @@ def _read_open(
     return _read_by(standing, own, other, trade)
 
 
-def _carried_out(agreed: list[CashFlow], told: InstructionStatuses) -> Iterator[CashFlow]:
-    """Yield the agreed amounts that a side has instructed or settled."""
-    for (account, role), (standing, _) in told.items():
-        if standing in (Standing.INSTRUCTED, Standing.SETTLED):
-            own = (flow for flow in agreed if flow.account == account)
-            yield from (flow._replace(standing=f"{role} {standing}") for flow in own)
+def list_custodian_flows(statuses: InstructionStatuses, flows: Sequence[CashFlow]) -> list[CashFlow]:
+    """List each side's instructed and settled amounts, and their excess over the agreed `flows`."""
+    agreed = {flow.account: flow for flow in flows if flow.standing == AGREED}
+    found = list[CashFlow]()
+    for (account, role), status in statuses.items():
+        due = agreed.get(account)
+        left = {(due.currency, due.settles): Decimal(due.amount or 0)} if due is not None else {}
+        for cash in status.cash:
+            amount, settles = _signed(cash.amount, cash.side), cash.settles.toordinal()
+            found.append(CashFlow(f"{role} {cash.standing}", account, cash.currency, amount, settles))
+            rest = left.get((cash.currency, settles), Decimal(0))
+            covered = sorted((Decimal(0), rest, Decimal(amount)))[1]  # zero if their signs differ
+            left[cash.currency, settles] = difference(rest, covered)
+            if excess := difference(Decimal(amount), covered):
+                found.append(CashFlow(f"{role} excess", account, cash.currency, plain(excess), settles))
+    return found
+
+
+def _signed(net: Decimal, side: Side) -> str:
+    return _negated(plain(net)) if side is Side.BUY else plain(net)
 
 
 def _read_by(standing: str, own: Nets, other: Nets, trade: TradeSummary) -> Iterator[CashFlow]:
@@ -203,19 +219,3 @@ def _add_converted(funds: HalfFunds, account: str, values: dict[str, str]) -> No
 def _add(nets: dict[str, str], unit: str, net: str) -> None:
     before = nets.get(unit)
     nets[unit] = plain(total([Decimal(before), Decimal(net)])) if before and net else before or net
-
-
-def _held(store: sqlite3.Connection, trade: str, role: Role, own: Nets, converted: set[str]) -> Nets:
-    """Return the net amounts that prevail where the sides match within tolerance. own: those of `role`."""
-    result, found = find_current_result(store, trade), dict(own)
-    for fund in result.funds if result is not None else ():
-        account = account_key(fund.account)
-        for one in fund.differences:
-            nets = found.get(account) or {}
-            is_paid = one.field == (_PAID if account in converted else "net")
-            if is_paid and one.holds and len(nets) == 1 and all(nets.values()):
-                ((unit, net),) = nets.items()
-                texts = one.holds, one.broker if role is Role.BROKER else one.investor
-                holds, stated = (Decimal(text.partition(" ")[0]) for text in texts)
-                found[account] = {unit: plain(total([Decimal(net), difference(holds, stated)]))}
-    return found

@@ -6,24 +6,31 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from adapters.mapping.short_references import CHARACTERS, fits_swift, make_alias
+from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.identifiers import short_form
 from canonical.message import Role
 from canonical.trade import Side
 from node.pipeline.history.trade_results import filter_differing_details
 from node.reporting.inspection.half_outline import HalfOutline
-from node.reporting.inspection.own_terms import ARE_AGREED, order_halves, summarize_for
+from node.reporting.inspection.own_terms import (
+    find_record,
+    order_halves,
+    with_agreed_terms,
+    with_own_terms,
+)
 from node.reporting.inspection.trade_summary import StoredTrade, TradeSummary
 from node.reporting.trade_index.amount_terms import build_amount_terms
 from node.reporting.trade_index.cash_flows import (
     AGREED,
     CashFlow,
     HalfFunds,
-    compute_flows,
+    list_agreed_flows,
+    list_custodian_flows,
+    list_stated_flows,
     read_funds,
 )
 from node.reporting.trade_index.settlement_status import (
-    InstructionStatuses,
     filter_instructed,
     read_instruction_statuses,
     would_fail,
@@ -61,19 +68,17 @@ def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> It
     unlike = filter_differing_details(store, (trade.summary.id for trade in trades))
     for trade in trades:
         summary, halves = trade
-        may_settle = summary.status in ARE_AGREED or not halves
-        custodians = (
-            read_instruction_statuses(store, summary) if may_settle and summary.id in instructed else {}
-        )
+        custodians = read_instruction_statuses(store, summary) if summary.id in instructed else {}
         own = [funds[half.id] for half in halves]
-        flows, views = _compute_views(store, trade, own, custodians)
+        agreed = find_record(store, summary)
+        flows, views = _agreed_views(summary, agreed) if agreed is not None else _stated_views(trade, own)
         yield IndexEntry(
             summary=summary,
             views=views,
             other=halves[1].id if len(halves) > 1 else None,
             since=times.at(summary.opened),
-            flows=flows,
-            words=_search_words(summary, halves, own) + build_amount_terms(halves, own),
+            flows=[*flows, *list_custodian_flows(custodians, flows)],
+            words=_search_words(summary, halves, own) + build_amount_terms(halves, own, agreed),
             would_fail=would_fail(store, summary, custodians, may_differ=summary.id in unlike),
         )
 
@@ -94,18 +99,24 @@ class LedgerTimeCache:
         return time
 
 
-def _compute_views(
-    store: sqlite3.Connection, trade: StoredTrade, funds: Sequence[HalfFunds], told: InstructionStatuses
+def _agreed_views(trade: TradeSummary, agreed: AgreedTrade) -> tuple[list[CashFlow], dict[Role, SideView]]:
+    """Return an agreed trade's cash flows, and what both sides' lists show of it."""
+    block, bond = agreed.block, agreed.terms.bond
+    nets = [part.figures.net for part in agreed.parts]
+    if all(net.currency == block.price.currency for net in nets):
+        amount = abs(total(net.amount for net in nets))
+    else:  # lists show amounts in the price's currency
+        amount = block.quantity * ((bond and bond.factor) or 1) * block.price.value
+    view = SideView(with_agreed_terms(trade, agreed), plain(amount))
+    return list_agreed_flows(agreed), dict.fromkeys(_ROLES, view)
+
+
+def _stated_views(
+    trade: StoredTrade, funds: Sequence[HalfFunds]
 ) -> tuple[list[CashFlow], dict[Role, SideView]]:
-    """Return a trade's cash flows, and what each side's lists show of it."""
-    if trade.summary.status in ARE_AGREED:  # most are, and both sides see the same
-        summary = summarize_for(store, trade, Role.BROKER)
-        flows = compute_flows(store, dict.fromkeys(_ROLES, summary), funds, told)
-        return flows, dict.fromkeys(
-            _ROLES, SideView(summary, _amount(flows, trade, funds, summary, Role.BROKER))
-        )
-    summaries = {role: summarize_for(store, trade, role) for role in _ROLES}
-    flows = compute_flows(store, summaries, funds, told)
+    """Return any other trade's cash flows, and what each side's lists show of it."""
+    summaries = {role: with_own_terms(trade, role) for role in _ROLES}
+    flows = list_stated_flows(summaries, funds)
     return flows, {
         role: SideView(one, _amount(flows, trade, funds, one, role)) for role, one in summaries.items()
     }
@@ -122,7 +133,7 @@ def _amount(
         key: nets
         for half in sorted(funds, key=lambda half: half.role is reader)
         for key, nets in half.converted.items()
-        if nets and (half.role is reader or trade.status in ARE_AGREED or half.discloses(key))
+        if nets and (half.role is reader or half.discloses(key))
     }
     unit = trade.currency or next((one for nets in original.values() for one in nets), None)
     unit = unit or next((flow.currency for flow in known), None)

@@ -2,17 +2,22 @@
 
 import json
 import sqlite3
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import date
+from decimal import Decimal
 from typing import NamedTuple
 
+from canonical.amounts import difference
 from canonical.result import TradeStatus, is_settlement_detail
 from canonical.settlement.next_step import Standing
+from canonical.trade import Side
 from node.core.store.instruction_table import DELIVERED
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
-from node.pipeline.settlement.fund_status import load_settlement_statuses
+from node.pipeline.settlement.fund_status import build_fund_status
 from node.pipeline.settlement.holds import HOLD
 from node.pipeline.settlement.inherited import IS_LISTED
+from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.trade_summary import TradeSummary
 
@@ -22,7 +27,8 @@ _IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR
 """  # noqa: S608 - constants
 """SQL condition: something has happened to an instruction besides being sent."""
 _INSTRUCTED = f"""
-    SELECT account, institution, {_IS_EVENTFUL}, {DELIVERED} IS 0
+    SELECT account, institution, {_IS_EVENTFUL}, {DELIVERED} IS 0,
+        json_extract(instruction, '$.net.currency', '$.net.amount', '$.terms.side', '$.terms.settlement_date')
     FROM instruction WHERE institution IN (?1, ?2) AND trade = ?3
 """  # noqa: S608 - constants
 _AMONG = """
@@ -32,11 +38,25 @@ _AMONG = """
 """
 
 
+class CustodianCash(NamedTuple):
+    """An amount that a custodian has confirmed as settled, or is instructed to settle."""
+
+    standing: Standing
+    currency: str
+    amount: Decimal
+    side: Side
+    settles: date
+
+
 class InstructionStatus(NamedTuple):
-    """The status of a settlement instruction. is_stuck: it will not settle unless somebody acts."""
+    """The status of a fund's latest instruction.
+
+    is_stuck: it will not settle unless somebody acts. cash: of this instruction and those that it replaces.
+    """
 
     standing: str
     is_stuck: bool
+    cash: tuple[CustodianCash, ...] = ()
 
 
 InstructionStatuses = Mapping[tuple[str, str], InstructionStatus]
@@ -58,15 +78,37 @@ def read_instruction_statuses(store: sqlite3.Connection, trade: TradeSummary) ->
     rows = store.execute(_INSTRUCTED, (trade.broker, trade.investor, trade.id)).fetchall()
     roles = {trade.broker: "broker", trade.investor: "investor"}
     found = {
-        (account, roles[lei]): InstructionStatus(
-            Standing.INCOMPLETE if is_queued else Standing.INSTRUCTED, is_stuck=False
-        )
-        for account, lei, _, is_queued in rows
+        (account, roles[lei]): InstructionStatus(Standing.INCOMPLETE, is_stuck=False)
+        if is_queued
+        else InstructionStatus(Standing.INSTRUCTED, is_stuck=False, cash=(_parse_cash(cash),))
+        for account, lei, _, is_queued, cash in rows
     }
-    for lei in {lei for _, lei, is_eventful, _ in rows if is_eventful}:
-        for account, one in load_settlement_statuses(store, lei, trade.id).items():
-            found[account, roles[lei]] = InstructionStatus(one.standing, one.is_stuck)
+    for lei in {lei for _, lei, is_eventful, *_ in rows if is_eventful}:
+        for account, records in load_instructions(store, lei, trade.id).items():
+            one = build_fund_status(store, records)
+            cash = tuple(_list_cash(records, one.standing))
+            found[account, roles[lei]] = InstructionStatus(one.standing, one.is_stuck, cash)
     return found
+
+
+def _parse_cash(fields: str) -> CustodianCash:
+    currency, amount, side, settles = json.loads(fields)
+    return CustodianCash(
+        Standing.INSTRUCTED, currency, Decimal(amount), Side(side), date.fromisoformat(settles)
+    )
+
+
+def _list_cash(records: list[InstructionRecord], latest: Standing) -> Iterator[CustodianCash]:
+    """Yield what has settled of each instruction of a fund, and the rest of the latest if that is live."""
+    for record in records:
+        net, terms, settled = record.instruction.net, record.instruction.terms, record.progress.settled_amount
+        if record.standing is Standing.SETTLED and not record.answers:  # their day is destroyed
+            settled = net.amount
+        cash = CustodianCash(Standing.SETTLED, net.currency, settled, terms.side, terms.settlement_date)
+        if settled:
+            yield cash
+        if record is records[-1] and latest is Standing.INSTRUCTED:
+            yield cash._replace(standing=latest, amount=difference(net.amount, settled))
 
 
 def would_fail(

@@ -40,7 +40,7 @@ class CashQuery(OutputModel):
 class FundCash:
     """A fund's cash totals in one currency. investor: the manager's name, unless it is the user's.
 
-    theirs: the open trades at the counterparty's figures. instructed, settled: parts of `agreed`.
+    theirs: the open trades at the counterparty's figures. instructed, settled, excess: as in CashLine.
     """
 
     account: str
@@ -50,16 +50,17 @@ class FundCash:
     theirs: CashTotals
     instructed: CashTotals
     settled: CashTotals
+    excess: CashTotals
 
     @property
     def uninstructed(self) -> CashTotals:
         """The agreed totals that have not been instructed to a custodian."""
-        return self.agreed - self.instructed - self.settled
+        return self.agreed + self.excess - self.instructed - self.settled
 
     @property
     def whole(self) -> CashTotals:
-        """The totals of agreed and open trades together."""
-        return self.agreed + self.open
+        """The totals of agreed and open trades, with what moves although it is not agreed."""
+        return self.agreed + self.open + replace(self.excess, trades=0)
 
     @property
     def may_change(self) -> Decimal:
@@ -111,7 +112,7 @@ class DayCash:
 
     @property
     def settled(self) -> CashTotals:
-        """The totals of the settled trades."""
+        """The totals that custodians have confirmed as settled."""
         return _sum(fund.settled for fund in self.funds)
 
     @property
@@ -121,8 +122,19 @@ class DayCash:
 
     @property
     def whole(self) -> CashTotals:
-        """The totals of agreed and open trades together."""
-        return self.agreed + self.open
+        """The totals of agreed and open trades, with what moves although it is not agreed."""
+        return _sum(fund.whole for fund in self.funds)
+
+    @property
+    def excess(self) -> Decimal:
+        """The payments and receipts that are instructed or settled, and not agreed."""
+        return total(one for fund in self.funds for one in (fund.excess.pays, fund.excess.receives))
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether every amount has settled in full."""
+        rest = self.whole - self.settled
+        return bool(self.settled.trades) and not (rest.pays or rest.receives or rest.unstated)
 
     @property
     def may_change(self) -> Decimal:
@@ -282,7 +294,7 @@ def _agreed(every: Iterable[CashLine]) -> Iterator[CashLine]:
 
 def _fund(store: StoreReader, institution: str, line: CashLine) -> FundCash:
     investor = store.name_of(line.investor) if line.investor != institution else ""
-    sums = (line.agreed, line.open, line.theirs, line.instructed, line.settled)
+    sums = (line.agreed, line.open, line.theirs, line.instructed, line.settled, line.excess)
     return FundCash(line.account.code, investor, *sums)
 
 

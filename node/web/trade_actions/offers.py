@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from pydantic import ValidationError
 
+from canonical.agreed.record import AgreedTrade
 from canonical.amounts import total
 from canonical.contracts.facade import account_key
 from canonical.encoding import canonical_bytes, digest
@@ -27,7 +28,7 @@ from canonical.message import (
     Message,
     Role,
 )
-from canonical.result import Difference, Source
+from canonical.result import Source
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
@@ -81,7 +82,7 @@ class PartyTradeState:
 
     parties: broker and investor. is_near_match: `said` belongs to a separate trade, the likely partner of
     this one. alleged: the counterparty's statements in this trade, those with a block first. requested: the
-    party's own change request. tolerated: the funds' differences that match within tolerance.
+    party's own change request. agreed: the record of an agreed trade.
     """
 
     trade: str
@@ -103,7 +104,7 @@ class PartyTradeState:
     responses: tuple[OwnResponse, ...] = ()
     requested: tuple[Message, ...] = ()
     partners: tuple[LikelyPartner, ...] = ()
-    tolerated: tuple[Difference, ...] = ()
+    agreed: AgreedTrade | None = None
 
     @property
     def has_sent(self) -> bool:

@@ -1,17 +1,17 @@
 """Load a trade's state, as one party sees it, from the store."""
 
 from collections.abc import Iterable, Iterator
-from itertools import chain
 from typing import NamedTuple
 
 from canonical.contracts.facade import Change, Half, change_key, half_key, link_in, links_of
 from canonical.hearing import waits
 from canonical.identifiers import Party
 from canonical.message import Kind, Message, Role
-from canonical.result import Difference, FundState, Partner, Source, TradeStatus, parting
+from canonical.result import Partner, Source, TradeStatus, parting
 from node.core.store import decrypted_table
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
+from node.reporting.inspection.own_terms import find_record
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import read_trade
@@ -64,14 +64,8 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         responses=_list_responses(theirs) if theirs is not None else (),
         requested=change.messages if change is not None and change.by is role else (),
         partners=_list_partners(view, role, half, meant),
-        tolerated=tuple(_list_tolerated(chain.from_iterable(told.funds.values()))),
+        agreed=find_record(view.connection, stored.summary),
     )
-
-
-def _list_tolerated(funds: Iterable[FundState]) -> Iterator[Difference]:
-    for fund in funds:
-        if fund.status.is_matched:
-            yield from (one for one in fund.differences if one.within and one.holds)
 
 
 class _Sides(NamedTuple):

@@ -6,11 +6,12 @@ from decimal import Decimal
 from itertools import chain
 from typing import NamedTuple
 
-from canonical.amounts import difference, plain, total
+from canonical.agreed.record import AgreedTrade
+from canonical.amounts import plain, total
 from canonical.calculation.arithmetic import gross_of
 from canonical.contracts.facade import account_key, block_values, figures_of, terms_values
 from canonical.currencies import MINOR_UNITS
-from canonical.message import AllocationInstruction, Cancellation, Message, Role
+from canonical.message import AllocationInstruction, Cancellation, Message
 from canonical.rules.rounding import Mode
 from canonical.trade import Allocation, FundFigures, Side
 from node.consortium.setup.page_settings import Act
@@ -68,8 +69,8 @@ def list_amounts(standing: PartyTradeState, offer: TradeAction) -> tuple[TradeAm
         sides = [_applied(standing.heard, standing.asked)]
     elif offer.act in _CORRECTING:
         sides = [_after(standing, offer)]
-    elif standing.is_agreed:
-        return _agreed_amounts(standing, own)
+    elif standing.agreed is not None:
+        return _agreed_amounts(standing.agreed)
     elif offer.act is Act.DISPUTE or not standing.has_sent:
         sides = [standing.heard]
     else:
@@ -77,16 +78,12 @@ def list_amounts(standing: PartyTradeState, offer: TradeAction) -> tuple[TradeAm
     return _amounts(next((side for side in sides if figures_by_account(side)), sides[0]))
 
 
-def _agreed_amounts(standing: PartyTradeState, own: Sequence[Message]) -> tuple[TradeAmount, ...]:
-    """Return what an agreed trade settles for: the broker's amounts, else the investor's, as they hold."""
-    said = {role: own if role is standing.role else standing.heard for role in (Role.BROKER, Role.INVESTOR)}
-    author = next((role for role, side in said.items() if figures_by_account(side)), Role.BROKER)
-    changes = [
-        difference(*(Decimal(text.partition(" ")[0]) for text in (one.holds, getattr(one, author.value))))
-        for one in standing.tolerated
-        if one.field == "net"
-    ]
-    return tuple(one._replace(amount=total((one.amount, *changes))) for one in _amounts(said[author]))
+def _agreed_amounts(agreed: AgreedTrade) -> tuple[TradeAmount, ...]:
+    nets = [fund.net for fund in agreed.funds]
+    return tuple(
+        TradeAmount(agreed.terms.side, name, total(net.amount for net in nets if net.currency == name))
+        for name in dict.fromkeys(net.currency for net in nets)
+    )
 
 
 def _after(standing: PartyTradeState, offer: TradeAction) -> tuple[Message, ...]:
