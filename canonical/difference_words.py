@@ -5,6 +5,7 @@ from canonical.diagnosis.cause import Cause, Diagnosis, Kind
 from canonical.diagnosis.english import in_english
 from canonical.diagnosis.japanese import in_japanese
 from canonical.difference_japanese import difference_in_japanese, names_of
+from canonical.fee_text import parse_fees
 from canonical.message import Role
 from canonical.result import Difference, is_settlement_detail, is_told_alone
 from canonical.settlement.would_fail import knows_best
@@ -60,8 +61,7 @@ def _narrowed(cause: Cause, difference: Difference, account: str | None) -> Caus
 
 def _fee_in(fees: str, kind: FeeKind) -> str:
     """The amount of one kind in "exchange 120, stamp 200"."""
-    amounts = dict(part.split(" ", 1) for part in fees.split(", ") if part)
-    return amounts.get(kind.value, "0")
+    return parse_fees(fees).get(kind.value, "0")
 
 
 def _in_words(difference: Difference, *, japanese: bool) -> str:

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 
 from canonical.contracts.matching.v1.records import Values
 from canonical.contracts.matching.v5.figures import AMOUNT, RATE, parse_amount, parse_rate
+from canonical.fee_text import parse_fees
 from canonical.identifiers import FundAccount
 from canonical.result import Source
 from canonical.trade import BlockFigures, FundFigures, Terms
@@ -36,8 +37,8 @@ def parse_figures(account: FundAccount, values: Values, *, is_bond: bool) -> Fun
         del amounts["accrued"]
     fields: dict[str, Any] = {name: _money(text[0], currency) for name, text in amounts.items()}
     if values["fees"]:
-        fees = (fee.split() for fee in values["fees"].split(", "))
-        fields["fees"] = [{"kind": kind, "charge": _money(amount, currency)} for kind, amount, *_ in fees]
+        fees = ((kind, text.partition(" ")[0]) for kind, text in parse_fees(values["fees"]).items())
+        fields["fees"] = [{"kind": kind, "charge": _money(amount, currency)} for kind, amount in fees]
     if AMOUNT in values:
         rate = parse_rate(values[RATE]) if RATE in values else None
         fields["settlement_amount"] = {"net": parse_amount(values[AMOUNT]), "rate": rate}

@@ -1,6 +1,6 @@
 """Drop copies for third parties, such as trust banks: the messages and results of agreed trades.
 
-A copy has its author's figures. Where the sides match within tolerance, the result says which ones hold.
+Confirmations have the agreed figures (see `agreed_confirmations`). Other copies have their author's.
 
 A third party that holds only some funds gets their figures and nothing that reveals the others': no block
 totals, no messages only about other funds, no text about the whole trade. Fields are allow-listed, so those
@@ -11,11 +11,10 @@ import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 from functools import partial
-from typing import NamedTuple
+from itertools import groupby
 
 from canonical.amounts import total
 from canonical.answer import Answer, answers, overheard
-from canonical.contracts.facade import figures_of
 from canonical.diagnosis.cause import Diagnosis
 from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.encoding import digest
@@ -25,31 +24,31 @@ from canonical.message import (
     AllocationInstruction,
     Confirmation,
     InvestorCalculation,
+    Kind,
     Message,
+    Role,
     part_reference,
+    whole_reference,
 )
 from canonical.result import BlockState, FundState, Outcome, Result, Source, Status, TradeStatus
-from canonical.trade import BlockFigures, FundFigures
-from node.core.store import decrypted_table, outcome_table
+from canonical.trade import BlockFigures
+from node.core.store import outcome_table
 from node.core.store.internal_errors import raise_error_alarm
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope, get_access_rights
 from node.pipeline.history.message_state import find_senders
+from node.pipeline.history.trade_results import is_reply_only
+from node.pipeline.outbound.agreed_confirmations import ConfirmationPlan
+from node.pipeline.outbound.confirmation_copies import (
+    ThirdPartyCopy,
+    build_confirmation_copies,
+    load_plan,
+    load_sources,
+)
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
-from node.pipeline.outbound.fund_parts import PartValues, locate_parts
 
-WithFigures = Confirmation | InvestorCalculation
-_WITH_FIGURES = (Confirmation, InvestorCalculation)
 Wanted = Callable[[Sequence[Message]], Sequence[Message]]
 """Selects the messages of a submission to copy."""
-
-
-class ThirdPartyCopy(NamedTuple):
-    """A drop copy to queue. name: unique per client. status: for operators. write: encodes it."""
-
-    name: str
-    status: str
-    write: Callable[[], list[bytes]]
 
 
 def build_drop_copies(
@@ -63,19 +62,26 @@ def build_drop_copies(
     known = filter_for_third_party(connection, hears, result) if hears is not None else None
     if hears is None or known is None:
         return
-    agreed = (
-        tuple(iter_agreed_messages(connection, hears, known, client.select_for_copy))
-        if is_agreed_by_both(known)
-        else ()
+    plan = (
+        load_plan(connection, hears, result) if takes_confirmations(hears) else ConfirmationPlan(hears.funds)
     )
-    if not hears.at_once:
-        for message in agreed:
+    if not hears.at_once and is_agreed_by_both(known):
+        for message in iter_other_copies(connection, hears, known, client.select_for_copy):
             name = f"{digest(message)[:32]}-copy"
             yield ThirdPartyCopy(name, message.kind.value, partial(client.copy, message))
+        if plan.sent or plan.cancelled:
+            yield from build_confirmation_copies(client, plan, result)
     if _has_affirmed(connection, client, known):
         return  # it is answered
-    answer = _as_copied(build_third_party_answer(hears, known, network), known.funds, agreed)
+    answer = build_third_party_answer(hears, known, network)
+    if not (hears.at_once and is_reply_only(known)):  # it then has a copy of the repeating message
+        answer = _cite_confirmations(answer, known, plan)
     yield ThirdPartyCopy(answer.id, answer.status.value, partial(client.result_for_third_party, answer))
+
+
+def takes_confirmations(hears: DropCopyScope) -> bool:
+    """Return whether a third party gets confirmations, as only an investor's can."""
+    return hears.role is Role.INVESTOR and Kind.CONFIRMATION in hears.copies
 
 
 def filter_for_third_party(
@@ -125,37 +131,19 @@ def restrict_answer(connection: sqlite3.Connection, client: Client, answer: Answ
     return with_finality(same, answer.finality).model_copy(update={"id": answer.id})
 
 
-def _as_copied(answer: Answer, states: Sequence[FundState], agreed: Sequence[Message]) -> Answer:
-    """Make an answer cite each fund's confirmation by its copy's reference (per fund's part in FIX).
-
-    states: those of the answer's funds, in the same order.
-    """
-    copied: dict[FundAccount, list[tuple[str, FundFigures]]] = {}
-    for message in agreed:
-        if isinstance(message, Confirmation):
-            for number, fund in enumerate(message.funds, start=1):
-                name = part_reference(message.reference, number, len(message.funds))
-                copied.setdefault(fund.account, []).append((name, fund))
-    places: dict[FundAccount, list[int]] = {}
-    for place, state in enumerate(states):
-        if state.status is not Status.UNMATCHED or state.awaits:  # a part just withdrawn has no copy
-            places.setdefault(state.account, []).append(place)
+def _cite_confirmations(answer: Answer, result: Result, plan: ConfirmationPlan) -> Answer:
+    """Make an answer cite the confirmations that the third party holds, each fund's by its own reference."""
+    names: dict[FundAccount, list[str]] = {}
+    for line in plan.held.values():
+        names.setdefault(line.figures.account, []).append(line.name)
     funds = list(answer.funds)
-    for account, parts in copied.items():
-        own = places.get(account, [])
-        for state_number, line in _locate([states[place] for place in own], parts).items():
-            place = own[state_number]
-            funds[place] = funds[place].model_copy(update={"theirs": (parts[line][0],)})
-    return answer.model_copy(update={"funds": tuple(funds)})
-
-
-def _locate(states: Sequence[FundState], parts: Sequence[tuple[str, FundFigures]]) -> dict[int, int]:
-    """Map the index of each state of one fund to that of the broker's part."""
-    known = [
-        PartValues({one.field: one.broker for one in state.differences}, state.broker_reference)
-        for state in states
-    ]
-    return locate_parts(known, [PartValues(figures_of(fund).values, fund.reference) for _, fund in parts])
+    for place, state in enumerate(result.funds):
+        is_withdrawn = state.status is Status.UNMATCHED and not state.awaits
+        if not is_withdrawn and (own := names.get(state.account)):
+            funds[place] = funds[place].model_copy(update={"theirs": (own.pop(0),)})
+    held = tuple(dict.fromkeys(line.message.reference for line in plan.held.values()))
+    is_cited = all(name in answer.theirs or whole_reference(name)[0] in answer.theirs for name in held)
+    return answer.model_copy(update={"funds": tuple(funds), "theirs": answer.theirs if is_cited else held})
 
 
 def _is_news(connection: sqlite3.Connection, result: Result) -> bool:
@@ -183,45 +171,38 @@ def is_agreed_by_both(result: Result) -> bool:
     return result.status is TradeStatus.MATCH_AGREED or result.waiting is not None
 
 
-def iter_agreed_messages(
+def iter_other_copies(
     connection: sqlite3.Connection, hears: DropCopyScope, result: Result, wanted: Wanted
 ) -> Iterator[Message]:
-    """Yield the counterparty messages behind an agreed trade that `wanted` selects.
+    """Yield the counterparty's messages behind an agreed trade that `wanted` selects, but no confirmations.
 
     result: already filtered for the third party.
     """
-    sources = dict.fromkeys((*result.block.sources, *(s for fund in result.funds for s in fund.sources)))
-    theirs = [source for source in sources if source.author is not hears.role]
-    for raw in dict.fromkeys(source.raw for source in theirs):
-        named = {(source.kind, source.reference) for source in theirs if source.raw == raw}
-        said = [m for m in _source_messages(connection, raw) if (m.kind, m.reference) in named]
-        for message in wanted(said):
-            if not hears.funds:
-                yield from _that_holds(message, result) if isinstance(message, Confirmation) else (message,)
+    sources = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
+    theirs = load_sources(connection, (one for one in sources if one.author is not hears.role))
+    for _, submitted in groupby(theirs, lambda source: source.raw):
+        for message in wanted([theirs[source] for source in submitted]):
+            if isinstance(message, Confirmation):
                 continue
-            parts = _that_holds(message, result) if isinstance(message, _WITH_FIGURES) else (message,)
+            if not hears.funds:
+                yield message
+                continue
+            parts = _split_held(message, result) if isinstance(message, InvestorCalculation) else (message,)
             yield from (restrict_message(part, message, hears.funds) for part in parts)
 
 
-def _source_messages(connection: sqlite3.Connection, raw: str) -> tuple[Message, ...]:
-    return next((submission.messages for submission in decrypted_table.submissions_of(connection, raw)), ())
-
-
-def _that_holds(message: WithFigures, result: Result) -> Iterator[WithFigures]:
-    """Yield a message, or only its funds still in force if others were replaced."""
-    holding = {fund.account for fund in result.funds if any(_is_of(s, message) for s in fund.sources)}
-    funds = [(number, fund) for number, fund in enumerate(message.funds, start=1) if fund.account in holding]
+def _split_held(message: InvestorCalculation, result: Result) -> Iterator[InvestorCalculation]:
+    """Yield a message whole, or its funds one by one if a restricted result has only some of them."""
+    held = {
+        fund.account for fund in result.funds if any(s.reference == message.reference for s in fund.sources)
+    }
+    funds = [(number, fund) for number, fund in enumerate(message.funds, start=1) if fund.account in held]
     if len(funds) == len(message.funds):
         yield message
         return
     for number, fund in funds:
         name = part_reference(message.reference, number, len(message.funds))
-        of_all = {"capacities": None} if isinstance(message, Confirmation) else {}  # they add up to all funds
-        yield message.model_copy(update={"reference": name, "funds": (fund,), "block": None, **of_all})
-
-
-def _is_of(source: Source, message: Message) -> bool:
-    return (source.kind, source.reference) == (message.kind, message.reference)
+        yield message.model_copy(update={"reference": name, "funds": (fund,), "block": None})
 
 
 _SHARED = (

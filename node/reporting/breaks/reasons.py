@@ -9,6 +9,7 @@ from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.diagnosis.cause import View as CauseView
 from canonical.diagnosis.written import OF_THE_TRADE
 from canonical.diagnosis.written import parting as parting_choices
+from canonical.fee_text import parse_fees
 from canonical.message import Role
 from canonical.result import Difference, Status, TradeStatus, parting
 from node.reporting.breaks.open_trade import OTHER, MissingInput, OpenTrade, UnreleasedReason
@@ -187,7 +188,7 @@ def _most_telling(found: Iterable[FieldMismatch]) -> tuple[FieldMismatch, ...]:
 
 def extract_fee(fees: str, kind: str) -> str:
     """Return the amount of one kind of fee from a text like "exchange 120, stamp 200", or "0"."""
-    return dict(part.split(" ", 1) for part in fees.split(", ") if part).get(kind, "0")
+    return parse_fees(fees).get(kind, "0")
 
 
 def responsible_sides(cause: Cause) -> frozenset[Role]:

@@ -3,21 +3,25 @@
 The view is rebuilt result by result, by the rules of node.pipeline.outbound.third_party.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from canonical.contracts.facade import Spoken, Stating, account_of, stated_in
+from canonical.contracts.facade import Spoken, Stating, account_of, block_values, stated_in
 from canonical.message import Message, Role, whole_reference
 from canonical.result import BlockState, Result, Source
 from canonical.trade_ids import plain_id
 from node.pipeline.clients.permissions import DropCopyScope
 from node.pipeline.contracts.finality import FINAL
+from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import is_reply_only, read_history
+from node.pipeline.outbound.confirmation_copies import load_plan
 from node.pipeline.outbound.third_party import (
     build_third_party_answer,
     filter_for_third_party,
     is_agreed_by_both,
-    iter_agreed_messages,
+    iter_other_copies,
+    takes_confirmations,
 )
 from node.reporting.inspection.released_state import ReleasedState
 from node.reporting.inspection.security_names import bond_terms_of
@@ -28,7 +32,15 @@ from node.reporting.inspection.trades import (
     find_trade_start,
     list_mismatched_fields,
 )
-from node.web.api.trade_models import ListedTrade, SaidLine, SaidOfTrade, TradeShown, list_fund_states
+from node.web.api.trade_models import (
+    Agreement,
+    ListedTrade,
+    SaidLine,
+    SaidOfTrade,
+    TradeShown,
+    build_agreement,
+    list_fund_states,
+)
 
 
 def build_third_party_trade(
@@ -46,8 +58,9 @@ def build_third_party_trade(
     telling = told.last or next(iter(said), None)
     if telling is None:
         return None
+    agreement = _load_agreement(view, hears, agreed, said) if agreed is not None else None
     return TradeShown(
-        trade=_listed(view, hears, name, told, said),
+        trade=_listed(view, hears, name, told, said, agreement),
         terms=telling.terms,
         broker_said=said if hears.role is Role.INVESTOR else (),
         investor_said=said if hears.role is Role.BROKER else (),
@@ -58,6 +71,7 @@ def build_third_party_trade(
         change=None,
         candidates=(),
         also=(),
+        agreed=agreement,
     )
 
 
@@ -110,7 +124,10 @@ def _copied(view: StoreReader, hears: DropCopyScope, agreed: Result) -> Iterator
     def wanted(messages: Sequence[Message]) -> Sequence[Message]:
         return [message for message in messages if message.kind in hears.copies]
 
-    for message in iter_agreed_messages(view.connection, hears, agreed, wanted):
+    for message in (
+        *iter_other_copies(view.connection, hears, agreed, wanted),
+        *_list_confirmations(view, hears, agreed),
+    ):
         if isinstance(message, Stating):
             source = Source(author=other, kind=message.kind, reference=message.reference, raw="")
             stated = stated_in(Spoken(message, other, source, "", 0, 0, ""), message)
@@ -123,25 +140,48 @@ def _copied(view: StoreReader, hears: DropCopyScope, agreed: Result) -> Iterator
             )
 
 
+def _list_confirmations(view: StoreReader, hears: DropCopyScope, agreed: Result) -> Iterator[Message]:
+    """Yield the confirmations that a third party holds, without the lines that were replaced since."""
+    held = load_plan(view.connection, hears, agreed).held.values() if takes_confirmations(hears) else ()
+    counts = Counter(line.message.reference for line in held)
+    for line in held:
+        if counts[line.message.reference] < len(line.message.funds):
+            yield line.alone()
+        elif line.number == 0:
+            yield line.message
+
+
+def _load_agreement(
+    view: StoreReader, hears: DropCopyScope, agreed: Result, said: Sequence[SaidOfTrade]
+) -> Agreement | None:
+    """Load the agreed figures for a third party that has amounts, and learns which of them apply."""
+    has_amounts = any("net" in line.values for one in said for line in one.funds)
+    if not has_amounts or not (hears.results or (takes_confirmations(hears) and not hears.at_once)):
+        return None
+    return build_agreement(load_agreed(view.connection, agreed), hears.funds)
+
+
 def _without_digest(said: SaidOfTrade) -> SaidOfTrade:
     """Remove the digest of the raw bytes, which a drop copy does not contain."""
     return said.model_copy(update={"message": said.message.model_copy(update={"raw": ""})})
 
 
 def _listed(
-    view: StoreReader, hears: DropCopyScope, name: str, told: ReleasedState, said: tuple[SaidOfTrade, ...]
+    view: StoreReader,
+    hears: DropCopyScope,
+    name: str,
+    told: ReleasedState,
+    said: tuple[SaidOfTrade, ...],
+    agreement: Agreement | None,
 ) -> ListedTrade:
-    """Build a trade's list entry, with block figures only if a drop copy has them.
-
-    A quantity or price that a result has reported as holding replaces the copy's.
-    """
+    """Build a trade's list entry, with block figures only if a drop copy has them."""
     last = told.last
     terms = last.terms if last is not None else said[0].terms
     own, others = _references(hears, last)
     others = tuple(dict.fromkeys(one.message.reference for one in said)) or others
     block = next((one.block for one in said if one.block), None) or {}
-    if block and last is not None and is_agreed_by_both(last):
-        block = block | {one.field: one.holds for one in told.block_differences if one.holds}
+    if block and agreement is not None and agreement.block is not None:
+        block = block_values(agreement.block)
     sides = find_parties(view, name)
     assert sides is not None, "something was heard of it"
     broker, investor = sides

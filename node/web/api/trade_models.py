@@ -1,9 +1,12 @@
 """The API's models for trades: a paged list, and one trade with all its figures."""
 
+from collections.abc import Set as AbstractSet
 from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from canonical.agreed.record import AgreedTrade
+from canonical.amounts import Money, Quantity
 from canonical.calculation.calculation import Calculation
 from canonical.contracts.facade import Values
 from canonical.identifiers import FundAccount, Lei
@@ -20,7 +23,7 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.settlement.identifiers import Uti, uti_of
-from canonical.trade import Terms
+from canonical.trade import BlockFigures, FundFigures, Terms
 from node.core.base.output_model import OutputModel
 from node.reporting.inspection.released_state import ReleasedState
 from node.reporting.inspection.trades import TradeRow
@@ -107,6 +110,31 @@ class FundShown(OutputModel):
     uti: Uti | None = None
 
 
+class AgreedAllocation(OutputModel):
+    """One fund's agreed totals. parts: its figures, once for each price.
+
+    net: in the trade's currency. paid: the amount that settles; none if only its currency is stated.
+    """
+
+    account: FundAccount
+    terms: Terms
+    quantity: Quantity
+    net: Money
+    paid: Money | None
+    parts: tuple[FundFigures, ...]
+
+
+class Agreement(OutputModel):
+    """The figures on which both sides agree, and from which custodians are instructed.
+
+    revision: the ledger position that agreed them. block: none for a third party that holds only some funds.
+    """
+
+    revision: int
+    block: BlockFigures | None
+    funds: tuple[AgreedAllocation, ...]
+
+
 class TradeShown(OutputModel):
     """One trade. also: ids of other trades with the same reference.
 
@@ -114,6 +142,7 @@ class TradeShown(OutputModel):
     they compare. calculation: the figures by the agreed rules, step by step, if the nodes have sent them.
     problems: why there is no calculation. candidates: trades that fit equally well.
     partner: where the other side has no message about it, the trade that was probably meant.
+    agreed: the figures that settle, also while a change request or the trust bank's affirmation is pending.
     """
 
     trade: ListedTrade
@@ -128,6 +157,27 @@ class TradeShown(OutputModel):
     candidates: tuple[str, ...]
     also: tuple[str, ...]
     partner: Partner | None = None
+    agreed: Agreement | None = None
+
+
+def build_agreement(agreed: AgreedTrade | None, held: AbstractSet[str] = frozenset()) -> Agreement | None:
+    """Present a trade's record. held: the account codes that the reader may see; empty for all."""
+    if agreed is None:
+        return None
+    funds = tuple(
+        AgreedAllocation(
+            account=fund.account,
+            terms=fund.terms,
+            quantity=fund.quantity,
+            net=fund.net,
+            paid=fund.paid if fund.settlement_currency in (None, fund.paid.currency) else None,
+            parts=tuple(part.figures for part in fund.parts),
+        )
+        for fund in agreed.funds
+        if not held or fund.account.code in held
+    )
+    block = agreed.block if len(funds) == len(agreed.funds) else None
+    return Agreement(revision=agreed.position, block=block, funds=funds) if funds else None
 
 
 def list_fund_states(told: ReleasedState, network: str) -> tuple[FundShown, ...]:

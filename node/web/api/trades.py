@@ -17,6 +17,7 @@ from canonical.contracts.facade import (
 from canonical.hearing import without_money
 from canonical.message import Role
 from node.pipeline.clients.permissions import AccessRights, DropCopyScope
+from node.pipeline.history.agreed_trades import find_agreed
 from node.reporting.inspection.released_state import ReleasedState, read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import StoredTrade, read_trade
@@ -29,6 +30,7 @@ from node.web.api.trade_models import (
     TradeListQuery,
     TradePage,
     TradeShown,
+    build_agreement,
     list_fund_states,
 )
 from node.web.api.trade_walk import NO_POSITION, scan_trades
@@ -119,6 +121,7 @@ def load_trade_details(view: StoreReader, rights: AccessRights, reference: str) 
         candidates=last.candidates if last is not None else (),
         also=tuple(other.summary.id for other in others),
         partner=find_near_match(view, trade.trade),
+        agreed=build_agreement(find_agreed(view.connection, trade.trade)),
     )
 
 

@@ -12,7 +12,7 @@ from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.trade_models import TradeShown
 from node.web.api.trades import load_trade_details
-from node.web.page.fund_figures import field_label
+from node.web.page.fund_figures import field_label, split_fees
 from node.web.page.fund_pairs import FundPair, FundSide, pair_funds
 from node.web.page.renderer import Translator, in_language
 from node.web.page.trade_lists import TradeLine
@@ -28,13 +28,14 @@ _TEXTS: Final = ("currency", "amount_currency", "settlement_currency", "rate_pai
 
 
 def list_columns(say: Translator) -> list[str]:
-    """Return the header: the trade, the fund, each side's figures, and each side's fees by kind."""
+    """Return the header: the trade, the fund, each side's figures and fees by kind, and the agreed ones."""
     figures = [say(f"export_{name}") for name in _OF_SIDE]
     fees = [in_language(field_label(name), say.language) for name in _FEES]
     sides = ("export_yours", "export_theirs")
     return [
         *say.texts["export_columns"].split("|"),
         *(say(side, name=name) for names in (figures, fees) for side in sides for name in names),
+        *(say("export_agreed", name=name) for name in (*figures, *fees)),
     ]
 
 
@@ -59,7 +60,7 @@ def _rows(
         nets, currencies = ([one.get(name) for one in both] for name in ("net", "amount_currency"))
         amounts = [net for net in nets if isinstance(net, Decimal)]
         is_comparable = len(amounts) == len(both) and currencies[0] == currencies[1]
-        state = pair.state
+        state, agreed = pair.state, _figures(pair.agreed, is_bond=line.is_bond)
         yield [
             line.trade_date,
             line.settlement_date,
@@ -82,16 +83,16 @@ def _rows(
             total((amounts[0], amounts[1].copy_negate())) if is_comparable else None,
             say("export_withheld") if pair.theirs.is_withheld else "",
             *(one.get(name) for names in (_OF_SIDE, _FEES) for one in both for name in names),
+            *(agreed.get(name) for name in (*_OF_SIDE, *_FEES)),
         ]
 
 
 def _figures(values: Mapping[str, str], *, is_bond: bool) -> dict[str, Cell]:
     """Convert one side's values, which are texts as the matching compares them, into typed cells."""
     texts = {name: text for name, text in values.items() if name in _OF_SIDE and name != "fees" and text}
-    fees = dict[str, Decimal]()
-    for fee in filter(None, values.get("fees", "").split(", ")):
-        kind, amount, *_ = fee.split()
-        fees[f"fee {kind}"] = total((fees.get(f"fee {kind}", Decimal(0)), Decimal(amount)))
+    fees = {
+        name: Decimal(text.partition(" ")[0]) for name, text in split_fees(values.get("fees", "")).items()
+    }
     if rate := texts.get("exchange_rate"):
         texts["rate_pair"], texts["exchange_rate"] = rate.split()
     if is_bond and "price" in texts:
@@ -99,7 +100,7 @@ def _figures(values: Mapping[str, str], *, is_bond: bool) -> dict[str, Cell]:
     if stated := [texts[name] for name in FUND_AMOUNTS if name in texts]:  # one names a currency of its own
         named = (text.partition(" ")[2] for text in stated)
         texts["amount_currency"] = next(filter(None, named), texts.get("currency", ""))
-    if "net" in texts and "settlement_currency" not in texts:
+    if "net" in texts and "settlement_currency" not in values:
         texts |= {"settlement_currency": texts["amount_currency"], "settlement_amount": texts["net"]}
     found: dict[str, Cell] = {
         name: text if name in _TEXTS else Decimal(text.partition(" ")[0]) for name, text in texts.items()

@@ -12,22 +12,25 @@ from canonical.contracts.facade import account_key, figures_of
 from canonical.diagnosis.english import FEES as ENGLISH_FEES
 from canonical.diagnosis.japanese import FEES as JAPANESE_FEES
 from canonical.diagnosis.written import grouped
+from canonical.fee_text import parse_fees
 from canonical.fund_amounts import FUND_AMOUNTS, SINGLE_AMOUNTS
 from canonical.message import Kind, Role
-from canonical.result import Difference, parting
+from canonical.result import Difference, is_told_alone, parting
 from canonical.rules import SETTLEMENT_FIELDS
-from node.pipeline.outbound.fund_parts import PartValues, locate_parts
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_trade import OTHER
 from node.reporting.breaks.values import format_value, in_percent
 from node.web.api.trade_models import FundShown, SaidOfTrade, TradeShown
 from node.web.page.digits import Pieces, highlight_difference
+from node.web.page.fund_pairs import bond_values, list_agreed_values
+from node.web.page.stated_parts import PartValues, locate_parts
 
 _ORDER = (
     *("quantity", "quantity_type", "price", "factor", "days_accrued", *FUND_AMOUNTS),
     *("settlement_currency", "exchange_rate", "settlement_amount"),
 )
+_AGREED = frozenset(_ORDER) - {"quantity_type", "settlement_currency"}
 _STEPS = {step: step.value for step in StepName if step.value in SINGLE_AMOUNTS and step.value != "net"}
 _OF_BONDS = {"quantity": "face_amount", "price": "percent_price"}
 _SUM = frozenset("0123456789.x+-/ ")  # formula characters, which need no translation
@@ -57,7 +60,7 @@ class FigureRow:
 class FundComparison:
     """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed.
 
-    agreed: the formatted figures that settle, by field; None unless the fund is matched. tolerated: the
+    agreed: the formatted figures that settle, by field; None unless the trade is agreed. tolerated: the
     figures of a matched fund that differ within tolerance.
     """
 
@@ -69,8 +72,8 @@ class FundComparison:
 
     def figure(self, field: str) -> str:
         """Return one figure as text: the one that settles, else the user's side's, else the other's."""
-        if self.agreed is not None and field in self.agreed:
-            return self.agreed[field]
+        if self.agreed is not None and (field in _AGREED or field.startswith("fee ")):
+            return self.agreed.get(field, "")
         row = next((row for row in self.rows if row.field == field), None)
         return "".join(piece.text for piece in row.yours or row.theirs) if row is not None else ""
 
@@ -92,16 +95,16 @@ def compare_funds(
     differences, is_bond = parting(shown.block_differences), shown.trade.bond is not None
     if differences or not any(one.funds for side in both for one in side):
         blocks = [
-            next((PartValues({**one.block, **_bond_values(one)}) for one in side if one.block), _NOTHING)
+            next((PartValues({**one.block, **bond_values(one.terms)}) for one in side if one.block), _NOTHING)
             for side in both
         ]
         yield _sheet(None, blocks, differences, reader, is_bond=is_bond)
-    found = _funds(shown.funds, both, calculation, reader, is_bond=is_bond)
+    found = _funds(shown, both, calculation, reader, is_bond=is_bond)
     yield from sorted(found, key=lambda one: one.matched)
 
 
 def _funds(
-    states: Iterable[FundShown],
+    shown: TradeShown,
     both: tuple[Sequence[SaidOfTrade], Sequence[SaidOfTrade]],
     calculation: Calculation | None,
     reader: Role,
@@ -114,7 +117,8 @@ def _funds(
         account_key(line.account): line.account.code for one in (*both[0], *both[1]) for line in one.funds
     }
     known: dict[str, list[FundShown]] = defaultdict(list)
-    for one in states:
+    agreed = list_agreed_values(shown)
+    for one in shown.funds:
         known[account_key(one.account)].append(one)
         codes.setdefault(account_key(one.account), one.account.code)
     for key, code in codes.items():
@@ -125,10 +129,11 @@ def _funds(
             differences = parting(state.differences) if state is not None else ()
             sheet = _sheet(code, parts[::step], differences, reader, rules, is_bond=is_bond)
             if state is not None and state.status.is_matched:
-                within = (one for one in state.differences if one.within and one.holds)
+                within = (one for one in state.differences if one.within and not is_told_alone(one))
                 tolerated = _sheet(code, (_NOTHING, _NOTHING), within, reader, is_bond=is_bond).rows
-                agreed = _agreed(state, parts, is_bond=is_bond)
-                sheet = replace(sheet, matched=True, agreed=agreed, tolerated=tolerated)
+                sheet = replace(sheet, matched=True, tolerated=tolerated)
+            if (sheet.matched or state is None) and agreed.get(key):
+                sheet = _with_agreed(sheet, agreed[key].pop(0), is_bond=is_bond)
             yield sheet
 
 
@@ -159,27 +164,12 @@ def _pair_parts(
     yield from zip(states, zip(of_broker, of_investor, strict=True), strict=True)
 
 
-def _agreed(state: FundShown, parts: Sequence[PartValues], *, is_bond: bool) -> Texts:
-    """Format a matched part's figures as they are instructed: those that hold, else the broker's.
-
-    parts: the broker's and the investor's. A rate is shown only with the amount that it was stated for, and
-    a gross amount that one side left out only with the other side's net amount.
-    """
-    broker, investor = ({name: value for name, value in one.values.items() if value} for one in parts)
-    values = investor | broker | {one.field: one.holds for one in state.differences if one.holds}
-    with_gross = [one for one in (broker, investor) if "gross" in one]
-    if len(with_gross) == 1 and "net" in broker and "net" in investor:
-        values["gross"] = values["gross"] if with_gross[0]["net"] == values["net"] else ""
-    if amount := values.get("settlement_amount"):
-        rates = (
-            one.get("exchange_rate") for one in (broker, investor) if one.get("settlement_amount") == amount
-        )
-        values["exchange_rate"] = next(filter(None, rates), "")
-    return {
-        name: value and format_figure(name, value, is_bond=is_bond)
-        for name, value in values.items()
-        if name in _ORDER and name not in ("fees", "settlement_currency")
-    }
+def _with_agreed(sheet: FundComparison, values: Texts, *, is_bond: bool) -> FundComparison:
+    """Add a part's agreed figures, with an empty row for each that neither side has stated."""
+    agreed = {name: format_figure(name, one, is_bond=is_bond) for name, one in _spread(values).items()}
+    unstated = sorted(agreed.keys() - {row.field for row in sheet.rows})
+    rows = (build_figure_row(name, "", "", {}, differs=False, is_bond=is_bond) for name in unstated)
+    return replace(sheet, matched=True, agreed=agreed, rows=(*sheet.rows, *rows))
 
 
 def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[PartValues]]:
@@ -188,7 +178,7 @@ def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[PartValues]]:
     for one in said:
         for line in one.funds:
             kinds[one.message.kind][account_key(line.account)].append(
-                PartValues({**line.values, **_bond_values(one)}, line.reference)
+                PartValues({**line.values, **bond_values(one.terms)}, line.reference)
             )
     found: dict[str, list[PartValues]] = {}
     for of_kind in kinds.values():
@@ -198,12 +188,6 @@ def _parts(said: Iterable[SaidOfTrade]) -> dict[str, list[PartValues]]:
                 PartValues({**old.values, **new.values}, new.reference or old.reference) for old, new in pairs
             ]
     return found
-
-
-def _bond_values(said: SaidOfTrade) -> dict[str, str]:
-    """Return the factor and the days accrued, as far as a message states them."""
-    stated = said.terms.bond.model_dump(exclude_none=True) if said.terms.bond is not None else {}
-    return {name: str(value) for name, value in stated.items()}
 
 
 def _calculated(calculation: Calculation | None) -> dict[str, list[PartValues]]:
@@ -264,8 +248,7 @@ def _spread(values: Texts) -> dict[str, str]:
 
 def split_fees(text: str) -> dict[str, str]:
     """Split the text of a fund's fees, which names each kind once, into amounts under "fee KIND"."""
-    fees = (fee.partition(" ") for fee in text.split(", ") if fee)
-    return {f"fee {kind}": amount for kind, _, amount in fees}
+    return {f"fee {kind}": amount for kind, amount in parse_fees(text).items()}
 
 
 def field_order(name: str) -> tuple[int, str]:

@@ -1,12 +1,13 @@
-"""Pair both sides' lines of a trade fund by fund, with their values as they were stated."""
+"""Pair both sides' lines of a trade fund by fund, with their values as they were stated and agreed."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from itertools import zip_longest
 
-from canonical.contracts.facade import account_key
+from canonical.contracts.facade import account_key, figures_of
 from canonical.message import Kind, Role
+from canonical.trade import Terms
 from node.web.api.trade_models import FundShown, SaidOfTrade, TradeShown
 
 
@@ -28,6 +29,7 @@ class FundPair:
     state: FundShown | None
     yours: FundSide
     theirs: FundSide
+    agreed: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 _NOTHING = FundSide({})
@@ -44,19 +46,55 @@ def pair_funds(shown: TradeShown, reader: Role) -> list[FundPair]:
     for state in shown.funds:
         states[account_key(state.account)].append(state)
     own, others = _parts(yours), _parts(theirs)
-    return [
-        FundPair(code, _state(states[key], number, one, reader), one, other)
-        for key, code in sorted(codes.items())
-        for number, (one, other) in enumerate(_align(own.get(key, []), others.get(key, [])))
-    ]
+    agreed, found = list_agreed_values(shown), list[FundPair]()
+    for key, code in sorted(codes.items()):
+        pairs = [
+            FundPair(code, _state(states[key], number, one, reader), one, other)
+            for number, (one, other) in enumerate(_align(own.get(key, []), others.get(key, [])))
+        ]
+        found += _add_agreed(pairs, agreed.get(key, []))
+    return found
+
+
+def list_agreed_values(shown: TradeShown) -> dict[str, list[dict[str, str]]]:
+    """Return the agreed parts by `account_key`, as texts like those of a side's lines."""
+    return {
+        account_key(fund.account): [
+            figures_of(part).values
+            | bond_values(fund.terms)
+            | ({} if fund.paid else {"settlement_currency": ""})
+            for part in fund.parts
+        ]
+        for fund in (shown.agreed.funds if shown.agreed is not None else ())
+    }
+
+
+def _add_agreed(pairs: Sequence[FundPair], parts: Sequence[Mapping[str, str]]) -> list[FundPair]:
+    """Give each agreed part of a fund to one pair: by either side's price, and the rest in order."""
+    found, rest = list(pairs), list[Mapping[str, str]]()
+    for part in parts:
+        for number, pair in enumerate(found):
+            if not pair.agreed and part["price"] in (
+                pair.yours.values.get("price"),
+                pair.theirs.values.get("price"),
+            ):
+                found[number] = replace(pair, agreed=part)
+                break
+        else:
+            rest.append(part)
+    found = [replace(pair, agreed=rest.pop(0)) if rest and not pair.agreed else pair for pair in found]
+    return [*found, *(replace(pairs[0], yours=_NOTHING, theirs=_NOTHING, agreed=part) for part in rest)]
 
 
 def _block(said: Sequence[SaidOfTrade]) -> FundSide:
-    return next((FundSide({**one.block, **_bond(one)}) for one in reversed(said) if one.block), _NOTHING)
+    return next(
+        (FundSide({**one.block, **bond_values(one.terms)}) for one in reversed(said) if one.block), _NOTHING
+    )
 
 
-def _bond(said: SaidOfTrade) -> dict[str, str]:
-    stated = said.terms.bond.model_dump(mode="json", exclude_none=True) if said.terms.bond is not None else {}
+def bond_values(terms: Terms) -> dict[str, str]:
+    """Return the factor and the days accrued, as far as terms have them."""
+    stated = terms.bond.model_dump(mode="json", exclude_none=True) if terms.bond is not None else {}
     return {name: str(value) for name, value in stated.items()}
 
 
@@ -65,7 +103,7 @@ def _parts(said: Sequence[SaidOfTrade]) -> dict[str, list[FundSide]]:
     kinds = defaultdict[Kind, defaultdict[str, list[FundSide]]](lambda: defaultdict(list))
     for one in sorted(said, key=lambda one: one.message.kind is not Kind.ALLOCATION_INSTRUCTION):
         for line in one.funds:
-            values, names = {**line.values, **_bond(one)}, (one.message.reference,)
+            values, names = {**line.values, **bond_values(one.terms)}, (one.message.reference,)
             part = FundSide(values, line.reference, names, bool(line.withheld))
             kinds[one.message.kind][account_key(line.account)].append(part)
     found = dict[str, list[FundSide]]()
