@@ -383,6 +383,20 @@ class Affirmation(TypedDict):
     replaces: NotRequired[str]
 
 
+class AgreedAllocation(TypedDict):
+    """One fund's agreed totals. parts: its figures, once for each price.
+
+    net: in the trade's currency. paid: the amount that settles; none if only its currency is stated.
+    """
+
+    account: FundAccount
+    terms: Terms
+    quantity: str
+    net: Money
+    paid: NotRequired[Money]
+    parts: list[TradeFundFigures]
+
+
 class Agreeing(TypedDict):
     """The rules on who must confirm or affirm a trade.
 
@@ -401,6 +415,17 @@ class Agreeing(TypedDict):
     resolve: Resolution
     trust_bank_affirms: NotRequired[bool]
     way: Way
+
+
+class Agreement(TypedDict):
+    """The figures on which both sides agree, and from which custodians are instructed.
+
+    revision: the ledger position that agreed them. block: none for a third party that holds only some funds.
+    """
+
+    revision: int
+    block: NotRequired[BlockFigures]
+    funds: list[AgreedAllocation]
 
 
 class AllocationInstruction(TypedDict):
@@ -2287,6 +2312,7 @@ class TradeShown(TypedDict):
     they compare. calculation: the figures by the agreed rules, step by step, if the nodes have sent them.
     problems: why there is no calculation. candidates: trades that fit equally well.
     partner: where the other side has no message about it, the trade that was probably meant.
+    agreed: the figures that settle, also while a change request or the trust bank's affirmation is pending.
     """
 
     trade: ListedTrade
@@ -2301,6 +2327,7 @@ class TradeShown(TypedDict):
     candidates: list[str]
     also: list[str]
     partner: NotRequired[Partner]
+    agreed: NotRequired[Agreement]
 
 
 class TrustBankAffirmation(TypedDict):

@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 from decimal import Decimal
 from functools import partial
@@ -50,7 +50,7 @@ class FundCash:
     theirs: CashTotals
     instructed: CashTotals
     settled: CashTotals
-    excess: CashTotals
+    excess: CashTotals = field(default_factory=CashTotals)
 
     @property
     def uninstructed(self) -> CashTotals:

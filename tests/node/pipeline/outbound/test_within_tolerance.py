@@ -107,7 +107,7 @@ def rows_of(side: str) -> list[tuple[str, ...]]:
 async def test_third_parties_are_told_what_holds_for_each_part(tmp_path: Path, holds: str):
     node = (await agree(tmp_path, holds)).sp2
     fix, mt = sent_to(node, "fix"), "".join(sent_to(node, "mt").split())
-    assert sorted(map(int, re.findall("\x01118=(\\d+)", fix))) == sorted(NETS["broker"])  # the copies
+    assert sorted(map(int, re.findall("\x01118=(\\d+)", fix))) == sorted(NETS[holds])  # the copies
     assert sorted(re.findall("35=AU\x01664=([^\x01]+)", fix)) == ["C1/1", "C1/2", "C1/3"]
     assert all(f"{net:,}を採用" in sent_to(node, "rows") for net in NETS[holds])
     cited = re.findall(r"TRRF//(C1/\d).*?net:broker\d+,investor\d+,withintolerance:(\d+)holds", mt)
@@ -124,7 +124,7 @@ async def test_a_trades_page_shows_the_figures_that_settle(tmp_path: Path, holds
         assert (title, rows) == ("3 funds matched", rows_of(holds)), reader
         assert heading.endswith(f"at {float(PRICES[holds]):,}"), reader
     _, title, rows = await read_page(scene.sp2, COPIES_ONLY)
-    assert (title, rows) == ("Figures of Broker", rows_of("broker"))
+    assert (title, rows) == ("3 funds matched", rows_of(holds))
 
 
 async def open_as_clerk(node: Node, institution: str) -> html.HtmlElement:
