@@ -7,14 +7,16 @@ from typing import Annotated
 import typer
 
 from node.cli.options import HERE, Folder, load_node_settings, make_console
-from node.consortium.network.act import DocumentAgreement
-from node.consortium.network_state.replay import load_network_state
+from node.consortium.network.act import AdmitInstitution, DocumentAgreement
 from node.consortium.setup.cards import SetupError
 from node.core.base.private_file import write_private
+from node.operations.governance.admissions import draft_admission_rules
 from node.operations.governance.decisions import find_proposal
-from node.operations.governance.documents import format_document, read_proposed_document
+from node.operations.governance.documents import format_document, format_rules, read_proposed_document
 from node.operations.governance.statements import write_opening
 from node.reporting.inspection.store_reader import open_reader
+
+_NEXT_DOCUMENT = b"\n# The rules of another relationship follow: save them in a file of their own.\n"
 
 
 def document(
@@ -50,18 +52,23 @@ def document(
     text and key.
     """
     with open_reader(load_node_settings(folder)) as view:
-        act = find_proposal(load_network_state(view.connection, view.network), name).act
-        if not isinstance(act, DocumentAgreement):
+        act = find_proposal(view.register, name).act
+        drafts = draft_admission_rules(act, view.register) if isinstance(act, AdmitInstitution) else []
+        if isinstance(act, DocumentAgreement):
+            found = read_proposed_document(view, act)
+            text = format_document(found)
+        elif drafts and opening is None:
+            text = _NEXT_DOCUMENT.join(map(format_rules, drafts))
+        else:
             raise SetupError("members vote on this in the open, without a document: see `yakujo decisions`")
-        found = read_proposed_document(view, act)
     if opening is not None:
         write_opening(opening, found)
         make_console().print(f"{opening}: the document and its key", soft_wrap=True)
     if output is not None:
-        write_private(output, format_document(found))
+        write_private(output, text)
         make_console().print(f"{output}: the document", soft_wrap=True)
     if opening is None and output is None:
-        sys.stdout.write(_printable(format_document(found)))
+        sys.stdout.write(_printable(text))
 
 
 def _printable(text: bytes) -> str:

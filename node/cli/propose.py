@@ -10,6 +10,7 @@ from typing import Annotated
 
 import typer
 
+from adapters.file_errors import describe_os_error
 from adapters.secret_files import read_secret
 from canonical.contracts import DRAFTS
 from node.cli.governance_submit import submit_all_and_exit, submit_and_exit
@@ -28,15 +29,24 @@ from node.cli.options import (
     load_node_settings,
     make_console,
 )
+from node.cli.prose import print_prose
 from node.cli.ssi_import import propose_details
 from node.cli.statement_files import save_statement, save_statements
 from node.cli.votes import admit, remove, replace_key
-from node.consortium.network.act import ActivateContract, EnableTakeover, SetQuorum, StopContract
+from node.consortium.network.act import (
+    ActivateContract,
+    AdmitInstitution,
+    EnableTakeover,
+    SetQuorum,
+    StopContract,
+)
 from node.consortium.network.loader import load_network
-from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError
 from node.core.keys.identity import load_identity
 from node.core.rules.document import load_rules
+from node.operations.governance.admissions import draft_admission_rules, without_unsigned_rules
+from node.operations.governance.documents import format_rules
 from node.operations.governance.master_files import (
     build_deadlines_vote,
     load_member_votes,
@@ -271,8 +281,12 @@ def master_data(
     """
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
-        known = frozenset(load_network_state(view.connection, view.network).now.securities)
+        state = view.register
+    known = frozenset(state.now.securities)
     acts = load_member_votes(file, since.date() if since is not None else None, known=known)
+    if isinstance(admission := acts[0], AdmitInstitution):
+        _save_rules_to_sign(file, admission, state)
+        acts = (without_unsigned_rules(admission),)
     submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json)
 
 
@@ -397,6 +411,20 @@ def details(
 propose.command()(admit)
 propose.command()(remove)
 propose.command()(replace_key)
+
+
+def _save_rules_to_sign(file: Path, admission: AdmitInstitution, state: NetworkState) -> None:
+    """Write each relationship's rules beside the admission's file, and say how they come into force."""
+    for draft in draft_admission_rules(admission, state):
+        other = draft.investor if draft.broker == admission.institution.lei else draft.broker
+        path = file.with_name(f"{file.stem}.rules-{other}.toml")
+        try:
+            path.write_bytes(format_rules(draft))
+            step = f"One firm signs {path} with `yakujo propose rules`, and the other approves."
+        except OSError as error:
+            step = f"Write them into a document for `yakujo propose rules`: {describe_os_error(error)}"
+        text = f"The rules with {other} wait for both firms' signatures. Until then the default rules apply."
+        print_prose(f"{text} {step}", stderr=True)
 
 
 def _contract_id(name: str) -> str:

@@ -30,7 +30,7 @@ from node.core.base.toml_files import explain_errors
 from node.core.keys.identity import load_identity
 from node.core.rules.description import RuleDifference, describe_document, diff_rules
 from node.core.rules.document import RulesDocument, RulesDocumentError, load_rules, read_rules_toml
-from node.core.rules.lint import lint_rules
+from node.core.rules.lint import lint_rules, list_rule_errors
 from node.core.rules.trial import SampleTradeResult, calculate_sample_trade
 from node.daemon.preflight import CheckSeverity, PreflightCheck
 from node.operations.governance.signing_requests import read_signing_request, sign_request
@@ -195,7 +195,10 @@ def _checks_of_document(path: Path) -> list[PreflightCheck]:
     except RulesDocumentError as error:
         return [PreflightCheck(subject="document", verdict=CheckSeverity.ERROR, text=str(error))]
     except ValidationError as error:
-        faults = explain_errors(error, RulesDocument)
+        faults = list(explain_errors(error, RulesDocument))
+    else:
+        faults = list(list_rule_errors(document.rules))
+    if faults:
         return [
             PreflightCheck(subject=place, verdict=CheckSeverity.ERROR, text=text) for place, text in faults
         ]

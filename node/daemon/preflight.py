@@ -41,6 +41,7 @@ from node.core.keys.files import KeyFileError, load_keys, load_next_key
 from node.core.store.file import StoreDowngradedError, StoreOutdatedError
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import has_reset_bug
+from node.daemon.approval_limits import find_bare_limits
 from node.daemon.example_values import find_example_values
 from node.daemon.interpreter import PythonBuild, measure_interpreter
 from node.daemon.link_checks import check_links
@@ -322,6 +323,7 @@ def _page(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightC
         yield _error("page", fault)
     for text in find_unserved_users(entries, register.served_by(settings.sp)):
         yield _warning("page", text)
+    yield from (_warning("page", text) for text in find_bare_limits(settings, register.now))
     many = "1 person" if len(entries) == 1 else f"{len(entries)} people"
     yield _ok("page", f"{list_origins(settings.page)[0]}, for {many}")
 

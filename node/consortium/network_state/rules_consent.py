@@ -5,9 +5,13 @@ rules, so that all releases compute the same results, but they prove no firm's c
 """
 
 import datetime
+from collections.abc import Iterator
 
+from adapters.messages import CodedText
 from canonical.rules import Agreeing, Rules
-from node.consortium.network.network_file import Relationship
+from node.consortium.network.act import AdmitInstitution
+from node.consortium.network.act_descriptions import SHORT_DIGITS
+from node.consortium.network_state.proposals import ProposalState
 from node.consortium.network_state.state import NetworkState
 
 
@@ -19,30 +23,30 @@ def are_rules_signed(
     Default rules need no signature, and the firms' own providers signed those in the network file. The
     firms ratify an admission's rules, also for earlier trades, by signing them unchanged as a later version.
     """
-    if not _has_admitted_rules(state, broker, investor):
+    first = state.now.first_rules[broker, investor]
+    if (broker, investor) in state.genesis.first_rules or not needs_signatures(first):
         return True
     for signed_at, act in state.agreed.versions(broker, investor):
         if signed_at < position and act.from_trade_date <= trade_date:
             return True
         document = state.agreed.document(act.document)
-        if document is not None and document.rules == state.now.first_rules[broker, investor]:
+        if document is not None and document.rules == first:
             return True
     return False
 
 
-def list_unsigned_relationships(state: NetworkState) -> list[Relationship]:
-    """List the relationships that got rules from an admission, and whose firms have signed none since."""
-    return [
-        one
-        for one in state.now.relationships
-        if _has_admitted_rules(state, one.broker, one.investor)
-        and not state.agreed.versions(one.broker, one.investor)
-    ]
-
-
-def _has_admitted_rules(state: NetworkState, broker: str, investor: str) -> bool:
-    sides = (broker, investor)
-    return sides not in state.genesis.first_rules and needs_signatures(state.now.first_rules[sides])
+def list_unsigned_rules(state: NetworkState, sp: str) -> Iterator[CodedText]:
+    """Yield a finding for each relationship of an SP's clients that has only an admission's rules."""
+    for proposal in state.proposals.all:
+        if not isinstance(proposal.act, AdmitInstitution) or proposal.state is not ProposalState.DECIDED:
+            continue
+        for one in proposal.act.relationships:
+            sides = (one.broker, one.investor)
+            is_unsigned = needs_signatures(one.rules) and not state.agreed.versions(*sides)
+            if is_unsigned and not state.served_by(sp).isdisjoint(sides):
+                broker, investor = (f"{state.now.by_lei[lei].name} ({lei})" for lei in sides)
+                name = proposal.id[:SHORT_DIGITS]
+                yield CodedText("finding_unsigned_rules", broker=broker, investor=investor, proposal=name)
 
 
 def needs_signatures(rules: Rules) -> bool:

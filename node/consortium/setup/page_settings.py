@@ -7,9 +7,18 @@ from ipaddress import IPv4Network, IPv6Network
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import BaseModel, ConfigDict, Field, IPvAnyNetwork, model_validator
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    Field,
+    IPvAnyNetwork,
+    TypeAdapter,
+    field_validator,
+    model_validator,
+)
 
 from adapters.settings_text import HOST, pattern_validator
+from canonical.amounts import Currency
 from canonical.identifiers import Lei
 
 CLOSED = ConfigDict(frozen=True, extra="forbid")  # so that a misspelt name is an error
@@ -30,6 +39,8 @@ SignOutUrl = Annotated[
         "write a path or an address with a path, percent-encoded, such as /oauth2/sign_out",
     ),
 ]
+Limit = Annotated[Decimal, Field(ge=0)]
+_LIMIT, _LIMITS = TypeAdapter[object](Limit), TypeAdapter[object](dict[Currency, Limit])
 EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})  # noqa: S104 - hosts that mean all interfaces
 
 
@@ -53,14 +64,24 @@ class ApprovalSettings(BaseModel):
     """A four-eyes rule: which of an institution's actions a second user must approve before sending.
 
     acts: the kinds of action, however they are sent (node.web.trade_actions.effect); all if empty. above: the
-    threshold for the trade's amount, before or after the action, in the trade's currency.
+    threshold for the trade's amount, before or after the action: one for each currency, or one number for all.
     """
 
     model_config = CLOSED
 
     institution: Lei
     acts: tuple[Act, ...] = ()
-    above: Annotated[Decimal, Field(ge=0)] = Decimal(0)
+    above: Limit | dict[Currency, Limit] = Decimal(0)
+
+    @field_validator("above", mode="before")
+    @classmethod
+    def _number_or_table(cls, given: object) -> object:
+        """Validate only the form that was given, so that an error does not list the other."""
+        return (_LIMITS if isinstance(given, dict) else _LIMIT).validate_python(given)
+
+    def limit_in(self, currency: str) -> Decimal:
+        """Return the amount from which an action needs approval: zero in a currency that is not listed."""
+        return self.above.get(currency, Decimal(0)) if isinstance(self.above, dict) else self.above
 
 
 class ProxySettings(BaseModel):

@@ -1,4 +1,4 @@
-"""Warnings about rules that are valid but should be reviewed before both sides sign them."""
+"""Errors and warnings about well-formed rules, for review before both sides sign them."""
 
 from collections.abc import Iterator
 from decimal import Decimal
@@ -18,6 +18,22 @@ RuleWarning = tuple[str, str]
 COMMISSION_RATE_MAX = Decimal("0.03")  # above any published commission table
 TAX_RATE_MAX = Decimal("0.25")  # above any country's consumption tax
 PERCENT_MAX = 1
+_INSTRUCTED = ("trade_date", "settlement_date", "quantity", "currency", "net")
+
+
+def list_rule_errors(rules: Rules) -> Iterator[RuleWarning]:
+    """Yield the settings that nobody may sign. `Rules` accepts them, because ledgers may have them."""
+    risks = {"side": "a purchase would match a sale", "instrument": "different securities would match"}
+    for level, compared in (("block", rules.compare.block), ("fund", rules.compare.fund)):
+        for field, risk in risks.items():
+            if not (tolerance := compared.tolerances[field]).compares:
+                text = f'with {tolerance.code}, {risk}: write "EXCT", or leave the key out'
+                yield f"rules.compare.{level}.{field}", text
+
+
+def describe_rule_errors(rules: Rules) -> str:
+    """Return the settings that nobody may sign, one on each line; empty if there are none."""
+    return "\n".join(f"{place}: {text}" for place, text in list_rule_errors(rules))
 
 
 def lint_rules(document: RulesDocument) -> Iterator[RuleWarning]:
@@ -45,6 +61,9 @@ def _compared(rules: Rules) -> Iterator[RuleWarning]:
         for field, tolerance in compared.tolerances.items():
             if tolerance.allows_deviation:
                 yield from ((f"compare.{level}.{field}", text) for text in _deviation(field, tolerance))
+            elif level != "total" and field in _INSTRUCTED and not tolerance.compares:
+                text = "trades then match although this differs, and their instructions are held: compare it"
+                yield f"compare.{level}.{field}", text
     for field, total in compare.total.tolerances.items():
         fund = compare.fund.tolerances[field]
         if fund.allows_deviation and not total.compares:

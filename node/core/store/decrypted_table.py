@@ -320,6 +320,16 @@ def last_of_day(
     return next(iter(fetch_all(connection, query, position, limit, sender)), None)
 
 
+def list_recent_currencies(connection: sqlite3.Connection, institution: str, limit: int) -> list[str]:
+    """List the trade and settlement currencies of an institution's trades in the last `limit` submissions."""
+    query = """SELECT DISTINCT field.atom
+        FROM (SELECT submission FROM main.said WHERE fault IS NULL ORDER BY position DESC LIMIT ?) AS recent,
+            json_tree(recent.submission) AS field
+        WHERE instr(recent.submission, ?) AND field.key IN ('currency', 'settlement_currency')
+        AND field.type = 'text' ORDER BY 1"""
+    return [currency for (currency,) in fetch_all(connection, query, limit, institution)]
+
+
 def find_sources(connection: sqlite3.Connection, name: str) -> list[str]:
     """Return the sources of the messages with a reference or its short form."""
     query = "SELECT source FROM reference JOIN said USING (position) WHERE reference = ?1 OR short = ?1"

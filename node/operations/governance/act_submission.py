@@ -16,6 +16,7 @@ from adapters.clock import current_time
 from adapters.errors import YakujoError
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import (
+    ActivateContract,
     AdmitInstitution,
     AdmitMember,
     GovernanceAct,
@@ -37,7 +38,9 @@ from node.core.store.connections import connect
 from node.core.store.seal import seal_path
 from node.core.store.store import STORE_FILE, StoreError, close_store, fetch_all, open_store
 from node.core.store.write_lock import WriteLock
+from node.operations.governance.admissions import find_admission_problem
 from node.operations.governance.documents import document_entries
+from node.operations.governance.version_rollback import find_rollback_problem
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader, open_reader
@@ -163,6 +166,7 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
         except ActRejectedError as error:
             raise IneffectiveActError(f"it would have no effect: {error}{_remedy(register, act)}") from error
         _check_rules(register, act, position)
+        _check_consent(view, act)
 
 
 def _check_rules(register: NetworkState, act: GovernanceAct, position: int) -> None:
@@ -170,6 +174,14 @@ def _check_rules(register: NetworkState, act: GovernanceAct, position: int) -> N
     for relationship in act.relationships if isinstance(act, AdmitInstitution) else ():
         if text := find_version_problem(relationship.rules, chosen):
             raise IneffectiveActError(text)
+
+
+def _check_consent(view: StoreReader, act: GovernanceAct) -> None:
+    """Raise if a vote could bind firms to something that they have not agreed."""
+    if isinstance(act, AdmitInstitution) and (text := find_admission_problem(act)):
+        raise ActSubmissionError(text)
+    if isinstance(act, ActivateContract) and (text := find_rollback_problem(view, act)):
+        raise ActSubmissionError(text)
 
 
 def _remedy(register: NetworkState, act: GovernanceAct) -> str:

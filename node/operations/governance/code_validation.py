@@ -20,6 +20,7 @@ from node.consortium.network.act import (
     ListSecurities,
 )
 from node.consortium.network.network_file import FundEntry, Network, Security
+from node.core.rules.lint import list_rule_errors
 
 Checked = TypeVar("Checked", bound=GovernanceAct)
 
@@ -57,11 +58,14 @@ def normalize_codes(act: Checked) -> Checked:
 
 
 def plan_faults(network: Network) -> Iterator[str]:
-    """Yield an error for each invalid code in a network being founded. Nodes reject duplicates anyway."""
+    """Yield an error for each invalid code or rule in a new network. Nodes reject duplicates anyway."""
     for number, one in enumerate(network.institutions, start=1):
         yield from _of_institution(f"institutions[{number}].codes", one.codes)
     yield from _of_securities(network.securities)
     yield from _of_funds(network.funds)
+    for number, relationship in enumerate(network.relationships, start=1):
+        for place, text in list_rule_errors(relationship.rules):
+            yield f"relationships[{number}].{place}: {text}"
 
 
 def _of_institution(place: str, codes: Sequence[LocalCode]) -> Iterator[str]:

@@ -21,6 +21,7 @@ from node.consortium.setup.key_protection import load_key_protection
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import DocumentEntry
 from node.core.rules.document import RulesDocument
+from node.core.rules.lint import describe_rule_errors
 from node.core.rules.needed_version import find_version_problem
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader
@@ -102,10 +103,12 @@ def read_proposed_document(
 
 
 def _in_vain(view: StoreReader, document: PrivateDocument) -> str | None:
-    """Describe what the rules need that the current matching version lacks; None if nothing."""
+    """Describe why rules may not be signed, or not under the current matching version; else None."""
     rules = parse_rules_document(document)
     chosen = view.register.contracts.at(read_ledger_head(view.connection).size).contract
-    return find_version_problem(rules.rules, chosen) if rules is not None else None
+    if rules is None:
+        return None
+    return describe_rule_errors(rules.rules) or find_version_problem(rules.rules, chosen)
 
 
 def format_document(document: PrivateDocument) -> bytes:

@@ -17,6 +17,7 @@ from node.consortium.network.act import AgreeRules
 from node.consortium.setup.cards import SetupError
 from node.core.keys.identity import InstitutionIdentity, sign_statement
 from node.core.rules.document import RulesDocument
+from node.core.rules.lint import describe_rule_errors
 from node.operations.governance.statements import validate_act
 from node.reporting.inspection.rule_proposals import load_replaced_rules
 from node.reporting.inspection.store_reader import StoreReader
@@ -93,6 +94,8 @@ def sign_request(identity: InstitutionIdentity, request: SigningRequest) -> Sign
             f"the request is for {request.institution}, and this is the identity of {identity.lei}: each "
             "side saves its own request from its page"
         )
+    if errors := describe_rule_errors(rules.rules):
+        raise SetupError(errors)
     head = {name: getattr(rules, name) for name in ("broker", "investor", "version", "from_trade_date")}
     signer = {"institution": identity.lei, "number": request.number}
     statement = validate_act(AgreeRules, {**head, **signer, "document": document.id.hex()})

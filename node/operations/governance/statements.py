@@ -41,6 +41,7 @@ from node.core.base.private_file import write_private
 from node.core.base.toml_files import validate_model
 from node.core.keys.identity import InstitutionIdentity, sign_statement
 from node.core.rules.document import RulesDocument
+from node.core.rules.lint import describe_rule_errors
 
 SIGNATURE_BYTES = 88  # as base64
 FILE_BYTES_MAX = 16 * 1024 * 1024  # per statements file; 20,000 funds take a quarter of this
@@ -103,6 +104,8 @@ def sign_rules_agreement(
             f"{identity.lei} is not a party to these rules: the parties are {rules.broker} and "
             f"{rules.investor}"
         )
+    if errors := describe_rule_errors(rules.rules):
+        raise SetupError(errors)
     document = build_document(
         network, rules.broker, rules.investor, DocumentKind.RULES, canonical_bytes(rules)
     )

@@ -23,8 +23,9 @@ from canonical.contracts.facade import (
     messages_key,
 )
 from canonical.identifiers import LinkKind
-from canonical.message import ExecutionNotice, Role
+from canonical.message import ExecutionNotice, Message, Role
 from canonical.result import Source
+from node.core.store import decrypted_table
 
 
 def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
@@ -83,6 +84,27 @@ def iter_fund_lines(connection: sqlite3.Connection, of: Half, source: Source) ->
     """Yield the fund lines that one message contributed to a side of a trade."""
     kept = _record(connection, lines_key(of.id, source))
     yield from lines_of(Lines.model_validate_json(kept)) if kept is not None else ()
+
+
+def list_messages_in_force(
+    connection: sqlite3.Connection, half: Half
+) -> Iterator[tuple[int, tuple[Message, ...]]]:
+    """Yield one side's messages that are still in force, by submission, with the ledger position."""
+    sender = half.broker if half.role is Role.BROKER else half.investor
+    holding = {(one.source.raw, one.source.kind, one.source.reference) for one in half.statements}
+    for raw in dict.fromkeys(one.source.raw for one in half.statements):
+        # Only accepted submissions: a sender's repetition of the message is rejected.
+        for position, submission in decrypted_table.submissions_by(connection, raw, sender, accepted=True):
+            found = tuple(one for one in submission.messages if (raw, one.kind, one.reference) in holding)
+            if found:
+                yield position, found
+
+
+def iter_open_sides(connection: sqlite3.Connection) -> Iterator[Half]:
+    """Yield every side that is not agreed, or whose trade has a change that waits for consent."""
+    query = """SELECT value FROM main.state WHERE class = 'Half'
+        AND (value ->> 'waits' OR value ->> 'agreed' IS NOT TRUE)"""
+    return (Half.model_validate_json(kept) for (kept,) in connection.execute(query))
 
 
 def _record(connection: sqlite3.Connection, key: str) -> str | None:

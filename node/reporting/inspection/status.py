@@ -16,6 +16,7 @@ from adapters.link import RefusedLogon, SessionStatus
 from adapters.messages import CodedText, code_of
 from canonical.result import Awaited
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.consortium.network_state.rules_consent import list_unsigned_rules
 from node.consortium.setup.data_folder import is_fresh_from_backup, is_running
 from node.consortium.watchdog.state import GRAVE, WatchdogState
 from node.core.base.output_model import OutputModel
@@ -349,6 +350,7 @@ def _settings_findings(
 def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Iterator[CodedText]:
     connection, now = view.connection, current_time()
     yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
+    yield from list_unsigned_rules(view.register, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
     row = connection.execute("SELECT MIN(received) FROM raw WHERE state = 'stored'").fetchone()
     if (

@@ -16,12 +16,13 @@ from canonical.contracts.facade import (
 from canonical.message import Message, Role
 from canonical.result import Result
 from node.pipeline.history.message_state import find_senders
+from node.pipeline.history.sides import list_messages_in_force
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.trials.practise.counterparty import NAMES
 from node.trials.practise.steps import PracticeSituation
 from node.web.trade_actions.offers import build_actions
-from node.web.trade_actions.party_state import list_messages_in_force, load_party_state
+from node.web.trade_actions.party_state import load_party_state
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +99,7 @@ def _sender(view: StoreReader, half: Half) -> str:
 
 def _current_messages(view: StoreReader, half: Half | None) -> tuple[tuple[Message, ...], int]:
     """Return one side's current messages, and the ledger position of the last one."""
-    found = list(list_messages_in_force(view, half)) if half is not None else []
+    found = list(list_messages_in_force(view.connection, half)) if half is not None else []
     messages = tuple(message for _, together in found for message in together)
     return messages, max((position for position, _ in found), default=-1)
 

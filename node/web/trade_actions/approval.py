@@ -34,7 +34,10 @@ def needs_approval(rules: Iterable[ApprovalSettings], effect: ActionEffect) -> b
     """Return whether a firm's rules require a second person. An unknown amount counts as large."""
     return any(
         (not rule.acts or not effect.acts.isdisjoint(rule.acts))
-        and (effect.amount is None or effect.amount >= rule.above)
+        and (
+            not effect.amounts
+            or any(amount >= rule.limit_in(code) for code, amount in effect.amounts.items())
+        )
         for rule in rules
     )
 

@@ -12,7 +12,15 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from canonical.amounts import Money, total
-from canonical.contracts.facade import Change, Half, relationship
+from canonical.contracts.facade import (
+    Change,
+    Half,
+    Values,
+    account_key,
+    figures_of,
+    relationship,
+    terms_values,
+)
 from canonical.message import (
     Affirmation,
     AllocationResponse,
@@ -23,7 +31,7 @@ from canonical.message import (
     Role,
 )
 from canonical.submission import Submission
-from canonical.trade import FundFigures
+from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -32,31 +40,37 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.pending_submissions import has_pending_cancellation, iter_pending_submissions
-from node.pipeline.history.sides import find_pending_change, find_sides_by_reference, load_side
+from node.pipeline.history.sides import (
+    find_pending_change,
+    find_sides_by_reference,
+    list_messages_in_force,
+    load_side,
+)
 from node.pipeline.inbound.steps.consent import is_consent
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.settlement.ssi import has_ssis
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.trade_actions.party_state import list_messages_in_force
-from node.web.trade_actions.restatement import Group, Parts, figures_by_account, last_block
+from node.web.trade_actions.restatement import Calculated, Group, Parts, figures_by_account, last_block
 from node.web.trade_actions.simulation import MatchSimulation, PredictedResult, simulate
 from node.web.trade_actions.withdrawals import list_replaced, withdrawn_from, withdrawn_references
 
 _Answer = Affirmation | AllocationResponse | BlockResponse
 _Response = _Answer | ChangeResponse
+_Amounts = dict[str, Decimal]  # by currency
 
 
 class ActionEffect(NamedTuple):
     """The kinds of action that a submission amounts to on one trade, and the money involved.
 
-    acts: empty for a new trade. amount: the larger of before and after; None without any net amount.
+    acts: empty for a new trade. amounts: by currency, the larger of before and after; empty without any
+    net amount.
     """
 
     acts: frozenset[Act]
-    amount: Decimal | None
+    amounts: _Amounts
 
 
-_UNKNOWN: Final = ActionEffect(frozenset(Act), None)
+_UNKNOWN: Final = ActionEffect(frozenset(Act), {})
 
 
 class _Trade(NamedTuple):
@@ -127,7 +141,9 @@ def _effects_of_substitutions(
             others = [new[share] for share in _shares(trade.theirs) if share in new]
             if others and figures_by_account(own) and not trade.is_agreed and not figures_by_account(group):
                 taking = Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
-                yield ActionEffect(frozenset({Act.ACCEPT, taking}), max(map(_value, (own, trade.theirs))))
+                yield ActionEffect(
+                    frozenset({Act.ACCEPT, taking}), _largest(_value(own), _value(trade.theirs))
+                )
 
 
 def _is_new(messages: Group) -> bool:
@@ -144,13 +160,14 @@ def _effect(view: StoreReader, institution: str, said: Sequence[Group]) -> Actio
     simulation = simulate(view, institution, said)
     trade = _trade_before(view, institution, messages, simulation)
     foreseen = PredictedResult.AGREES if simulation.agrees else simulation.foreseen
-    acts, amount = frozenset(_classify(trade, messages, foreseen)), _amount(trade, messages)
-    if not acts.isdisjoint((Act.WITHDRAW, Act.DISPUTE)) and amount is not None:
-        amount = max(amount, _unconfirmed_value(trade.theirs if Act.DISPUTE in acts else sum(trade.own, ())))
-    if Act.ACCEPT in acts and amount is not None:
+    acts, amounts = frozenset(_classify(trade, messages, foreseen)), _amounts(trade, messages)
+    if not acts.isdisjoint((Act.WITHDRAW, Act.DISPUTE)) and amounts:
+        ended = trade.theirs if Act.DISPUTE in acts else sum(trade.own, ())
+        amounts = _largest(amounts, _unconfirmed_value(ended))
+    if Act.ACCEPT in acts and amounts:
         taken = (trade.theirs,) if simulation.agrees else ()
-        amount = max((amount, _peak_value(trade), *map(_value, (*trade.earlier, *taken))))
-    return ActionEffect(acts, amount)
+        amounts = _largest(amounts, _peak_value(trade), *map(_value, (*trade.earlier, *taken)))
+    return ActionEffect(acts, amounts)
 
 
 def _trade_before(
@@ -169,9 +186,14 @@ def _trade_before(
     named += (half for name in answered for half in find_sides_by_reference(connection, between, other, name))
     ids = {name for half in (*named, *simulation.halves) for name in (half.id, half.other) if name}
     halves: list[Half] = [half for name in sorted(ids) if (half := load_side(connection, name)) is not None]
-    own = [group for half in halves if half.role is role for _, group in list_messages_in_force(view, half)]
+    own = [
+        group for half in halves if half.role is role for _, group in list_messages_in_force(connection, half)
+    ]
     theirs = [
-        group for half in halves if half.role is other for _, group in list_messages_in_force(view, half)
+        group
+        for half in halves
+        if half.role is other
+        for _, group in list_messages_in_force(connection, half)
     ]
     for name in withdrawn - {one.reference for group in own for one in group}:  # not on the ledger yet
         own += (
@@ -207,7 +229,7 @@ def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) 
     if is_refusal:
         yield Act.REFUSE
     yield from _classify_endings(trade, messages, is_refusal=is_refusal)
-    if withdrawn_references(messages) or own.keys() & new.keys():
+    if withdrawn_references(messages) or own.keys() & new.keys() or _affirms_over_own(trade, messages):
         yield Act.CORRECT
     if is_refusal:
         return
@@ -218,6 +240,35 @@ def _classify(trade: _Trade, messages: Group, foreseen: PredictedResult | None) 
             yield Act.ACCEPT
         if not own or own.keys() < figures_by_account(trade.theirs).keys():
             yield Act.CONFIRM if trade.role is Role.BROKER else Act.AFFIRM
+
+
+def _affirms_over_own(trade: _Trade, messages: Group) -> bool:
+    """Return whether an affirmation overrides figures or terms that the sender has stated for a fund."""
+    affirmed = {
+        (one.answers, one.account and account_key(one.account))
+        for one in messages
+        if isinstance(one, Affirmation) and one.affirmed
+    }
+    own = defaultdict[str, list[Values]](list)
+    for _, key, values in _iter_parts(chain.from_iterable(trade.own) if affirmed else ()):
+        own[key].append(values)
+    return any(
+        all(any(values.get(name, value) != value for name, value in part.items()) for part in own[key])
+        for reference, key, values in _iter_parts(trade.theirs if own else ())
+        if key in own and not affirmed.isdisjoint({(reference, None), (reference, key)})
+    )
+
+
+def _iter_parts(messages: Iterable[Message]) -> Iterator[tuple[str, str, Values]]:
+    """Yield the message's reference, the account and the compared values of each fund with amounts."""
+    for one in messages:
+        if isinstance(one, Calculated):
+            for fund in one.funds:
+                yield (
+                    one.reference,
+                    account_key(fund.account),
+                    terms_values(one.terms) | figures_of(fund).values,
+                )
 
 
 def _classify_endings(trade: _Trade, messages: Group, *, is_refusal: bool) -> Iterator[Act]:
@@ -262,7 +313,7 @@ def _net_amounts(funds: Iterable[FundFigures]) -> Iterator[Money]:
             yield fund.settlement_amount.net
 
 
-def _amount(trade: _Trade, messages: Group) -> Decimal | None:
+def _amounts(trade: _Trade, messages: Group) -> _Amounts:
     """Return the largest value that the whole trade has for the sender, before or after the messages."""
     withdrawn, before = withdrawn_references(messages), tuple(chain.from_iterable(trade.own))
     kept = (group for group in trade.own if not any(one.reference in withdrawn for one in group))
@@ -273,10 +324,10 @@ def _amount(trade: _Trade, messages: Group) -> Decimal | None:
     if trade.change is not None:
         replaced = withdrawn_references(trade.change.messages)
         versions.append((*(m for m in trade.theirs if m.reference not in replaced), *trade.change.messages))
-    return max(map(_value, versions)) if any(map(figures_by_account, versions)) else None
+    return _largest(*map(_value, versions)) if any(map(figures_by_account, versions)) else {}
 
 
-def _peak_value(trade: _Trade) -> Decimal:
+def _peak_value(trade: _Trade) -> _Amounts:
     """Return the trade's value with the largest amount that the sender has ever stated for each fund.
 
     So correcting one fund after another to below a threshold does not free the acceptance that follows.
@@ -287,23 +338,29 @@ def _peak_value(trade: _Trade) -> Decimal:
         for key, funds in figures_by_account(group).items():
             for currency, value in _totals(funds).items() if key in accounts else ():
                 peaks[currency][key] = max(value, peaks[currency].get(key, value))
-    return max((total(one.values()) for one in peaks.values()), default=Decimal(0))
+    return {currency: total(one.values()) for currency, one in peaks.items()}
 
 
-def _unconfirmed_value(messages: Group) -> Decimal:
-    """Return quantity times price of a block of which only some funds have amounts; else zero."""
+def _unconfirmed_value(messages: Group) -> _Amounts:
+    """Return quantity times price of a block of which only some funds have amounts; else nothing."""
     block, funds = last_block(messages), chain.from_iterable(figures_by_account(messages).values())
     is_partial = block is not None and total(fund.quantity for fund in funds) < block.quantity
-    return abs(block.quantity * block.price.value) if block is not None and is_partial else Decimal(0)
+    return _block_value(block) if is_partial else {}
 
 
-def _value(messages: Iterable[Message]) -> Decimal:
-    """Return the largest per-currency total of net amounts; without any, quantity times price."""
-    every = tuple(messages)
-    if totals := _totals(chain.from_iterable(figures_by_account(every).values())):
-        return max(totals.values())
-    block = last_block(every)
-    return abs(block.quantity * block.price.value) if block is not None else Decimal(0)
+def _value(messages: Group) -> _Amounts:
+    """Return the totals of the net amounts; without any, quantity times price."""
+    funds = chain.from_iterable(figures_by_account(messages).values())
+    return _totals(funds) or _block_value(last_block(messages))
+
+
+def _block_value(block: BlockFigures | None) -> _Amounts:
+    return {block.price.currency: abs(block.quantity * block.price.value)} if block is not None else {}
+
+
+def _largest(*values: _Amounts) -> _Amounts:
+    """Return the largest amount in each currency."""
+    return {code: max(one[code] for one in values if code in one) for code in set(chain(*values))}
 
 
 def _totals(funds: Iterable[FundFigures]) -> dict[str, Decimal]:

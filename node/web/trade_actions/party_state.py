@@ -1,6 +1,6 @@
 """Load a trade's state, as one party sees it, from the store."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from canonical.contracts.facade import Change, Half, change_key, half_key, link_in, links_of
@@ -8,9 +8,9 @@ from canonical.hearing import waits
 from canonical.identifiers import Party
 from canonical.message import Kind, Message, Role
 from canonical.result import Partner, Source, TradeStatus, parting
-from node.core.store import decrypted_table
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
+from node.pipeline.history.sides import list_messages_in_force
 from node.reporting.inspection.own_terms import find_record
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
@@ -80,7 +80,7 @@ class _Sides(NamedTuple):
 def _read_sides(view: StoreReader, role: Role, halves: Iterable[Half]) -> _Sides:
     said, heard, waiting, last = list[tuple[Message, ...]](), list[Message](), list[Message](), 0
     for one in halves:
-        for position, messages in list_messages_in_force(view, one):
+        for position, messages in list_messages_in_force(view.connection, one):
             last = max(last, position)
             if one.role is role:
                 said.append(messages)
@@ -123,17 +123,3 @@ def _list_partners(
         for name in names
         if (one := view.record(half_key(name), Half)) is not None and one.other is None
     )
-
-
-def list_messages_in_force(view: StoreReader, half: Half) -> Iterator[tuple[int, tuple[Message, ...]]]:
-    """Yield one side's messages that are still in force, by submission, with the ledger position."""
-    sender = half.broker if half.role is Role.BROKER else half.investor
-    holding = {(one.source.raw, one.source.kind, one.source.reference) for one in half.statements}
-    for raw in dict.fromkeys(one.source.raw for one in half.statements):
-        # Only accepted submissions: a sender's repetition of the message is rejected.
-        for position, submission in decrypted_table.submissions_by(
-            view.connection, raw, sender, accepted=True
-        ):
-            found = tuple(one for one in submission.messages if (raw, one.kind, one.reference) in holding)
-            if found:
-                yield position, found

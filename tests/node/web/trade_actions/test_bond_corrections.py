@@ -53,8 +53,9 @@ def test_a_bond_is_corrected_in_percent_with_signed_interest():
     [[sent]] = typed(price="98%", accrued="-20", settlement_amount="7,347,000").offer.said
     assert sent.funds == figures("calculation").funds
     assert sent.terms.bond == BondTerms(factor=Decimal("0.5"), days_accrued=-4)
-    assert typed(price="98.5").offer.said[0][0].terms == WRONG.terms
-    assert typed(price="98.5").offer.funds[0].price.value == Decimal("0.985")
+    dearer = typed(price="98.5", settlement_amount="7,383,750").offer  # (49,250 - 25) x 150
+    assert dearer.said[0][0].terms == WRONG.terms
+    assert dearer.funds[0].price.value == Decimal("0.985")
 
 
 def test_a_stale_settlement_amount_is_not_sent():
