@@ -1,6 +1,6 @@
 """Group open trades that share a counterparty and a cause, as input for the break texts."""
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
@@ -15,6 +15,7 @@ from canonical.result import Difference, FundState, parting
 from canonical.rules.rounding import Mode
 from node.pipeline.history.own_references import is_generated
 from node.reporting.breaks.models import Acts
+from node.reporting.breaks.net_remainder import NetRemainder, find_net_remainder
 from node.reporting.breaks.open_trade import BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.reasons import BreakReason, FieldMismatch, classify_break
 from node.reporting.breaks.reasons import Kind as ReasonKind
@@ -35,7 +36,8 @@ class BreakGroup:
 
     parted: every mismatch with its trade (the viewer's own, for near matches). apart: the size of each
     mismatch; empty unless they are quantities or money. net: the total difference in net amounts; None if
-    there is none or they cannot be added.
+    there is none or they cannot be added. remainders: the part of it that the cause does not explain, by
+    trade id.
     """
 
     reader: BreakViewer
@@ -45,6 +47,7 @@ class BreakGroup:
     parted: tuple[tuple[OpenTrade, FieldMismatch], ...]
     apart: tuple[Decimal, ...]
     net: Decimal | None
+    remainders: Mapping[str, NetRemainder]
 
     @property
     def name(self) -> str:
@@ -178,6 +181,7 @@ def build_group(found: Sequence[TradeWithReason], reader: BreakViewer) -> BreakG
         parted=parted,
         apart=tuple(_apart([each for _, each in parted])),
         net=total(nets) if nets else None,
+        remainders={trade.id: find_net_remainder(trade, reason) for trade, reason in found},
     )
 
 

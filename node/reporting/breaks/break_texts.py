@@ -23,6 +23,7 @@ from node.reporting.breaks.break_groups import (
     total_notional,
 )
 from node.reporting.breaks.models import Acts, Words
+from node.reporting.breaks.net_remainder import NetRemainder, add_remainders
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.problem_texts import describe_problem
 from node.reporting.breaks.reasons import Kind, is_wrong
@@ -222,9 +223,16 @@ def describe_extent(group: BreakGroup) -> Words:
     if group.reason.kind in (Kind.ONE_SIDED, Kind.REJECTED) or not group.parted:
         return _deals(group)
     text = _one_difference(group) if len(group.parted) == 1 else _differences(group)
-    if not group.net or (group.field in MONEY and sum(group.apart) == group.net):
-        return text
-    return words("extent_net", text=text, amount=_money(group.net, group.currency))
+    if group.net and (group.field not in MONEY or sum(group.apart) != group.net):
+        text = words("extent_net", text=text, amount=_money(group.net, group.currency))
+    remainder = describe_remainder(add_remainders(group.remainders.values()), group.currency)
+    return text if remainder is None else join_words("join_clauses", (text, remainder))
+
+
+def describe_remainder(remainder: NetRemainder, currency: str | None) -> Words | None:
+    """Name the part of a net difference that a break's cause does not explain; None if there is none."""
+    code = "extent_remainder" if remainder.is_exact else "extent_remainder_unknown"
+    return words(code, amount=_money(remainder.amount, currency)) if remainder.amount else None
 
 
 def _deals(group: BreakGroup) -> Words:

@@ -154,7 +154,7 @@ def _cause(group: BreakGroup, rows_max: int, on_error: OnError | None) -> OpenCa
         step=step,
         amount=plain(worth) if worth is not None else None,
         currency=group.currency if worth is not None else None,
-        rows=tuple(_row(group.reader, *place) for place in places[:rows_max]),
+        rows=tuple(_row(group, *place) for place in places[:rows_max]),
         more=max(0, len(places) - rows_max),
         habit=group.is_recurring,
     )
@@ -210,7 +210,8 @@ def _places(group: BreakGroup) -> Sequence[tuple[OpenTrade, FieldMismatch | None
     return group.parted
 
 
-def _row(reader: BreakViewer, trade: OpenTrade, parted: FieldMismatch | None) -> OpenRow:
+def _row(group: BreakGroup, trade: OpenTrade, parted: FieldMismatch | None) -> OpenRow:
+    reader = group.reader
     own = trade.references.get(reader.role, ())
     any_of = own or tuple(name for names in trade.references.values() for name in names)
     yours, theirs = own_value_first(parted, reader.role) if parted is not None else (None, None)
@@ -227,4 +228,5 @@ def _row(reader: BreakViewer, trade: OpenTrade, parted: FieldMismatch | None) ->
         theirs=theirs,
         reference=next(iter(any_of), None),
         since=trade.since,
+        note=break_texts.describe_remainder(group.remainders[trade.id], trade.currency),
     )

@@ -35,7 +35,7 @@ class OpenRow(OutputModel):
     None for the block. field: the canonical field name. yours, theirs: both sides' values. reference: of the
     viewer's message, or the counterparty's if the viewer has sent none. since: the time of the trade's first
     message. english_security: as `security`, with the English name, if that is another. bond: present if the
-    quantity is a face amount.
+    quantity is a face amount. note: the part of the trade's net difference that has another cause.
     """
 
     trade: str
@@ -50,6 +50,7 @@ class OpenRow(OutputModel):
     since: datetime
     english_security: str | None = None
     bond: BondTerms | None = None
+    note: Words | None = None
 
     def security_in(self, language: str) -> str:
         """Return the security's code and name for readers of a language."""

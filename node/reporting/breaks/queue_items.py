@@ -97,7 +97,7 @@ def _describe_break(cause: OpenCause, rows: Sequence[OpenRow]) -> dict[str, Any]
         figure = FigurePair(
             account=row.account, field=row.field, name=name, yours=row.yours, theirs=row.theirs
         )
-        fields |= {"figure": figure, "more_figures": len(rows) - 1}
+        fields |= {"figure": figure, "more_figures": len(rows) - 1, "note": row.note}
     return fields
 
 

@@ -225,7 +225,8 @@ def _wrong(standing: PartyTradeState, figures: Mapping[str, str]) -> Iterator[Pr
             yield _problem(name, value, Rule.UNKNOWN_FIELD, text)
     for name, one in known.items():
         if one.fault is not None:
-            yield _problem(name, one.typed, *_FAULTS[one.fault])
+            rule, text = _FAULTS[one.fault]
+            yield _problem(name, one.typed, rule, text.format(calculated=one.calculated))
 
 
 _FAULTS: Final = {
@@ -233,6 +234,8 @@ _FAULTS: Final = {
     FigureFault.DECIMALS: (Rule.DECIMALS, "more decimals than the currency has: round it"),
     FigureFault.RANGE: (Rule.OUT_OF_RANGE, "negative, nothing or too long: correct it"),
     FigureFault.SUM: (Rule.SUM, "the funds do not add up to the whole trade any more: correct one of them"),
+    FigureFault.CONVERSION: (Rule.SUM, "the net amount at this rate is {calculated}: correct amount or rate"),
+    FigureFault.ARITHMETIC: (Rule.SUM, "the other figures give {calculated}: correct it, or leave it out"),
 }
 
 

@@ -22,11 +22,13 @@ from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus
 from node.web.page.access import Form, PageAccess
 from node.web.page.actions_view import list_block_values, tabulate_actions
+from node.web.page.change_tables import ChangeTable, tabulate_changes
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.trade_actions.available_actions import find_available_actions
 from node.web.trade_actions.offers import TradeAction
+from node.web.trade_actions.preview import list_changes
 
 PATH: Final = "/accept"
 TRADES_MAX: Final = 500
@@ -57,6 +59,7 @@ class AcceptableTrade:
     offer: TradeAction
     whole: tuple[tuple[Words, str], ...]
     lines: tuple[tuple[str, ...], ...]
+    changes: tuple[ChangeTable, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +116,7 @@ async def _accept(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewR
 
 
 def _page(store: StoreReader, rights: AccessRights, cause: OpenCause | None) -> AcceptPage:
-    found, left = list[tuple[OpenRow, TradeAction]](), list[OpenRow]()
+    found, left = list[tuple[OpenRow, TradeAction, tuple[ChangeTable, ...]]](), list[OpenRow]()
     rows = {row.trade: row for row in reversed(cause.rows)} if cause is not None else {}
     looked_at = 0
     for row in reversed(rows.values()):
@@ -127,11 +130,12 @@ def _page(store: StoreReader, rights: AccessRights, cause: OpenCause | None) -> 
         if offer is None:
             left.append(row)
         else:
-            found.append((row, offer))
-    columns, lines = tabulate_actions([offer for _, offer in found])
+            changes = tabulate_changes(list_changes(now.standing, offer), is_bond=offer.is_bond)
+            found.append((row, offer, changes))
+    columns, lines = tabulate_actions([offer for _, offer, _ in found])
     trades = (
-        AcceptableTrade(row, offer, tuple(list_block_values(offer)), of)
-        for (row, offer), of in zip(found, lines, strict=True)
+        AcceptableTrade(row, offer, tuple(list_block_values(offer)), of, changes)
+        for (row, offer, changes), of in zip(found, lines, strict=True)
     )
     more = (cause.count if cause is not None and cause.more else len(rows)) - looked_at
     return AcceptPage(cause, columns, tuple(trades), tuple(left), more)

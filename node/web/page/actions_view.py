@@ -11,6 +11,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from canonical.contracts.facade import block_values, figures_of, terms_values
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
+from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
@@ -20,6 +21,7 @@ from node.web.page.change_tables import ChangeTable, tabulate_changes
 from node.web.page.fund_figures import field_label, field_order
 from node.web.page.node_client import ActionClient
 from node.web.page.views import Viewer
+from node.web.trade_actions.amounts import WrongAmount
 from node.web.trade_actions.available_actions import find_available_actions
 from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
 from node.web.trade_actions.corrections import CorrectionForm, build_correction
@@ -58,7 +60,7 @@ class ActionPanel:
 
     own: the correction form. seen: the ledger position shown. foreseen: the predicted result of the edits.
     falls_short: accepting the counterparty's figures would not resolve the break. is_agreed: cancelling
-    needs the counterparty's consent.
+    needs the counterparty's consent. wrong_amounts: the counterparty's, each with its field's name.
     """
 
     acts: tuple[ActionButton, ...] = ()
@@ -68,6 +70,7 @@ class ActionPanel:
     seen: int = 0
     foreseen: PredictedResult | None = None
     is_agreed: bool = False
+    wrong_amounts: tuple[tuple[Words, WrongAmount], ...] = ()
     reason_max: int = REASON_CHARACTERS_MAX
 
     @property
@@ -100,6 +103,7 @@ def build_action_panel(
         seen=found.standing.position,
         foreseen=follows,
         is_agreed=found.standing.is_agreed,
+        wrong_amounts=tuple((field_name(one.error.field), one) for one in found.wrong_amounts),
     )
 
 

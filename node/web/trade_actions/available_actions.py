@@ -8,6 +8,7 @@ from node.core.store import raw_table
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.clients.staff import staff_name
 from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.amounts import WrongAmount, list_wrong_amounts
 from node.web.trade_actions.cancellations import build_cancellations
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, build_actions
 from node.web.trade_actions.pairing import build_pairings
@@ -33,13 +34,15 @@ class AvailableActions(NamedTuple):
     """The actions open to a user on a trade. is_under_way: an earlier action is still pending.
 
     standing: the trade's state; None if the user is no party. falls_short: accepting the counterparty's
-    figures would not resolve the break, so it is not offered.
+    figures would not resolve the break, so it is not offered. wrong_amounts: the counterparty's that do not
+    add up, and so cannot be agreed to.
     """
 
     offers: tuple[TradeAction, ...] = ()
     standing: PartyTradeState | None = None
     is_under_way: bool = False
     falls_short: bool = False
+    wrong_amounts: tuple[WrongAmount, ...] = ()
 
 
 def may_act(rights: AccessRights) -> bool:
@@ -73,15 +76,19 @@ def find_available_actions(
     done = list_taken_actions(view, rights.institution, trade)
     if any(one.position == standing.position and not one.is_refused for one in done):
         return AvailableActions(standing=standing, is_under_way=True)
-    found, failing = list[TradeAction](), set[Act]()
+    found, failing, wrong = list[TradeAction](), set[Act](), dict[WrongAmount, None]()
     for one in filter(is_wanted, build_all_actions(standing)):
-        if one.act in _ANSWERING or _does_its_job(
+        if amounts := dict.fromkeys(list_wrong_amounts(standing, one)):
+            wrong |= amounts
+        elif one.act in _ANSWERING or _does_its_job(
             standing, one, simulate(view, rights.institution, one.said)
         ):
             found.append(one)
         else:
             failing.add(one.act)
-    return AvailableActions(tuple(found), standing, falls_short=not failing.isdisjoint(ACCEPTING))
+    return AvailableActions(
+        tuple(found), standing, falls_short=not failing.isdisjoint(ACCEPTING), wrong_amounts=tuple(wrong)
+    )
 
 
 def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:

@@ -60,6 +60,7 @@ class Exclusion(StrEnum):
     WITHHELD = "withheld"
     NO_FIGURES = "no_figures"
     STILL_DIFFERS = "still_differs"
+    WRONG_AMOUNT = "wrong_amount"
     NO_PARTNER = "no_partner"
     SEVERAL_PARTNERS = "several_partners"
     NOT_SENT = "not_sent"
@@ -144,6 +145,8 @@ def _review(
 
 def _explain(action: BulkAction, standing: PartyTradeState, now: AvailableActions) -> Exclusion:
     """Return the first reason why an action is not available."""
+    if now.wrong_amounts:
+        return Exclusion.WRONG_AMOUNT
     if action in (BulkAction.CONSENT, BulkAction.REFUSE):
         return Exclusion.NOT_ASKED
     accepts, disputes = action is BulkAction.ACCEPT, action is BulkAction.DISPUTE

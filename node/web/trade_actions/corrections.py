@@ -1,6 +1,6 @@
 """Validate a user's edits to their own side's figures, and build the replacement messages.
 
-Pure. The net amount is calculated from the other figures wherever the gross amount is given.
+Pure. Gross and net amounts follow, and typed ones must pass the release check's arithmetic.
 """
 
 import re
@@ -15,12 +15,15 @@ from pydantic import TypeAdapter, ValidationError
 
 from adapters.mapping.human_input import is_dash, normalize_number
 from canonical.amounts import Charge, Fee, FeeKind, Money, Price, Quantity, Rate, difference, plain, total
-from canonical.contracts.facade import account_key
-from canonical.fund_amounts import FEES, FUND_AMOUNTS, NetSign, fits_rate
+from canonical.contracts.facade import account_key, figures_of
+from canonical.fund_amounts import FEES, FUND_AMOUNTS, NetSign
 from canonical.message import AllocationInstruction, Confirmation, InvestorCalculation, Message
 from canonical.problems import Rule
-from canonical.trade import Allocation, BlockFigures, FundFigures, Side
+from canonical.release.arithmetic import find_amount_error
+from canonical.rules import Rules
+from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
+from node.web.trade_actions.amounts import recalculate
 from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_references, is_valid_message
 from node.web.trade_actions.restatement import (
     UNNAMED,
@@ -52,6 +55,7 @@ class FigureFault(StrEnum):
     RANGE = "range"  # negative, or too long
     SUM = "sum"  # the quantities do not add up to the block's
     CONVERSION = "conversion"  # the settlement amount is not the net amount at the rate
+    ARITHMETIC = "arithmetic"  # the gross or net amount does not follow from the other figures
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +64,7 @@ class EditedFigure:
 
     own, theirs: each side's current value. typed: the user's input. now: the parsed input; empty if invalid.
     follows: the figure is calculated and cannot be edited. unit: where it is not the trade's currency.
+    calculated: the value that the other figures give, where it is not the typed one.
     """
 
     name: str
@@ -70,6 +75,7 @@ class EditedFigure:
     fault: FigureFault | None = None
     follows: bool = False
     unit: str = ""
+    calculated: str = ""
 
     @property
     def differs(self) -> bool:
@@ -111,11 +117,17 @@ def build_correction(standing: PartyTradeState, typed: Mapping[str, str]) -> Cor
     theirs = figures_by_account(standing.heard, frozenset())
     funds, changed = list[EditedFund](), dict[str, FundFigures]()
     is_bond = standing.is_bond
-    for place, fund, side in _own(standing):
+    for place, fund, terms in _own(standing):
         number = int(place.rpartition("/")[2])
         other = theirs.get(account_key(fund.account), ())
         told = _FundEditor(
-            place, fund, side, other[number] if number < len(other) else None, typed, is_bond=is_bond
+            place,
+            fund,
+            terms,
+            other[number] if number < len(other) else None,
+            typed,
+            rules=standing.rules,
+            is_bond=is_bond,
         )
         funds.append(told.shown)
         if told.fund is not None and told.fund != fund:
@@ -138,12 +150,12 @@ def build_correction(standing: PartyTradeState, typed: Mapping[str, str]) -> Cor
     )
 
 
-def _own(standing: PartyTradeState) -> Iterator[tuple[str, FundFigures, Side]]:
+def _own(standing: PartyTradeState) -> Iterator[tuple[str, FundFigures, Terms]]:
     """Yield the party's figures that are not yet agreed, with their form field prefixes."""
     for message, places in _calculated(standing):
         for place, fund in zip(places, message.funds, strict=True):
             if account_key(fund.account) not in standing.matched:
-                yield place, fund, message.terms.side
+                yield place, fund, message.terms
 
 
 def _calculated(
@@ -167,13 +179,15 @@ class _FundEditor:
         self,
         place: str,
         own: FundFigures,
-        side: Side,
+        terms: Terms,
         theirs: FundFigures | None,
         typed: Mapping[str, str],
         *,
+        rules: Rules,
         is_bond: bool,
     ) -> None:
-        self._own, self._is_bond = own, is_bond
+        self._own, self._terms, self._theirs = own, terms, theirs
+        self._rules, self._is_bond = rules, is_bond
         values, others = (_values(one, is_bond=self._is_bond) if one else {} for one in (own, theirs))
         units, their_units = _units(own), _units(theirs)
         names = [name for name in {**values, **others} if name in values or name.startswith(_OPTIONAL)]
@@ -192,14 +206,39 @@ class _FundEditor:
             if plain(now) != before:
                 changes[name] = self._per_unit(name, now)
         is_whole = not any(figure.fault for figure in figures.values())
-        self.fund = _changed(own, changes, side) if is_whole else None
-        if figures["net"].follows:
-            net = plain(self.fund.net.amount) if self.fund is not None else ""
-            figures["net"] = replace(figures["net"], typed=net, now=net)
-        if self.fund is not None and changes and not _is_converted(self.fund, theirs):
-            figures[_PAID] = replace(figures[_PAID], now="", fault=FigureFault.CONVERSION)
+        self.fund = self._apply(changes, figures) if is_whole else None
+        if self.fund is None and figures["net"].follows:
+            figures["net"] = replace(figures["net"], now="")
         last = sorted(figures.values(), key=lambda one: one.name in ("net", *units))
         self.shown = EditedFund(place, own.account.code, own.net.currency, tuple(last), self._is_bond)
+
+    def _apply(self, changes: Mapping[str, Decimal], figures: dict[str, EditedFigure]) -> FundFigures | None:
+        """Return the edited fund, and note in `figures` which amounts follow and which do not fit."""
+        if not changes:
+            return self._own
+        fund = _changed(self._own, changes)
+        try:
+            if not self._agrees_as_typed(fund):
+                fund = recalculate(self._own, fund, changes, self._terms, self._rules)
+        except ValidationError:
+            figures |= {name: replace(figures[name], now="", fault=FigureFault.RANGE) for name in changes}
+            return None
+        for name, amount in (("gross", fund.gross), ("net", fund.net)):
+            if amount is not None and (now := plain(amount.amount)) != figures[name].now:
+                figures[name] = replace(figures[name], now=now, calculated=now)
+        if error := find_amount_error(fund, self._terms, self._rules.average_price.decimals):
+            fault = FigureFault.CONVERSION if error.field == _PAID else FigureFault.ARITHMETIC
+            figures[error.field] = replace(
+                figures[error.field], now="", fault=fault, calculated=plain(error.expected)
+            )
+        return fund
+
+    def _agrees_as_typed(self, fund: FundFigures) -> bool:
+        """Return whether the figures add up and are the counterparty's, so that no amount has to follow."""
+        if self._theirs is None or find_amount_error(fund, self._terms, self._rules.average_price.decimals):
+            return False
+        own, theirs = figures_of(fund).values, figures_of(self._theirs).values
+        return all(theirs.get(name, value) == value for name, value in own.items())
 
     def _per_unit(self, name: str, value: Decimal) -> Decimal:
         return Decimal(plain(value.scaleb(-2))) if name == "price" and self._is_bond else value
@@ -245,14 +284,6 @@ def _money(name: str, value: Decimal, currency: str) -> Money:
     return kind(amount=value, currency=currency)
 
 
-def _is_converted(fund: FundFigures, theirs: FundFigures | None) -> bool:
-    """Return whether a settlement amount follows from the net amount, or both are the counterparty's."""
-    paid = fund.settlement_amount
-    if theirs is not None and (fund.net, paid) == (theirs.net, theirs.settlement_amount):
-        return True
-    return paid is None or paid.rate is None or fits_rate(fund.net, paid.net, paid.rate)
-
-
 def _units(fund: FundFigures | None) -> dict[str, str]:
     """Return the settlement currency and the rate's pair of currencies, by the names of their figures."""
     paid = fund.settlement_amount if fund is not None else None
@@ -279,10 +310,8 @@ def _values(fund: FundFigures, *, is_bond: bool) -> dict[str, str]:
     return found
 
 
-def _changed(fund: FundFigures, changes: Mapping[str, Decimal], side: Side) -> FundFigures:
-    """Apply edits to a fund, and recalculate its net amount."""
-    if not changes:
-        return fund
+def _changed(fund: FundFigures, changes: Mapping[str, Decimal]) -> FundFigures:
+    """Return a fund with the typed figures."""
     currency, update, fees = fund.net.currency, dict[str, object](), list(fund.fees)
     for name, value in changes.items():
         if name.startswith(FEE):
@@ -301,9 +330,7 @@ def _changed(fund: FundFigures, changes: Mapping[str, Decimal], side: Side) -> F
             paid, net=replace(paid.net, amount=changes.get(_PAID, paid.net.amount)), rate=rate
         )
     update[FEES] = tuple(fees)
-    found = fund.model_copy(update=update)
-    net = found.net_of(side)
-    return found if net is None else found.model_copy(update={"net": Money(amount=net, currency=currency)})
+    return fund.model_copy(update=update)
 
 
 def _own_block(standing: PartyTradeState) -> BlockFigures | None:

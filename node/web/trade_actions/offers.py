@@ -29,6 +29,7 @@ from canonical.message import (
     Role,
 )
 from canonical.result import Source
+from canonical.rules import Rules
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
@@ -46,6 +47,7 @@ from node.web.trade_actions.restatement import (
 REFERENCE_CHARACTERS = 16  # the limit in SWIFT MT
 ACT_MESSAGES_MAX = 1_000
 ACCEPTING = (Act.ACCEPT, Act.AFFIRM, Act.CONFIRM)
+DEFAULT_RULES = Rules()
 _NUMBERS = string.digits + string.ascii_uppercase
 
 
@@ -99,6 +101,7 @@ class PartyTradeState:
     gives_way: bool = True
     parties: tuple[Party, ...] = ()
     is_agreed: bool = False
+    rules: Rules = DEFAULT_RULES
     is_near_match: bool = False
     alleged: tuple[Source, ...] = ()
     responses: tuple[OwnResponse, ...] = ()

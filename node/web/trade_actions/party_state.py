@@ -8,6 +8,7 @@ from canonical.hearing import waits
 from canonical.identifiers import Party
 from canonical.message import Kind, Message, Role
 from canonical.result import Partner, Source, TradeStatus, parting
+from canonical.rules import Rules
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.history.sides import list_messages_in_force
@@ -16,7 +17,7 @@ from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import find_near_match
-from node.web.trade_actions.offers import LikelyPartner, OwnResponse, PartyTradeState
+from node.web.trade_actions.offers import DEFAULT_RULES, LikelyPartner, OwnResponse, PartyTradeState
 
 _DISPUTING = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
 _OPEN = (
@@ -59,6 +60,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         gives_way=is_known_to_all(contract),
         parties=(Party(lei=half.broker), Party(lei=half.investor)),
         is_agreed=half.agreed,
+        rules=_load_rules(view, half),
         is_near_match=meant is not None and half.role is not role,
         alleged=_list_statements(theirs) if theirs is not None else (),
         responses=_list_responses(theirs) if theirs is not None else (),
@@ -88,6 +90,14 @@ def _read_sides(view: StoreReader, role: Role, halves: Iterable[Half]) -> _Sides
                 for message in messages:
                     (waiting if waits(view.state, message) else heard).append(message)
     return _Sides(last, tuple(said), tuple(heard), bool(waiting))
+
+
+def _load_rules(view: StoreReader, half: Half) -> Rules:
+    """Return the trade's rules. A reader without the signed documents gets the defaults."""
+    if view.register.agreed.missing(half.broker, half.investor):
+        return DEFAULT_RULES
+    position = count_entries(view.connection)
+    return view.register.rules_for(half.broker, half.investor, half.terms.trade_date, position)
 
 
 def _list_statements(half: Half) -> tuple[Source, ...]:
