@@ -121,7 +121,9 @@ def check_amounts(
         )
         usual, most = _tolerances(row, figures, name, stated)
         if abs(stated[name] - expected) > usual:
-            (found if abs(stated[name] - expected) > most else warnings).append(finding)
+            # Amounts that are sent get the release check's bound, once they are in a valid message.
+            is_error = abs(stated[name] - expected) > most and not (figures.is_sent and most)
+            (found if is_error else warnings).append(finding)
     errors += found
     stated[NET] = stated[NET].copy_sign(net) if NET in stated else net
     return _as_canonical(stated, figures.terms[CURRENCY])

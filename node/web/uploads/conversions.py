@@ -1,12 +1,7 @@
 """Reads a row's settlement in another currency: that currency, the amount in it, and the exchange rate."""
 
-from pydantic import ValidationError
-
 from adapters.mapping.paths import Tree
 from adapters.mapping.second_currency import AMOUNT, complete_settlement_amounts
-from canonical.amounts import Money
-from canonical.fund_amounts import fits_rate
-from canonical.trade import SettlementAmount
 from node.onboarding.mapping_tools.column_guess import CURRENCY
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
@@ -20,9 +15,7 @@ def other_currency(row: Row) -> str | None:
     return currency if currency != row.values.get(CURRENCY) else None
 
 
-def read_conversion(
-    layout: Layout, row: Row, net: Tree, errors: list[Finding], warnings: list[Finding]
-) -> Tree:
+def read_conversion(layout: Layout, row: Row, net: Tree, errors: list[Finding]) -> Tree:
     """Return a fund's settlement amount as canonical fields; none if it settles in the trade's currency.
 
     The amounts show in which direction the rate is quoted, and it is sent in that direction.
@@ -40,15 +33,4 @@ def read_conversion(
     fund: Tree = {"net": net, AMOUNT: {**paid, "rate": {"value": rate}}}
     problems = list(complete_settlement_amounts({"funds": [fund]}))
     errors += (Finding("", row.line, layout.column(EXCHANGE_RATE), problem=one) for one in problems)
-    if not problems and _misses_rate(net, fund[AMOUNT]):
-        values = {"stated": abs(amount), "net": abs(net["amount"]), "rate": rate}
-        warnings.append(Finding("conversion_differs", row.line, column, values))
     return {AMOUNT: fund[AMOUNT]}
-
-
-def _misses_rate(net: Tree, paid: Tree) -> bool:
-    try:
-        stated = SettlementAmount.model_validate(paid)
-        return stated.rate is not None and not fits_rate(Money.model_validate(net), stated.net, stated.rate)
-    except ValidationError:  # the validation of the message reports it at its cell
-        return False

@@ -10,8 +10,9 @@ from adapters.mapping.canonical_errors import validate_document
 from adapters.mapping.free_text import sanitize_remark
 from adapters.mapping.paths import Tree
 from canonical.amounts import total
-from canonical.message import CLASSES, Kind, Message, Role
+from canonical.message import CLASSES, Confirmation, InvestorCalculation, Kind, Message, Role
 from canonical.problems import Problem
+from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.clients.defaults import DefaultsFiller
@@ -26,6 +27,8 @@ from node.web.uploads.meanings import (
     ALLOCATION_ID,
     BLOCK_QUANTITY,
     EXCHANGE_RATE,
+    GROSS,
+    NET,
     OF_TRADE,
     ORDER,
     PRICE,
@@ -33,6 +36,7 @@ from node.web.uploads.meanings import (
     QUANTITY_OF,
     REFERENCE,
     REMARKS,
+    SETTLEMENT_AMOUNT,
     SETTLEMENT_DATE,
     SIDE,
     TRADE_DATE,
@@ -50,6 +54,11 @@ _KINDS: Final = {
     Role.BROKER: (Kind.EXECUTION_NOTICE, Kind.CONFIRMATION),
 }
 _OF_BONDS: Final = ("price", "factor")  # other problems of the completion come up again in the validation
+_AMOUNT_FINDINGS: Final = {
+    "gross": ("gross_differs", GROSS),
+    "net": ("net_differs", NET),
+    "settlement_amount": ("conversion_differs", SETTLEMENT_AMOUNT),
+}
 _MEANING_OF_FIELD: Final = {
     **{"account": ACCOUNT, "instrument": SECURITY, "broker": COUNTERPARTY, "investor": COUNTERPARTY},
     **{"price": PRICE, "links": ORDER, "reference": REFERENCE, "remarks": REMARKS},
@@ -209,6 +218,7 @@ def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     document["reference"] = draft.reference
     if not draft.errors:
         draft.messages = _validate(layout, draft, document)
+        _check_arithmetic(layout, draft, rules)
 
 
 def _block_quantity(layout: Layout, draft: Draft) -> Decimal | None:
@@ -275,7 +285,7 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: Rules) -> N
         figures = RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent)
         found = check_amounts(layout, row, figures, draft.errors, draft.warnings)
         if is_sent:
-            found |= read_conversion(layout, row, found["net"], draft.errors, draft.warnings)
+            found |= read_conversion(layout, row, found["net"], draft.errors)
         elif other_currency(row) and layout.known.own.role is Role.BROKER:
             draft.warnings.append(Finding("currency_unsent", row.line))
         amounts.append(found)
@@ -300,3 +310,16 @@ def _validate(layout: Layout, draft: Draft, document: Tree) -> tuple[Message, ..
             messages.append(cast("Message", CLASSES[kind].model_validate(own)))
     draft.errors += (draft.locate(layout, problem) for problem in problems.values())
     return () if problems else tuple(messages)
+
+
+def _check_arithmetic(layout: Layout, draft: Draft, rules: Rules) -> None:
+    """Reject the amounts for which the release check would hold an instruction."""
+    for message in (one for one in draft.messages if isinstance(one, Confirmation | InvestorCalculation)):
+        for (row, _, _), fund in zip(draft.shares, message.funds, strict=True):
+            if error := find_amount_error(fund, message.terms, rules.average_price.decimals):
+                code, meaning = _AMOUNT_FINDINGS[error.field]
+                cell = (row.line, layout.column(meaning))
+                values = {"stated": abs(error.stated), "expected": abs(error.expected)}
+                draft.errors.append(Finding(code, *cell, values))
+                draft.warnings = [one for one in draft.warnings if (one.line, one.column) != cell]
+                draft.messages = ()
