@@ -9,6 +9,7 @@ from canonical.identifiers import Party
 from canonical.message import Kind, Message, Role
 from canonical.result import Partner, Source, TradeStatus, parting
 from canonical.rules import Rules
+from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.history.sides import list_messages_in_force
@@ -94,10 +95,10 @@ def _read_sides(view: StoreReader, role: Role, halves: Iterable[Half]) -> _Sides
 
 def _load_rules(view: StoreReader, half: Half) -> Rules:
     """Return the trade's rules. A reader without the signed documents gets the defaults."""
-    if view.register.agreed.missing(half.broker, half.investor):
+    try:
+        return view.register.rules_for(half.broker, half.investor, half.terms.trade_date)
+    except RulesUnavailableError:
         return DEFAULT_RULES
-    position = count_entries(view.connection)
-    return view.register.rules_for(half.broker, half.investor, half.terms.trade_date, position)
 
 
 def _list_statements(half: Half) -> tuple[Source, ...]:
