@@ -7,6 +7,7 @@ when the ledger is applied, so that earlier acts replay unchanged and all releas
 import datetime
 from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from node.consortium.network.act import AdmitInstitution
 from node.consortium.network_state.rules_consent import interim_rules, needs_signatures
 from node.consortium.network_state.state import NetworkState
@@ -21,7 +22,7 @@ def without_unsigned_rules(act: AdmitInstitution) -> AdmitInstitution:
 
 def draft_admission_rules(act: AdmitInstitution, state: NetworkState) -> list[RulesDocument]:
     """Return the admission's rules that need signatures, as documents for trades from tomorrow on."""
-    today = datetime.datetime.now(ZoneInfo(state.now.time_zone)).date()
+    today = current_time(ZoneInfo(state.now.time_zone)).date()
     return [
         RulesDocument(
             broker=one.broker,

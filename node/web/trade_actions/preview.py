@@ -22,6 +22,7 @@ _Place = tuple[str, int]  # an account key and the number of its part; ("", 0) f
 _Snapshot = dict[_Place, dict[str, str]]
 _BLOCK: _Place = ("", 0)
 _DETAIL_NAMES = {"place": "settlement_place", "standing": "standing_instruction"}
+_OPTIONAL_AMOUNTS = ("fees", "accrued", "settlement_amount")
 _CORRECTING = (Act.CORRECT, Act.PAIR)
 
 
@@ -55,8 +56,11 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
     elif offer.act is Act.ACCEPT:
         before = _snapshot(own)
         after = _snapshot(_applied(own, tuple(chain.from_iterable(offer.said))))
-        for place, values in _snapshot_of_funds(offer.funds).items():  # an affirmation restates nothing
-            after[place] = after.get(place, {}) | values
+        taken = _snapshot_of_funds(offer.funds)  # an affirmation restates nothing
+        after = {place: one for place, one in after.items() if place in taken or (place[0], 0) not in taken}
+        for place, values in taken.items():
+            kept = {name: one for name, one in after.get(place, {}).items() if name not in _OPTIONAL_AMOUNTS}
+            after[place] = kept | values
     else:
         return ()
     return tuple(_differences(before, after))

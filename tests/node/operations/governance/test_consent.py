@@ -156,7 +156,7 @@ def test_check_warns_of_one_limit_for_several_currencies(
     ended = yakujo("check", with_dollars.folder, "--json")
     file.write_text(before)
     text = ended.stdout + ended.stderr
-    assert expected in text if expected else "approvals" not in text
+    assert expected in text if expected else "above" not in text, text
 
 
 @pytest.mark.parametrize("key", ['block.side = "NUFM"', 'fund.instrument = "CPOP"'])

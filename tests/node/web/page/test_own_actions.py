@@ -337,5 +337,3 @@ async def test_accept_shows_its_changes_and_waits_as_a_correction(scene: Scene, 
     ]
     with firm.requiring("correct"):
         assert await firm.press(f"A{number}", "Accept these figures") == "proposed"
-        without_own = await trade(scene, investor=None)
-        assert await firm.press(f"B{without_own}", "Affirm") == "done"

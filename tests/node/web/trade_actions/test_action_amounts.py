@@ -14,6 +14,7 @@ from node.web.trade_actions.approval import needs_approval
 from node.web.trade_actions.corrections import CorrectionForm, FigureFault, build_correction
 from node.web.trade_actions.effect import ActionEffect
 from node.web.trade_actions.offers import PartyTradeState, build_actions
+from node.web.trade_actions.preview import list_changes
 
 
 def stated(kind: str = "confirmation", side: Side = Side.BUY, **amounts: int) -> Message:
@@ -105,3 +106,13 @@ def test_each_currency_has_its_limit(
     limits = ({"JPY": 25_000_000, "USD": 150_000}, 25_000_000)
     rules = [ApprovalSettings(institution=INVESTOR, above=one) for one in limits]
     assert [needs_approval([one], effect) for one in rules] == [waits, waits_with_one_number]
+
+
+def test_accept_marks_the_amounts_that_it_removes():
+    parts = ["F1 10000 price=2845 stamp=200 accrued=5", "F1 10000 price=2846"]
+    own = message({"calculation": "A1", "block": False, "funds": parts})
+    theirs = message({"confirmation": "R1", "block": False, "funds": ["F1 20000"]})
+    state = PartyTradeState("T", 1, Role.INVESTOR, ((own,),), (theirs,))
+    changes = list_changes(state, build_actions(state)[0])
+    assert {"fees", "accrued"} <= {one.field for one in changes}
+    assert [one.after for one in changes if one.field == "net"] == ["56972601", ""]
