@@ -8,12 +8,18 @@ from canonical.agreed.builder import build_agreed
 from canonical.agreed.revisions import find_amendment, is_locked, keep_unamended_funds
 from canonical.base import Canonical
 from canonical.contracts.state import View
+from canonical.message import TrustBankAffirmation
 from canonical.result import Result
 from node.core.store.internal_errors import raise_error_alarm
-from node.core.store.outcome_table import NO_RECORD, NO_REVISION
+from node.core.store.outcome_table import NO_RECORD, NO_REVISION, previous_result
 from node.pipeline.contracts.matcher import MatchedSubmission
 from node.pipeline.history.agreed_encoding import encode_agreed
-from node.pipeline.history.agreed_trades import load_last_revision, preserve_reconstruction, states_agreement
+from node.pipeline.history.agreed_trades import (
+    load_agreed,
+    load_last_revision,
+    preserve_reconstruction,
+    states_agreement,
+)
 
 
 def build_records(connection: sqlite3.Connection, before: View, matched: MatchedSubmission) -> dict[str, str]:
@@ -43,8 +49,21 @@ def _build_record(
     amendment = find_amendment(before, after, result.trade) if was_agreed else None
     if not states_agreement(result) or (was_agreed and amendment is None):
         return NO_REVISION
+    if _only_affirms_revision(connection, matched, result):
+        return NO_REVISION
     if (record := build_agreed(after, result, matched.entry, matched.rules)) is None:
         return NO_RECORD
     if amendment is not None and (previous := load_last_revision(connection, result.trade, result.position)):
         record = keep_unamended_funds(record, previous, (*amendment.messages, *matched.submission.messages))
     return encode_agreed(record)
+
+
+def _only_affirms_revision(
+    connection: sqlite3.Connection, matched: MatchedSubmission, result: Result
+) -> bool:
+    """Return whether an entry is a trust bank's affirmation of figures that are recorded already."""
+    if not all(isinstance(one, TrustBankAffirmation) for one in matched.submission.messages):
+        return False
+    previous = previous_result(connection, result)
+    record = load_agreed(connection, previous) if previous is not None and previous.waiting else None
+    return record is not None and not record.is_reconstructed
