@@ -69,8 +69,10 @@ def build_drop_copies(
         for message in iter_other_copies(connection, hears, known, client.select_for_copy):
             name = f"{digest(message)[:32]}-copy"
             yield ThirdPartyCopy(name, message.kind.value, partial(client.copy, message))
-        if plan.sent or plan.cancelled:
-            yield from build_confirmation_copies(client, plan, result)
+    if result.status is TradeStatus.CANCEL_AGREED and not hears.results:  # nothing else would report it
+        plan.cancelled = list(plan.held.values())
+    if not hears.at_once and (plan.sent or plan.cancelled):
+        yield from build_confirmation_copies(client, plan, result)
     if _has_affirmed(connection, client, known):
         return  # it is answered
     answer = build_third_party_answer(hears, known, network)

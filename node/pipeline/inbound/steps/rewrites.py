@@ -13,6 +13,7 @@ from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.history.short_references import expand_aliases
 from node.pipeline.inbound.part_assembly import CancellationRequest, extract_cancellation
+from node.pipeline.inbound.steps.affirmable import check_consent, with_current_lines, with_first_issue
 from node.pipeline.inbound.steps.agreed_block import with_new_terms, with_own_block
 from node.pipeline.inbound.steps.block_names import with_block_names
 from node.pipeline.inbound.steps.block_totals import with_remaining_block
@@ -56,6 +57,10 @@ def _names_in_full(sent: RewriteContext, said: Submission) -> RewriteResult:
     return expand_aliases(sent.connection, said)
 
 
+def _first_issue(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return with_first_issue(sent.connection, said) if sent.client.settings.drop_copy else said
+
+
 def _accounts_affirmed(sent: RewriteContext, said: Submission) -> RewriteResult:
     return with_affirmed_accounts(sent.connection, said)
 
@@ -66,6 +71,12 @@ def _shared_block_names(sent: RewriteContext, said: Submission) -> RewriteResult
 
 def _only_funds_held(sent: RewriteContext, said: Submission) -> RewriteResult:
     return check_funds_held(sent.connection, sent.client, said) or said
+
+
+def _affirmable(sent: RewriteContext, said: Submission) -> RewriteResult:
+    if sent.client.settings.drop_copy:
+        return with_current_lines(sent.connection, said)
+    return check_consent(sent.connection, said) or said
 
 
 def _consenting_for_all_funds(sent: RewriteContext, said: Submission) -> RewriteResult:
@@ -140,9 +151,11 @@ def _restating_a_list(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 REWRITES: Final[tuple[Step, ...]] = (
     _names_in_full,
+    _first_issue,
     _accounts_affirmed,
     _shared_block_names,
     _only_funds_held,
+    _affirmable,
     _consenting_for_all_funds,
     _keeping_own_block,
     _taking_new_terms,

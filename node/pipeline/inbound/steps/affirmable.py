@@ -1,0 +1,107 @@
+"""Keep an agreed trade affirmable: the matching lets a trust bank affirm only the broker's confirmations."""
+
+import sqlite3
+
+from adapters.bounded_problem import build_problem
+from adapters.messages import CodedText
+from canonical.contracts.facade import account_key, relationship
+from canonical.message import (
+    AllocationResponse,
+    ChangeResponse,
+    InvestorCalculation,
+    Kind,
+    Message,
+    Role,
+    TrustBankAffirmation,
+    whole_reference,
+)
+from canonical.problems import Problem, Rule
+from canonical.submission import Submission
+from canonical.trade import FUNDS_MAX
+from node.pipeline.history.sides import (
+    find_message_records,
+    find_pending_change,
+    find_sides_by_reference,
+    iter_fund_lines,
+    load_side,
+)
+from node.pipeline.inbound.steps.consent import find_confirmation
+
+
+def check_consent(connection: sqlite3.Connection, submission: Submission) -> Problem | None:
+    """Reject a broker's bare consent to amended figures if a trust bank has to affirm them.
+
+    The consent would withdraw the broker's confirmations, and the trade could never be agreed again. A
+    replacing confirmation carries out the amendment too.
+    """
+    consent = submission.messages[0]
+    if not isinstance(consent, AllocationResponse | ChangeResponse) or not consent.agreed:
+        return None
+    is_brokers = submission.sender == consent.broker.lei
+    for theirs in (
+        find_sides_by_reference(connection, _between(consent), Role.INVESTOR, consent.answers)
+        if is_brokers
+        else ()
+    ):
+        own = load_side(connection, theirs.other)
+        if own is None or all(one.source.kind is not Kind.TRUST_BANK_AFFIRMATION for one in own.words):
+            continue
+        change = find_pending_change(connection, theirs, own)
+        asked = change.messages if change is not None else ()
+        if any(isinstance(one, InvestorCalculation) and one.reference == consent.answers for one in asked):
+            text = CodedText("consent_needs_confirmation")
+            return build_problem(field="answers", value=consent.answers, rule=Rule.NOT_ALLOWED, text=text)
+    return None
+
+
+def with_first_issue(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Point a trust bank's affirmation of a reissued line, such as C1/1002, at the broker's line C1/2."""
+
+    def rewrite(message: Message) -> Message:
+        if (
+            not isinstance(message, TrustBankAffirmation)
+            or (cited := _find_cited_line(connection, message)) is None
+        ):
+            return message
+        return message.model_copy(update={"answers": f"{cited[0]}/{(cited[1] - 1) % FUNDS_MAX + 1}"})
+
+    return submission.model_copy(update={"messages": tuple(map(rewrite, submission.messages))})
+
+
+def with_current_lines(connection: sqlite3.Connection, submission: Submission) -> Submission:
+    """Renumber the lines that a trust bank affirms: the matching drops those that another message repeats."""
+    messages = (
+        _renumber(connection, one) if isinstance(one, TrustBankAffirmation) else one
+        for one in submission.messages
+    )
+    return submission.model_copy(update={"messages": tuple(messages)})
+
+
+def _renumber(connection: sqlite3.Connection, message: TrustBankAffirmation) -> TrustBankAffirmation:
+    if (cited := _find_cited_line(connection, message)) is None:
+        return message
+    whole, number = cited
+    confirmation = find_confirmation(connection, message, whole)
+    half = next(find_sides_by_reference(connection, _between(message), Role.BROKER, whole), None)
+    if confirmation is None or half is None or number > len(confirmation.funds):
+        return message
+    fund = confirmation.funds[number - 1]
+    wanted = account_key(fund.account), str(fund.price.value)
+    for source in (one.source for one in half.statements if one.source.reference == whole):
+        for now, line in enumerate(iter_fund_lines(connection, half, source), start=1):
+            if (line.account, line.figures.values.get("price")) == wanted:
+                return message.model_copy(update={"answers": f"{whole}/{now}"})
+    return message
+
+
+def _find_cited_line(connection: sqlite3.Connection, message: TrustBankAffirmation) -> tuple[str, int] | None:
+    """Return the reference and line number, from 1, that an affirmation cites; None for a whole message."""
+    whole, number = whole_reference(message.answers)
+    if not number or find_message_records(connection, _between(message), Role.BROKER, message.answers):
+        return None
+    is_known = find_message_records(connection, _between(message), Role.BROKER, whole)
+    return (whole, number) if is_known else None
+
+
+def _between(message: Message) -> str:
+    return relationship(message.broker.lei or "", message.investor.lei or "")

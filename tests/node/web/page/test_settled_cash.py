@@ -1,0 +1,38 @@
+"""Cash has the amounts that custodians confirm, whatever becomes of the trade."""
+
+from pathlib import Path
+
+from instructed_custodians import answered
+from messages import report
+from native_messages import amended, broker_cancellation, response, split
+from page_views import viewing
+from scene import running
+from settlement_views import cash, confirmation, with_custodian
+
+PAGE = "/cash?day=2026-11-25"
+
+
+async def test_settled_amounts_survive_amendment_and_cancellation(tmp_path: Path):
+    async with running(with_custodian(tmp_path)) as scene:
+        await scene.sp1.arrives("broker", report("B-1"))
+        await answered(scene, split("block-and-two-funds"), client="iso")
+        (first,), (second,) = scene.sp2.rows("SELECT reference FROM instruction ORDER BY account")
+        await answered(
+            scene, confirmation(first, 20_000, 56_972_601), confirmation(second, 4_000, 11_394_520, "F2")
+        )
+        async with viewing(scene.sp2) as seen:
+            partly = ["28486300", "17091780", "11394520"]  # agreed, instructed, paid
+            assert await cash(seen) == {"F1": ["56972601", "0", "56972601"], "F2": partly}
+            assert "not agreed" not in await seen.text(PAGE)
+
+            await scene.sp1.arrives("broker", amended("B-2", "B-1"))
+            await scene.settled()
+            await answered(scene, response("X-1", "AFFI", ExctgPtyTxId="B-2"), client="iso")
+            assert await cash(seen) == {"F1": ["56972603", "0", "56972601"], "F2": partly}
+
+            await scene.sp1.arrives("broker", broker_cancellation("B-3", "B-2"))
+            await scene.settled()
+            await answered(scene, response("X-2", "AFFI", ExctgPtyTxId="B-3"), client="iso")
+            assert await cash(seen) == {"F1": ["0", "0", "56972601"], "F2": ["0", "0", "11394520"]}
+        async with viewing(scene.sp2) as seen:
+            assert "68,367,121 yen that is settled or instructed but not agreed" in await seen.text(PAGE)
