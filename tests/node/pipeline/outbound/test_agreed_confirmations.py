@@ -64,10 +64,11 @@ def fund(code: str, quantity: int, commission: int, price: int = 1000) -> str:
     return f"{code} {quantity} price={price} tax=0 commission={commission}"
 
 
-def read_bookings(bank: str, text: str) -> Iterator[Booking]:
-    def first(pattern: str, part: str) -> str:
-        return next(iter(re.findall(pattern, part, re.DOTALL)), "")
+def first(pattern: str, text: str) -> str:
+    return next(iter(re.findall(pattern, text, re.DOTALL)), "")
 
+
+def read_bookings(bank: str, text: str) -> Iterator[Booking]:
     if bank == "investor":
         for row in csv.DictReader(text.splitlines()):
             yield row["取引参照番号"], row["元参照番号"], "" if row["処理区分"] == "取消" else row["受渡金額"]
@@ -105,11 +106,11 @@ def book_of(scene: Scene, bank: str) -> dict[str, int]:
     return book
 
 
-def assert_booked(scene: Scene, first: list[int], second: list[int]) -> None:
+def assert_booked(scene: Scene, of_f1: list[int], of_f2: list[int]) -> None:
     """Compare every bank's book with the net amounts of F1 and F2."""
     assert scene.sp2.rows("SELECT * FROM set_aside") == []
     books = {bank: sorted(book_of(scene, bank).values()) for bank in (*COPIES, "F2")}
-    assert books == {**{bank: sorted(first + second) for bank in COPIES}, "F2": second}
+    assert books == {**{bank: sorted(of_f1 + of_f2) for bank in COPIES}, "F2": of_f2}
 
 
 async def affirm_book(scene: Scene) -> None:
