@@ -403,3 +403,12 @@ def test_the_template_lists_the_firms_names_and_is_read_as_it_is_filled_in(
     book.save(filled)
     [(first, figures)] = sent(confirmed(filled.getvalue(), firm), firm)
     assert (first.reference, first.terms.side, figures.funds[0].net.amount) == ("T-1", "sell", 2_855_856)
+
+
+@pytest.mark.parametrize(
+    ("net", "expected"),
+    [(2_862_150, []), (2_862_414, [("K2", "net_differs")]), (28_621_440, [("K2", "net_differs")])],
+)
+def test_a_net_amount_that_would_be_held_is_not_sent(net: int, expected: list[tuple[str, str]]):
+    file = saved.text([*HEAD, "Commission", "Tax", "Net"], [*ROW, 2859, 285, net])  # exactly: 2,862,144
+    assert errors(confirmed(file)) == expected
