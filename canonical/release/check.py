@@ -7,7 +7,7 @@ from itertools import chain
 from typing import Final
 
 from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
-from canonical.amounts import total
+from canonical.amounts import Price, total
 from canonical.calculation.calculation import Calculation
 from canonical.message import CalculationRequest, Role
 from canonical.release.arithmetic import CONTEXT, find_amount_error, price_step
@@ -42,7 +42,16 @@ class ReleaseCheck:
     def check_fund(self, fund: AgreedFund) -> Finding | None:
         """Check the parts of one fund, and that all funds together make up the block."""
         with localcontext(CONTEXT):
-            return next(chain.from_iterable(map(self._check_part, fund.parts)), self._block_finding)
+            found = next(chain.from_iterable(map(self._check_part, fund.parts)), self._block_finding)
+        return found or self._check_prices(fund)
+
+    def _check_prices(self, fund: AgreedFund) -> Finding | None:
+        """Check that no part stands in for another: the fund has as many prices as a side has stated."""
+        stated = (self._evidence.list_stated(role, fund.account) for role in Role)
+        counts = (len({one.figures.price.value for one in claims}) for claims in stated if claims)
+        if len({part.figures.price.value for part in fund.parts}) < min(counts, default=0):
+            return build_finding("record", Supplier.BOTH)
+        return None
 
     @cached_property
     def _block_finding(self) -> Finding | None:
@@ -98,13 +107,21 @@ class ReleaseCheck:
         account, agreeing = part.figures.account, self._rules.rules.agreeing
         stated = self._evidence.list_stated(role, account)
         for claim in chain(stated, self._evidence.iter_affirmed(role, account)):
-            yield list(compare_claim(Claim(part.terms, part.figures), claim, role, self._rules))
+            deviations = compare_claim(Claim(part.terms, part.figures), claim, role, self._rules)
+            yield [*deviations, *self._compare_conversion(part, claim)]
         if (adoption := self._evidence.find_adoption(role, account)) is not None:
             yield list(self._compare_adopted(part, role, adoption))
         elif not stated and (
             agreeing.confirm_by_calculation if role is Role.BROKER else agreeing.auto_affirm
         ):
             yield [*self._compare_inputs(part, role), *self._compare_calculated(part, role)]
+
+    def _compare_conversion(self, part: AgreedPart, claim: Claim) -> Iterator[Deviation]:
+        """Yield a converted amount that a side has neither stated nor, by signed rules, left to the other."""
+        converted, compared = part.figures.settlement_amount, self._rules.rules.compare.second_currency
+        is_waived = self._rules.is_signed and compared is not None and not compared.settlement_amount.compares
+        if converted is not None and claim.figures.settlement_amount is None and not is_waived:
+            yield _unstated("settlement_amount", converted.net.amount)
 
     def _compare_adopted(
         self, part: AgreedPart, role: Role, adoption: CalculationRequest
@@ -137,9 +154,21 @@ class ReleaseCheck:
             yield _unstated("accrued", figures.accrued.amount)
         if figures.settlement_amount is not None:
             yield _unstated("settlement_amount", figures.settlement_amount.net.amount)
-        currencies = {one.block.price.currency for one in statements if one.block is not None}
-        if currencies and figures.price.currency not in currencies:
-            yield Deviation("currency", figures.price.currency, min(currencies))
+        prices = [one.block.price for one in statements if one.block is not None]
+        if prices and not any(self._is_stated_price(one, part, role) for one in prices):
+            recorded, stated = (
+                f"{format_number(one.value)} {one.currency}" for one in (figures.price, prices[0])
+            )
+            yield Deviation("price", recorded, stated)
+
+    def _is_stated_price(self, stated: Price, part: AgreedPart, role: Role) -> bool:
+        """Return whether a side's block has the recorded average price, or else the part's own."""
+        pair = (stated.value, self._record.block.price.value)
+        broker, investor = pair if role is Role.BROKER else pair[::-1]
+        is_near = is_tolerated(self._rules.rules.compare.block.price, broker, investor)
+        return stated.currency == part.figures.price.currency and (
+            is_near or stated.value == part.figures.price.value
+        )
 
     def _compare_calculated(
         self, part: AgreedPart, role: Role, *, is_seen: bool = False

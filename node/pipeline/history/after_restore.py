@@ -18,6 +18,12 @@ def mark_delivered_so_far(connection: sqlite3.Connection) -> None:
     save_setting(connection, _TOLD, str(delivery_table.last_number(connection)))
 
 
+def rewind_last_delivered(connection: sqlite3.Connection) -> None:
+    """Lower that mark after deliveries were deleted, since the next ones reuse their numbers."""
+    if read_last_delivered(connection) > delivery_table.last_number(connection):
+        mark_delivered_so_far(connection)
+
+
 def read_last_delivered(connection: sqlite3.Connection) -> int:
     """Return the number up to which the lost node is known to have made all deliveries."""
     return int(read_setting(connection, _TOLD) or 0)

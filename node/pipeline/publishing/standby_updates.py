@@ -28,7 +28,11 @@ from node.core.store.replicated_rows import (
     queue_replayed,
 )
 from node.core.store.store import drop_setting, read_setting, save_setting, settings_matching
-from node.pipeline.history.after_restore import mark_delivered_so_far, read_last_delivered
+from node.pipeline.history.after_restore import (
+    mark_delivered_so_far,
+    read_last_delivered,
+    rewind_last_delivered,
+)
 from node.pipeline.publishing.host_state import is_following, read_active_host
 from node.pipeline.publishing.replicated_files import FilePiece, FileStamp, save_stamp, write_piece
 
@@ -120,6 +124,14 @@ def _queue_new_answers(connection: sqlite3.Connection) -> None:
         queue_replayed(connection, after, json.loads(clients) if clients else None)
         save_setting(connection, _RELEASED, str(last))
     mark_delivered_so_far(connection)
+
+
+def discard_replayed(connection: sqlite3.Connection, reference: str) -> None:
+    """Delete what a replay has queued of a custodian's message that the former host never sent."""
+    delivery_table.delete_never_sent(connection, reference)
+    rewind_last_delivered(connection)
+    if int(read_setting(connection, _RELEASED) or 0) > (last := delivery_table.last_number(connection)):
+        save_setting(connection, _RELEASED, str(last))
 
 
 def prepare_takeover(connection: sqlite3.Connection, sp: str, repeating: Collection[str]) -> None:

@@ -13,9 +13,10 @@ from canonical.settlement.instruction import Function, QuantityType, SettlementI
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
-from node.core.store import delivery_table, instruction_table
+from node.core.store import instruction_table
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.standby_updates import discard_replayed
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt
 from node.pipeline.settlement.hold_journal import FormerHost, HoldChange, compare_former_host
 from node.pipeline.settlement.holds import (
@@ -103,7 +104,8 @@ class InstructionDispatcher:
         if change.hold is not None:
             is_checked = change.hold.reason in (HoldReason.UNPROVEN, HoldReason.OVERDUE)
             findings = record.hold.findings if record.hold is not None and is_checked else ()
-            delivery_table.delete_never_sent(connection, reference)
+            for unsent in {reference, taking_back(record.instruction).reference}:
+                discard_replayed(connection, unsent)
             record_hold(connection, change.institution, reference, change.hold._replace(findings=findings))
             return
         if record.standing is Standing.INSTRUCTED or reference != record.instruction.reference:

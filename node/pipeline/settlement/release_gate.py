@@ -51,6 +51,14 @@ class ReleaseGate:
                 break
         return [finding] if finding is not None else []
 
+    def check_funds(self, connection: sqlite3.Connection, result: Result) -> list[tuple[str, Finding]]:
+        """List account and finding of each fund that would be held, for a firm that has no instructions."""
+        if (record := load_agreed(connection, result)) is None:
+            return []
+        submissions = (*self._load_earlier(connection, result), *_load_in_force(connection, result))
+        check = ReleaseCheck(record, Evidence(result, submissions), self._load_rules(result, record))
+        return [(fund.account.code, found) for fund in record.funds if (found := check.check_fund(fund))]
+
     def reset(self) -> None:
         """Drop the cached evidence, as rules may have been signed since."""
         self._result, self._checks = "", {}

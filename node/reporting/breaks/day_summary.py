@@ -3,6 +3,7 @@
 The caller must check access: only those who may read all of the institution's trades, no third parties.
 """
 
+from calendar import SATURDAY
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from functools import partial
@@ -223,7 +224,7 @@ def explain_trade(
     )
     correction = suggest_correction(group) if group is not None and group.parted else None
     other = reader.counterparty(trade)
-    reason = told.title if told is not None else words(f"ended_{trade.status}")
+    reason = told.title if told is not None else _describe_end(found[0])
     return TradeExplanation(
         trade=trade.id,
         status=trade.status,
@@ -247,6 +248,13 @@ def explain_trade(
         also=tuple(one.id for one in found[1:]),
         delayed=describe_delay(view, institution, trade.id, other),
     )
+
+
+def _describe_end(trade: IndexedTrade) -> Words:
+    """Describe a trade without a break. Some markets settle on a weekend, so that only earns a warning."""
+    if trade.status is TradeStatus.MATCH_AGREED and trade.settlement_date.weekday() >= SATURDAY:
+        return words("agreed_for_weekend", day=trade.settlement_date.isoformat())
+    return words(f"ended_{trade.status}")
 
 
 def _failing(

@@ -25,6 +25,7 @@ from node.reporting.breaks.fail_texts import FailText, describe_detail, describe
 from node.reporting.breaks.models import Acts, OpenCause, OpenRow
 from node.reporting.breaks.open_trade import BreakViewer
 from node.reporting.breaks.settlement_exceptions import list_exceptions
+from node.reporting.breaks.unproven_trades import find_unproven_funds
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.trades import IndexedTrade
@@ -84,6 +85,10 @@ def find_settlement_issues(
         instructed = tuple(one for one in instructed if _outlasts_its_day(one))
     lacks = {(one.account, field) for one in instructed for field in one.lacks}
     is_agreed = trade.status is TradeStatus.MATCH_AGREED  # else it is cancelled
+    for code, finding in (
+        find_unproven_funds(view, trade) if is_agreed and not (instructed or is_late) else ()
+    ):
+        yield _of_finding(trade, code, finding, reader.role, "release_uninstructed")
     for held in (one for one in instructed if is_agreed and DISPUTED in one.lacks):
         for field, yours, theirs in list_disputes(view.connection, held.reference):
             lacks.add((held.account, field))
@@ -142,7 +147,8 @@ def _instructed(
         yield SettlementIssue(trade, one.account, None, Acts.YOU, describe_fail("fail_twice"))
     for found in list_exceptions(one, reader, name):
         yield SettlementIssue(trade, one.account, *found)
-    yield from _list_findings(trade, one, reader)
+    for finding in one.hold.list_findings() if one.hold is not None else ():
+        yield _of_finding(trade, one.account, finding, reader, "release_held")
     match one.standing:
         case Standing.INCOMPLETE if one.doubt is not None:
             reason, remedy = DOUBTS[one.doubt]
@@ -168,16 +174,15 @@ def _instructed(
             yield SettlementIssue(trade, one.account, None, acts, said)
 
 
-def _list_findings(
-    trade: IndexedTrade, fund: FundSettlementStatus, reader: Role
-) -> Iterator[SettlementIssue]:
-    """Yield the findings for which the release check holds a fund's instruction."""
+def _of_finding(
+    trade: IndexedTrade, account: str, finding: Finding, reader: Role, code: str
+) -> SettlementIssue:
+    """Describe a finding of the release check. code: of the text that frames it."""
     owners = {Supplier.BROKER: Role.BROKER, Supplier.INVESTOR: Role.INVESTOR, Supplier.OPERATOR: reader}
-    for finding in fund.hold.list_findings() if fund.hold is not None else ():
-        reason, remedy = describe_finding(finding)
-        text = describe_fail("release_held", reason=reason, remedy=remedy)
-        acts = _of_owner(owners.get(finding.supplier), reader)
-        yield SettlementIssue(trade, fund.account, None, acts, text, finding=finding)
+    reason, remedy = describe_finding(finding)
+    text = describe_fail(code, reason=reason, remedy=remedy)
+    acts = _of_owner(owners.get(finding.supplier), reader)
+    return SettlementIssue(trade, account, None, acts, text, finding=finding)
 
 
 def _of_owner(owner: Role | None, reader: Role) -> Acts:

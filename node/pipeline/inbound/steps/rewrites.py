@@ -29,6 +29,7 @@ from node.pipeline.inbound.steps.counterparty import with_affirmed_accounts
 from node.pipeline.inbound.steps.cumulative_reports import link_earlier_report
 from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 from node.pipeline.inbound.steps.implied_block import with_implied_block
+from node.pipeline.inbound.steps.repeated_confirmation import check_repeated_date
 from node.pipeline.inbound.steps.reuploads import rewrite_reupload
 from node.pipeline.inbound.steps.ssi_defaults import add_ssi_to_notice, apply_ssis
 
@@ -93,6 +94,10 @@ def _taking_new_terms(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 def _with_nothing_in_the_way(sent: RewriteContext, said: Submission) -> RewriteResult:
     return find_correction_blocker(sent.connection, said) or said
+
+
+def _check_repeated_date(sent: RewriteContext, said: Submission) -> RewriteResult:
+    return check_repeated_date(sent.connection, said) or said
 
 
 def _cancelling_what_waits(sent: RewriteContext, said: Submission) -> RewriteResult:
@@ -160,6 +165,7 @@ REWRITES: Final[tuple[Step, ...]] = (
     _keeping_own_block,
     _taking_new_terms,
     _with_nothing_in_the_way,
+    _check_repeated_date,
     _cancelling_what_waits,
     _one_fund_of_a_block,
     _what_other_funds_come_to,

@@ -1,0 +1,41 @@
+"""Run the release check for a firm that instructs by other means, while its counterparty's node may hold."""
+
+import sqlite3
+from collections.abc import Iterator
+from typing import Final
+
+from canonical.release.finding import Finding
+from canonical.result import Result
+from canonical.submission import Submission
+from node.core.store import decrypted_table, instruction_table, outcome_table
+from node.pipeline.history.agreed_trades import states_agreement
+from node.pipeline.history.sides import load_side
+from node.pipeline.settlement.release_gate import ReleaseGate
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.trades import IndexedTrade
+
+_CONTRADICTIONS: Final = ("terms", "amount", "sum", "average")
+
+
+def find_unproven_funds(view: StoreReader, trade: IndexedTrade) -> Iterator[tuple[str, Finding]]:
+    """Yield account and finding of an agreed trade's unproven funds.
+
+    If neither firm is known to instruct through Yakujo, only a trade that contradicts itself is reported.
+    """
+    connection, sides = view.connection, (trade.broker, trade.investor)
+    results = [one for one in outcome_table.released_results(connection, trade.id) if states_agreement(one)]
+    if not results or view.register.agreed.missing(*sides):
+        return
+    is_instructed = any(instruction_table.latest_position(connection, lei, trade.id) >= 0 for lei in sides)
+    for account, finding in ReleaseGate(view.register, _load_earlier).check_funds(connection, results[-1]):
+        if is_instructed or finding.code in _CONTRADICTIONS:
+            yield account, finding
+
+
+def _load_earlier(connection: sqlite3.Connection, result: Result) -> list[Submission]:
+    side = load_side(connection, result.trade)
+    other = side.other if side is not None else None
+    texts = outcome_table.result_texts_before(connection, result.trade, other, result.position)
+    states = (state for one in map(Result.model_validate_json, texts) for state in (one.block, *one.funds))
+    raws = dict.fromkeys(source.raw for state in states for source in state.sources)
+    return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]

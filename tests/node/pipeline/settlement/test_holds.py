@@ -1,0 +1,152 @@
+"""A hold is shown to both sides, ends by itself, and is neither lost nor invented by a replay."""
+
+import asyncio
+import shutil
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+from break_views import day_of
+from custodians import custodian_settings
+from instructed_custodians import agreed, custodian, settled, told, with_custodians
+from instructed_trade import consented
+from memory_ledger import MemoryLedger
+from messages import fix, report
+from native_messages import amended, response, split
+from network_setup import BROKER, INVESTOR
+from scene import PACE, Node, Scene, in_folder, running, until
+from standby_hosts import enabled, take_over, two_hosts
+
+from node.operations.recovery.restore import restore_store
+from node.pipeline.publishing.host_state import RESTORING
+from node.pipeline.settlement.hold_journal import HoldJournal
+from node.pipeline.settlement.release_gate import ReleaseGate
+
+UNCOMPARED = {"fund": {"commission": "NUFM", "net": "NUFM"}}
+HELD = (
+    "Your custodian was not instructed. "
+    "The net amount would be 57,005,691, but the asset manager has agreed only to 56,972,601."
+)
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    """Both sides instruct, under rules that match any commission."""
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, compare=UNCOMPARED)
+    scene.sp1.clients += (custodian_settings("mt", {"MT548": "MT548"}, institution=BROKER),)
+    scene.sp2.clients += (custodian("custodian", ()),)
+    return scene
+
+
+async def rest(scene: Scene) -> None:
+    """Let the nodes' periodic work run too."""
+    await scene.settled()
+    await asyncio.sleep(3 * PACE.look)
+    await scene.settled()
+
+
+async def agree_unproven(scene: Scene) -> None:
+    await scene.sp1.arrives("broker", report("B-1", commission="90000"))
+    await scene.sp2.arrives("iso", split("block-and-two-funds"))
+    await rest(scene)
+
+
+async def restore(scene: Scene, node: Node) -> None:
+    await node.stop()
+    shutil.rmtree(node.folder)
+    restore_store(node.folder)
+    await node.start()
+    await until(lambda: not node.rows("SELECT 1 FROM setting WHERE name = ?", RESTORING))
+    await rest(scene)
+
+
+def held(node: Node) -> list[str]:
+    return [one.account for one in settled(node) if one.hold is not None]
+
+
+def amounts(node: Node) -> list[str]:
+    return told(node, "custodian", r":19A::SETT//JPY(\d+)")
+
+
+async def test_a_hold_outlasts_restart_and_restore_and_ends_with_an_amendment(scene: Scene):
+    async with running(scene):
+        await agree_unproven(scene)
+        await scene.sp1.stop()
+        await scene.sp1.start()
+        await restore(scene, scene.sp2)
+        for node, firm in ((scene.sp1, BROKER), (scene.sp2, INVESTOR)):
+            assert amounts(node) == ["28486300"]
+            assert [one.title.en for one in day_of(node, firm).settlement] == [HELD]
+            assert list(node.alarms()) == [f"release check/{firm}"]
+        await consented(scene, amended("B-2", "B-1"), "B-2")
+        await rest(scene)
+        await restore(scene, scene.sp2)
+        for node in (scene.sp1, scene.sp2):
+            assert (amounts(node), node.alarms()) == (["28486300", "56972603"], {})
+
+
+async def test_a_hold_survives_a_host_that_died_before_it_could_record_it(scene: Scene):
+    async with running(scene):
+        await rest(scene)
+        with patch.object(HoldJournal, "write_changes"):
+            await agree_unproven(scene)
+            await restore(scene, scene.sp2)
+        assert (held(scene.sp2), amounts(scene.sp2)) == (["F1"], ["28486300"])
+
+
+async def test_a_replay_does_not_hold_what_a_release_without_the_check_sent(scene: Scene):
+    with patch.object(HoldJournal, "write_changes"), patch.object(ReleaseGate, "check", return_value=[]):
+        async with running(scene):
+            await agree_unproven(scene)
+    async with running(scene):
+        await restore(scene, scene.sp2)
+        assert held(scene.sp2) == []
+        await consented(scene, amended("B-2", "B-1"), "B-2")
+        assert told(scene.sp2, "custodian")[-1] == "CANC"
+
+
+@pytest.mark.parametrize("funds", [["F1"], ["F1", "F3"], ["F1", "F2"]])
+async def test_an_instruction_without_a_custodian_leaves_once_after_a_restore(scene: Scene, funds: list[str]):
+    async with running(scene):
+        await with_custodians(scene.sp2, custodian=["F1"])
+        await agreed(scene, "B-1")
+        await rest(scene)
+        scene.sp2.clients = (scene.sp2.clients[0], custodian("custodian", funds))
+        await restore(scene, scene.sp2)
+        assert held(scene.sp2) == ([] if "F2" in funds else ["F2"])
+        await with_custodians(scene.sp2, custodian=["F1", "F2"])
+        await rest(scene)
+        assert (held(scene.sp2), amounts(scene.sp2)) == ([], ["56972601", "28486300"])
+
+
+async def test_a_standby_takes_over_the_holds(scene: Scene, tmp_path: Path):
+    broker, bank = scene.sp1.clients
+    scene.sp1.clients = (broker, bank.model_copy(update={"funds": ("F1",)}))
+    async with two_hosts(tmp_path, scene) as hosts:
+        await enabled(hosts)
+        await agree_unproven(scene)
+        await take_over(hosts, hosts.a, hosts.b)
+        await rest(scene)
+        assert {f"release check/{BROKER}", f"custodian missing/{BROKER}"} <= hosts.b.alarms().keys()
+        assert amounts(hosts.b) == []
+        await hosts.b.arrives("broker", amended("B-2", "B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        await rest(scene)
+        assert amounts(hosts.b) == ["56972603"]
+
+
+@pytest.mark.parametrize(("day", "rejections"), [("20261125", 0), ("20261127", 1)])
+async def test_a_repeated_confirmation_must_have_the_agreed_date(scene: Scene, day: str, rejections: int):
+    fields = (
+        "35=AK 49=BROKER 56=YAKUJO 34=2 52=20261120-06:32:00.000 664=K-9 666=0 773=2 665=4 453=1 "
+        "448=ASMGJPJT 447=B 452=9 73=1 11=B-1 60=20261120-06:32:00.000 75=20261120 55=[N/A] "
+        "48=JP3633400001 22=4 711=0 555=0 80=10000 54=1 15=JPY 862=1 528=A 863=10000 79=F2 6=2845.5 "
+        f"381=28455000 118=28486300 64={day} 12=28455 13=3 136=1 137=2845 139=9"
+    )
+    async with running(scene):
+        await agreed(scene, "B-1")
+        await scene.sp1.arrives("broker", fix(*(one.partition("=")[::2] for one in fields.split())))
+        await scene.settled()
+        assert len(told(scene.sp1, "broker", "is agreed for settlement on 2026-11-25")) == rejections
+        assert len(told(scene.sp1, "broker", "664=K-9.*940=3")) == 1 - rejections
