@@ -21,6 +21,7 @@ PATTERNS = ("*/*.py", "adapters/**/*.py", "node/**/*.py")
 sys.path += sorted({str(path.parent) for each in PATTERNS for path in (ROOT / "tests").glob(each)})
 
 import fork_server  # noqa: E402 - one of them
+import tiers  # noqa: E402 - another
 import virtual_time  # noqa: E402 - another
 
 SEARCH = os.environ.get("YAKUJO_TESTS_SEARCH", "") not in ("", "0")
@@ -47,13 +48,27 @@ if not SEARCH:
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Fix the seed of the test order, of `random` and of the workers' set order, unless this is a search."""
-    config.addinivalue_line("markers", "real_time: in-process nodes run with real threads and real time")
+    for name, meaning in tiers.MARKERS.items():
+        config.addinivalue_line("markers", f"{name}: {meaning}")
     if hasattr(config, "workerinput"):
         os.environ.pop("PYTHONHASHSEED", None)  # processes that tests start must agree with any hash seed
     elif not SEARCH:
         os.environ.setdefault("PYTHONHASHSEED", str(SEED))
         if config.getoption("randomly_seed", None) == "default":
             config.option.randomly_seed = SEED
+
+
+def pytest_itemcollected(item: pytest.Function) -> None:
+    """Give a test its tier, and keep each file on one worker, which then builds its fixtures once."""
+    tiers.assign_tier(item)
+    if item.get_closest_marker("xdist_group") is None:
+        item.add_marker(pytest.mark.xdist_group(item.path.stem))
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Start the longest tests first, so that all workers finish together."""
+    items.sort(key=lambda item: not tiers.is_whole(item))
 
 
 @pytest.hookimpl(wrapper=True)

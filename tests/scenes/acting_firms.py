@@ -139,7 +139,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     """Two running nodes that take actions."""
     found = in_folder(tmp_path_factory.mktemp("desks"), MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/5")
+        node.network = founded(SERVED)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     found.sp1.clients = tuple(

@@ -100,12 +100,13 @@ def stated(said: InstitutionAct, identity: InstitutionIdentity) -> ActEntry:
     return act(said.model_copy(update={"signature": signature}))
 
 
-def found_on(contract: str, scene: Scene, monkeypatch) -> None:
-    """Found a scene on an older matching version, and forge this test's blocks for that network."""
-    older = founded(SERVED, contract)
-    monkeypatch.setitem(globals(), "network", lambda: older)
+def found_on(contract: str, scene: Scene, monkeypatch, **rules) -> Scene:
+    """Found a scene with another matching version or rules, and forge this test's blocks for that network."""
+    other = founded(SERVED, contract, **rules)
+    monkeypatch.setitem(globals(), "network", lambda: other)
     for node in scene.nodes.values():
-        node.network = older
+        node.network = other
+    return scene
 
 
 def day_secret(investor: str = INVESTOR, day: date = DAY, previous: bytes = FIRST) -> DaySecret:

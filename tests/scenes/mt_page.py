@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 
 from conversations import BLOCK
 from memory_ledger import MemoryLedger
-from network_setup import SERVED, founded
+from network_setup import OPEN_FIGURES, SERVED, founded
 from scene import Scene, in_folder, running
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "integrators" / "conversations" / "swift-mt.md"
@@ -30,7 +30,7 @@ def scene_of(folder: Path, clients: Clients) -> Scene:
     """A broker and an asset manager."""
     scene = in_folder(folder, MemoryLedger(), {sp: [client] for sp, client in clients.values()})
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
     return scene
 
 

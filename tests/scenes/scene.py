@@ -316,6 +316,8 @@ def in_folder(
     ledger: MemoryLedger,
     clients: Mapping[str, Iterable[str]] | None = None,
     served: Mapping[str, tuple[str, ...]] = SERVED,
+    *,
+    has_ssis: bool | None = None,
     **rules: Any,
 ) -> Scene:
     """A scene that does not run yet.
@@ -329,7 +331,14 @@ def in_folder(
         sp: Node(sp, root / sp, ledger, tuple(map(client, names.get(sp, ()))), of_all, keys_of(sp, own))
         for sp, own in served.items()
     }
-    return Scene(ledger, nodes)
+    return Scene(ledger, nodes, has_ssis=has_ssis)
+
+
+def two_nodes(*values: Any, **named: Any) -> Scene:
+    """Like `in_folder`, for a test that needs only the two parties' nodes: sp3 never starts."""
+    scene = in_folder(*values, **named)
+    del scene.nodes["sp3"]
+    return scene
 
 
 @asynccontextmanager

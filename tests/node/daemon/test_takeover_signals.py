@@ -18,7 +18,7 @@ from lxml import etree
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import split
-from network_setup import BROKER, client, network
+from network_setup import BROKER, OPEN_FIGURES, client, network
 from scene import in_folder, until
 from standby_hosts import TwoHosts, active_host, enabled, take_over, two_hosts, vote_for_takeover, waiting
 
@@ -53,6 +53,7 @@ async def add_custodian(hosts: TwoHosts, standard: str) -> None:
         await node.stop()
         node.clients = (client("iso"),) if node is hosts.scene.sp2 else (*node.clients, custodian)
         await node.start()
+    await hosts.scene.approve_ssis()
     await enabled(hosts)
 
 
@@ -129,7 +130,7 @@ async def test_the_api_marks_only_the_answers_that_were_not_acknowledged(tmp_pat
     link, port = {"kind": "http", "token_sha256": [token_digest("token")]}, free_port()
     copies = {"format": "canonical", "copies": {"investor_calculation": "canonical"}}
     reader = ClientSettings.model_validate({"name": "reader", "institution": BROKER, "link": link, **copies})
-    scene, api = in_folder(tmp_path, MemoryLedger()), ApiClient(port, "token")
+    scene, api = in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES), ApiClient(port, "token")
     scene.sp1.clients += (reader,)
 
     async def fetch(host, reference: str, after: str = "") -> list[dict]:

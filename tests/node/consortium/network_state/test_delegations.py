@@ -7,15 +7,16 @@ from typing import Any
 
 import pytest
 from access_grants import grants, secrets
-from forged_blocks import act, delegate, entries, queue, say, stated
+from forged_blocks import act, delegate, entries, found_on, queue, say, stated
 from governance_acts import signed
 from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, INVESTOR, RIVAL, identity_of, keys_of
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, identity_of, keys_of
 from scene import DAY, FROM_ACTS, Node, Scene, digest, first_answers, in_folder, outcomes, running, until
 from store_reader import seen
 
+from canonical.contracts import NEWEST
 from node.consortium.network.act import Delegate, DestroyDay, RemoveMember, Revoke
 from node.consortium.setup.cards import build_card
 from node.core.keys.keyring import KeyRing
@@ -240,8 +241,9 @@ async def test_an_sp_that_acts_for_an_institution_again_is_granted_what_it_misse
         assert state(scene.sp3) == state(scene.sp1)
 
 
-async def test_an_sp_that_comes_after_a_day_was_destroyed_sees_what_leans_on_it(scene: Scene):
+async def test_an_sp_that_comes_after_a_day_was_destroyed_sees_what_leans_on_it(scene: Scene, monkeypatch):
     """The broker's report of that day is granted by nobody; the investor's answer of the next day is."""
+    found_on(NEWEST, scene, monkeypatch, agreeing=OPEN_FIGURES)
     async with running(scene):
         await scene.settled()
         await scene.sp1.arrives("broker", report("B-0"))

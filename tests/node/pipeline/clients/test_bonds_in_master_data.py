@@ -25,7 +25,7 @@ def listed():
         {"isin": SHARE, "kind": "share"},
     ]
     tokyo = Calendar(name=Rules().settlement.calendar, first=date(2027, 1, 1), last=date(2027, 12, 31))
-    network = founded(SERVED, contract="matching/5", plan={"securities": securities})
+    network = founded(SERVED, plan={"securities": securities})
     return network.model_copy(update={"calendars": (tokyo,)})
 
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from access_grants import grants
 from audits import own
-from forged_blocks import act, delegate, say
+from forged_blocks import act, delegate, found_on, say
 from memory_ledger import MemoryLedger
-from network_setup import INVESTOR, keys_of, network
+from network_setup import INVESTOR, keys_of
 from scene import Scene, in_folder, running
 from versions import FIRST, ONLY_FIRST, activate, contracts, names, read, restarted, traded, vote
 
@@ -20,8 +20,8 @@ from node.reporting.audit.audit import audit
 
 
 @pytest.fixture
-def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger(), contract=FIRST.name)
+def scene(tmp_path: Path, monkeypatch) -> Scene:
+    return found_on(FIRST.name, in_folder(tmp_path, MemoryLedger()), monkeypatch)
 
 
 async def history(scene: Scene) -> None:
@@ -52,10 +52,10 @@ async def test_a_restored_node_judges_history_as_it_was_judged(scene: Scene):
         assert all(after[name] == before[name] for name in ("decided", "outcome", "said", "state"))
 
 
-async def test_a_later_reader_judges_history_as_it_was_judged(tmp_path: Path):
+async def test_a_later_reader_judges_history_as_it_was_judged(tmp_path: Path, monkeypatch):
     """With the last secret that it is granted, it judges all at once, each entry by its own contract."""
     clients = {"sp1": ["broker"], "sp2": ["investor"], "sp3": ["investor"]}
-    scene = in_folder(tmp_path, MemoryLedger(), clients, contract=FIRST.name)
+    scene = found_on(FIRST.name, in_folder(tmp_path, MemoryLedger(), clients), monkeypatch)
     scene.sp3.keys = keys_of("sp3", (INVESTOR,))
     async with running(scene):
         await scene.settled()
@@ -67,10 +67,10 @@ async def test_a_later_reader_judges_history_as_it_was_judged(tmp_path: Path):
         assert read(scene.sp3)["state"] == read(scene.sp1)["state"]
 
 
-async def test_a_later_reader_that_lacks_a_contract_waits_for_it(tmp_path: Path):
+async def test_a_later_reader_that_lacks_a_contract_waits_for_it(tmp_path: Path, monkeypatch):
     """It judges what it can, in order, and the rest once it has the contract."""
     clients = {"sp1": ["broker"], "sp2": ["investor"], "sp3": ["investor"]}
-    scene = in_folder(tmp_path, MemoryLedger(), clients, contract=FIRST.name)
+    scene = found_on(FIRST.name, in_folder(tmp_path, MemoryLedger(), clients), monkeypatch)
     scene.sp3.keys, scene.sp3.make_handlers = keys_of("sp3", (INVESTOR,)), ONLY_FIRST
     async with running(scene):
         await scene.settled()
@@ -92,8 +92,8 @@ async def test_an_audit_judges_history_as_it_was_judged(scene: Scene):
         await traded(scene, 1)
         await vote(scene, activate(), "sp1", "sp3")
         await traded(scene, 2)
-    whole = await audit(scene.sp1.folder / STORE_FILE, network(), own("sp1"))
+    whole = await audit(scene.sp1.folder / STORE_FILE, scene.sp1.network, own("sp1"))
     assert (whole.findings, whole.checked["decisions"]) == ((), 4)
-    halted = await audit(scene.sp2.folder / STORE_FILE, network(), own("sp2"))
+    halted = await audit(scene.sp2.folder / STORE_FILE, scene.sp1.network, own("sp2"))
     assert (halted.findings, halted.checked["decisions"]) == ((), 2)
     assert "lacked the contract" in halted.relationships[0].reason

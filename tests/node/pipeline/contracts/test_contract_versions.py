@@ -4,7 +4,7 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-from forged_blocks import act, public_state, say, stated
+from forged_blocks import act, found_on, public_state, say, stated
 from memory_ledger import MemoryLedger
 from messages import report
 from network_setup import BROKER, INVESTOR, identity_of
@@ -33,8 +33,8 @@ from node.pipeline.replica.assembly import build_handlers
 
 
 @pytest.fixture
-def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger(), contract=FIRST.name)
+def scene(tmp_path: Path, monkeypatch) -> Scene:
+    return found_on(FIRST.name, in_folder(tmp_path, MemoryLedger()), monkeypatch)
 
 
 async def test_another_contract_judges_from_where_the_vote_was_complete(scene: Scene):

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
+from network_setup import OPEN_FIGURES
 from scene import Node, Scene, digest, first_answers, in_folder, outcomes, running
 
 # What an outsider must not see, long enough not to come up in ciphertext by chance.
@@ -142,7 +143,7 @@ async def test_remarks_that_a_format_cannot_say_stop_nobody(scene: Scene):
 
 async def test_an_affirmation_finds_its_trade_by_the_confirmation(tmp_path: Path):
     """FIX AU names neither broker nor trade: the confirmation's reference is enough; a wrong one is told."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, agreeing=OPEN_FIGURES)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()

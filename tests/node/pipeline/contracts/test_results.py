@@ -10,6 +10,8 @@ from network_setup import BROKER, INVESTOR, RIVAL, keys_of
 from releases import finality, kinds, other_contract, worse
 from scene import Scene, in_folder, outcomes, running, until
 
+from canonical.contracts import NEWEST
+
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
@@ -38,7 +40,7 @@ async def test_a_result_waits_for_the_other_sides_node(scene: Scene):
 
 CONTRACTS = {
     "that says something else": other_contract(worse),
-    "by another name": other_contract(name="matching/1:" + "0" * 64),
+    "by another name": other_contract(name=f"{NEWEST}:" + "0" * 64),
 }
 
 
@@ -60,7 +62,7 @@ async def test_what_two_nodes_see_differently_is_released_to_nobody(scene: Scene
         for node, other in ((scene.sp1, "sp2"), (scene.sp2, "sp1")):
             alarms = node.alarms()
             assert len(alarms) == disputed.count("disputed")
-            assert all(f"{other} with matching version matching/1" in text for text in alarms.values())
+            assert all(f"{other} with matching version {NEWEST}" in text for text in alarms.values())
         assert kinds(scene.sp1, "broker") == kinds(scene.sp2, "investor") == ["receipt"]
         assert scene.sp3.alarms() == {}
 

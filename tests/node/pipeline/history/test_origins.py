@@ -132,6 +132,7 @@ async def test_of_earlier_days_only_what_was_left_unsaid_is_told(scene: Scene):
         await scene.settled()
         lose(scene.sp2)
         scene.sp2.link.sent.clear()
+        scene.sp2.clock = epoch_microseconds  # it is restored on the next day
         await scene.sp2.start()
         await scene.settled()
         assert {one.id for one in scene.sp2.link.sent} == set(told(scene.sp2)) - heard

@@ -5,7 +5,7 @@ from pathlib import Path
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import instruction
-from scene import Scene, in_folder, running
+from scene import Scene, running, two_nodes
 
 
 def corrected(reference: str, replaces: str) -> bytes:
@@ -25,7 +25,7 @@ def last(scene: Scene) -> tuple[str, str]:
 
 async def test_a_correction_that_is_sent_as_new(tmp_path: Path):
     """Its first answer names what it corrects, and how to make it count."""
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()
@@ -40,7 +40,7 @@ async def test_a_correction_that_is_sent_as_new(tmp_path: Path):
 
 async def test_a_correction_of_what_was_rejected(tmp_path: Path):
     """What corrects a rejected message is a new one. Who corrects nothing is told so."""
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()
@@ -56,7 +56,7 @@ async def test_a_correction_of_what_was_rejected(tmp_path: Path):
 
 async def test_a_correction_that_names_the_first_message_again(tmp_path: Path):
     """What was replaced before is named no more. The rejection says which message stands in its place."""
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
         for name in ("A-2", "A-3"):
@@ -74,7 +74,7 @@ async def test_a_correction_that_names_the_first_message_again(tmp_path: Path):
 
 async def test_a_correction_of_what_the_fix_engine_refused(tmp_path: Path):
     """No answer of the node's told the client so: its engine's session heard it."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp2": ["fix"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp2": ["fix"]})
     async with running(scene):
         assert scene.sp2.link.refusals is not None
         await scene.sp2.link.refusals.record_engine_reject("fix", instruction("J-1"), b"35=3")
@@ -91,7 +91,7 @@ async def test_a_correction_of_what_the_fix_engine_refused(tmp_path: Path):
 
 async def test_a_file_sent_again_with_one_figure_changed(tmp_path: Path):
     """The rejection names the client's own column, and each step to correct the trade."""
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1", commission="56900")))
         await scene.settled()
@@ -105,7 +105,7 @@ async def test_a_file_sent_again_with_one_figure_changed(tmp_path: Path):
 
 async def test_a_cancellation_by_the_reference_of_the_trade(tmp_path: Path):
     """Who marks the rows of a trade as cancelled needs no second reference. An unknown one is rejected."""
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     async with running(scene):
         await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
         await scene.settled()

@@ -8,12 +8,12 @@ from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import SERVED, founded
-from scene import Scene, in_folder, running
+from scene import Scene, running, two_nodes
 
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger())
+    return two_nodes(tmp_path, MemoryLedger())
 
 
 async def agreed(scene: Scene) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 from memory_ledger import MemoryLedger
 from native_messages import heard, response
 from network_setup import SERVED, client, founded
-from scene import in_folder, running
+from scene import running, two_nodes
 from scripted_conversations import ScriptedConversation, failures_of
 
 FOLDER = Path(__file__).parents[3] / "golden" / "bond_talks"
@@ -18,11 +18,11 @@ COMMISSION = {"tariffs": (FREE, {"bands": ({"rate": "0.0010"},)})}
 
 
 async def test_conversations(tmp_path: Path):
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     scene.sp1.clients = (client("broker", copies={"investor_calculation": "J"}),)
     scene.sp2.clients = (client("fix"),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/5", commission=COMMISSION)
+        node.network = founded(SERVED, commission=COMMISSION)
     talks = [ScriptedConversation(path, number) for number, path in enumerate(PATHS)]
     assert talks
     assert all(talk.expects for talk in talks)
@@ -32,10 +32,10 @@ async def test_conversations(tmp_path: Path):
 
 
 async def test_iso20022_gets_the_calculation_of_a_bond_by_face_amount(tmp_path: Path):
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     scene.sp1.clients, scene.sp2.clients = (client("broker"),), (client("fix"), client("iso"))
     for node in scene.nodes.values():
-        node.network = founded(SERVED, contract="matching/5", commission=COMMISSION)
+        node.network = founded(SERVED, commission=COMMISSION)
     talk = ScriptedConversation(FOLDER / "calculation-of-a-bond.talk", 0)
     async with running(scene):
         await failures_of(scene, [talk], {"broker": ("sp1", "broker"), "manager": ("sp2", "fix")})

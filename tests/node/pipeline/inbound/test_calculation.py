@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from scene import Node, Scene, in_folder, running
+from scene import Node, Scene, running, two_nodes
 
 HEADER = (
     "取引参照番号,処理区分,元参照番号,証券会社コード,売買区分,約定日,受渡日,合計数量,平均単価,"
@@ -16,7 +16,7 @@ COMMISSION = {"tariffs": ({"bands": ({"rate": "0.0010"},)},)}
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger(), commission=COMMISSION)
+    return two_nodes(tmp_path, MemoryLedger(), commission=COMMISSION)
 
 
 def asks(reference: str, kind: str, about: str) -> bytes:

@@ -7,7 +7,7 @@ from change_requests import answer, heard
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, report
 from native_messages import amended, response, split
-from scene import in_folder, running
+from scene import running, two_nodes
 
 RESULTS = (
     "SELECT status, outcome LIKE '%\"settlement_date\":\"2026-11-26\"%' FROM outcome WHERE kind = 'result'"
@@ -22,7 +22,7 @@ def settling(raw: bytes, day: str) -> bytes:
 
 
 async def test_an_asset_manager_consents_to_another_settlement_date(tmp_path: Path):
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
@@ -38,7 +38,7 @@ async def test_an_asset_manager_consents_to_another_settlement_date(tmp_path: Pa
 
 
 async def test_a_broker_consents_to_another_settlement_date(tmp_path: Path):
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()

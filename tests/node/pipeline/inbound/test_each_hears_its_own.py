@@ -10,8 +10,8 @@ from json_client import speaking_json
 from mapping_scene import fix_bytes
 from memory_ledger import MemoryLedger
 from mt_messages import FIGURES, cancelled, confirmation
-from network_setup import BROKER, INVESTOR, SERVED, client, founded
-from scene import Node, in_folder, running
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, SERVED, client, founded
+from scene import Node, running, two_nodes
 from single_funds import (
     canonical,
     csv,
@@ -236,10 +236,10 @@ def heard(node: Node, client_name: str, told: Callable[[str, str], list[str]], n
 async def test_each_message_hears_of_its_own_fund(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """The first fund is refused, the second accepted, and the message about the third taken back."""
     monkeypatch.setitem(FIGURES, "F3", FIGURES["F2"])
-    scene = in_folder(tmp_path, MemoryLedger())
+    scene = two_nodes(tmp_path, MemoryLedger())
     scene.sp1.clients, scene.sp2.clients = clients_of_brokers(), clients_of_managers()
     for node in scene.nodes.values():
-        node.network = founded(SERVED, also=("F3",))
+        node.network = founded(SERVED, also=("F3",), agreeing=OPEN_FIGURES)
     rows = [(number, row, scene.sp2 if row.block else scene.sp1) for number, row in enumerate(ROWS)]
     async with running(scene):
         for fund in FUNDS:

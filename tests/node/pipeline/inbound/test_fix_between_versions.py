@@ -8,8 +8,8 @@ import pytest
 from fix_standard import assert_valid
 from mapping_scene import FIX_VERSIONS, fix_bytes
 from memory_ledger import MemoryLedger
-from network_setup import SERVED, client, founded
-from scene import Node, Scene, in_folder, running
+from network_setup import OPEN_FIGURES, SERVED, client, founded
+from scene import Node, Scene, running, two_nodes
 
 HEADER = "49=CLIENT|56=YAKUJO|34=2|52=20261120-06:31:02|"
 TERMS = "54=1|55=7203|48=JP3633400001|22=4|15=JPY|75=20261120|64=20261125|60=20261120-06:31:02|"
@@ -43,7 +43,7 @@ def funds(commission: int = 56910) -> str:
 
 def scene_of(folder: Path, broker: str, manager: str) -> Scene:
     """A broker and an asset manager, each with its version of FIX."""
-    scene = in_folder(folder, MemoryLedger(), {})
+    scene = two_nodes(folder, MemoryLedger(), {}, agreeing=OPEN_FIGURES)
     for node, role, version in ((scene.sp1, "broker", broker), (scene.sp2, "fix", manager)):
         known = {"kind": "fix", "begin_string": FIX_VERSIONS[version]}
         node.clients = (client(role, format=known, mappings=version, **CLIENTS[role, version]),)

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from inline_workers import judged_by
 from memory_ledger import MemoryLedger
-from network_setup import INVESTOR, SERVED, client, founded
-from scene import Scene, in_folder, running
+from network_setup import INVESTOR, OPEN_FIGURES, SERVED, client, founded
+from scene import Scene, running, two_nodes
 from scripted_conversations import ScriptedConversation, failures_of
 from worker_comparison import decide_twice
 
@@ -24,7 +24,7 @@ CLIENTS = {
 
 def scene_of(folder: Path) -> Scene:
     """A broker and an asset manager on FIX, each at an SP of its own."""
-    scene = in_folder(folder, MemoryLedger())
+    scene = two_nodes(folder, MemoryLedger())
     copies = {"allocation_instruction": "J", "investor_calculation": "J"}
     reads = {name: name for name in ("8", "AE", "AS", "AK", "P", "AT")}
     scene.sp1.clients = (client("broker", reads=reads, copies=copies),)
@@ -33,7 +33,7 @@ def scene_of(folder: Path) -> Scene:
     third |= {"reads": {}, "copies": {"confirmation": "AK"}}
     scene.sp2.clients = (client("fix", copies=copies), client("rival", **third))
     for node in scene.nodes.values():
-        node.network = founded(SERVED, also=("F3",))
+        node.network = founded(SERVED, also=("F3",), agreeing=OPEN_FIGURES)
     return scene
 
 

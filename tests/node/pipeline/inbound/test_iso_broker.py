@@ -9,8 +9,8 @@ from iso_trade import text_of
 from json_client import speaking_json
 from memory_ledger import MemoryLedger
 from native_messages import cancellation, heard, response, split, statuses
-from network_setup import BROKER, INVESTOR, SERVED, client, founded
-from scene import Scene, in_folder, running, until
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, SERVED, client, founded
+from scene import Scene, running, two_nodes, until
 from single_funds import canonical
 
 from node.pipeline.inbound import part_assembly
@@ -20,7 +20,7 @@ READS = {"setr.027.001.05": "setr.027.broker", "setr.029.001.02": "setr.029.brok
 
 def iso_scene(folder: Path) -> Scene:
     """A broker and an asset manager that both drop ISO 20022 files."""
-    scene = in_folder(folder, MemoryLedger())
+    scene = two_nodes(folder, MemoryLedger(), agreeing=OPEN_FIGURES)
     copies = {"investor_calculation": "setr.027", "affirmation": "setr.030", "cancellation": "setr.029"}
     broker = client("iso", institution=BROKER, reads=READS, copies=copies)
     scene.sp1.clients = (broker.model_copy(update={"name": "broker-iso"}),)
@@ -99,7 +99,7 @@ def fund_by_fund(folder: Path) -> Scene:
     by_fund = client("iso", institution=BROKER, reads=reads).model_copy(update={"name": "by-fund"})
     scene.sp1.clients = (*scene.sp1.clients, by_fund)
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
     return scene
 
 
@@ -170,7 +170,7 @@ async def test_three_funds_that_are_confirmed_one_by_one_match_in_any_order(tmp_
     scene = iso_scene(tmp_path)
     scene.sp2.clients = (speaking_json("investor"),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED, also=("F3",))
+        node.network = founded(SERVED, also=("F3",), agreeing=OPEN_FIGURES)
     orders = list(enumerate(itertools.permutations(("F1", "F2", "F3", "split")), start=1))
     async with running(scene):
         for turn in range(4):
@@ -194,7 +194,7 @@ async def test_one_fund_is_cancelled_and_sent_again(tmp_path: Path):
     """The broker names its own message for the fund. The new one need not wait for the others."""
     scene = iso_scene(tmp_path)
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
     whole = said("B1")
     wrong = whole.replace(b">28455<", b">28456<").replace(b">28486300<", b">28486301<")
     [fund] = [one for one in re.findall(rb"<Document.*?</Document>", whole, re.DOTALL) if b">B1-2<" in one]

@@ -7,8 +7,8 @@ import pytest
 from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import amended, broker_cancellation, heard, instruction, response, split, statuses
-from network_setup import client
-from scene import Scene, in_folder, running
+from network_setup import OPEN_FIGURES, client
+from scene import Scene, running, two_nodes
 
 from adapters.formats.iso20022.format import Iso20022Format
 
@@ -18,7 +18,7 @@ UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"  # longer than ISO 20022 has room 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """An asset manager that splits its trades in FIX and hears of the broker's figures in ISO 20022."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, agreeing=OPEN_FIGURES)
     scene.sp2.clients = (*scene.sp2.clients, client("iso", copies={"confirmation": "setr.027"}))
     return scene
 

@@ -12,7 +12,7 @@ from iso_messages import NOTED, SPACE, header, own, trade
 from memory_ledger import MemoryLedger
 from native_messages import heard
 from network_setup import client
-from scene import Scene, in_folder, running
+from scene import Scene, running, two_nodes
 
 from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE
@@ -75,7 +75,7 @@ def files() -> dict[str, bytes]:
 
 
 def scene_of(folder: Path) -> Scene:
-    scene = in_folder(folder, MemoryLedger())
+    scene = two_nodes(folder, MemoryLedger())
     scene.sp2.clients = (client("iso"),)
     return scene
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from mapping_scene import codec
 from memory_ledger import MemoryLedger
-from network_setup import SERVED, client, founded
-from scene import Scene, in_folder, running
+from network_setup import OPEN_FIGURES, SERVED, client, founded
+from scene import Scene, running, two_nodes
 from scripted_conversations import ScriptedConversation, failures_of
 
 FOLDER = Path(__file__).parents[3] / "golden" / "iso_talks"
@@ -107,12 +107,12 @@ def _is_in(document: str, want: str) -> bool:
 
 def scene_of(folder: Path) -> Scene:
     """A broker on FIX and an asset manager on ISO 20022, each at an SP of its own."""
-    scene = in_folder(folder, MemoryLedger())
+    scene = two_nodes(folder, MemoryLedger())
     reads = {name: name for name in ("AS", "AK", "P", "AT")}
     scene.sp1.clients = (client("broker", reads=reads, copies={"allocation_instruction": "J"}),)
     scene.sp2.clients = (client("iso"),)
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
     return scene
 
 

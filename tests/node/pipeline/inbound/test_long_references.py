@@ -7,7 +7,8 @@ import pytest
 from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import broker_cancellation, cancellation, heard, instruction, response, split, statuses
-from scene import Scene, in_folder, running
+from network_setup import OPEN_FIGURES
+from scene import Scene, running, two_nodes
 from store_reader import seen
 
 from canonical.identifiers import short_form
@@ -21,7 +22,7 @@ COMMISSION = {"tariffs": ({"bands": ({"rate": "0.0010"},)},)}
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     clients = {"sp1": ["broker"], "sp2": ["fix", "iso"]}
-    return in_folder(tmp_path, MemoryLedger(), clients, commission=COMMISSION)
+    return two_nodes(tmp_path, MemoryLedger(), clients, commission=COMMISSION, agreeing=OPEN_FIGURES)
 
 
 async def test_who_is_told_a_short_form_consents_by_it(scene: Scene):

@@ -7,7 +7,7 @@ import pytest
 from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import accepted, claim, heard, instruction, response, split, statuses
-from scene import Scene, in_folder, running
+from scene import Scene, running, two_nodes
 
 COMMISSION = {"tariffs": ({"bands": ({"rate": "0.0010"},)},)}
 WORKING = "consumption tax 2845 = 28455 x 0.1 (down)"
@@ -15,7 +15,7 @@ WORKING = "consumption tax 2845 = 28455 x 0.1 (down)"
 
 def scene_of(folder: Path, **rules: object) -> Scene:
     clients = {"sp1": ["broker"], "sp2": ["fix", "iso"]}
-    return in_folder(folder, MemoryLedger(), clients, commission=COMMISSION, **rules)
+    return two_nodes(folder, MemoryLedger(), clients, commission=COMMISSION, **rules)
 
 
 @pytest.fixture
@@ -136,7 +136,7 @@ async def test_a_split_and_the_request_are_one_thing_in_iso20022(scene: Scene):
 
 async def test_what_the_rules_cannot_calculate_is_refused_with_the_reason(tmp_path: Path):
     """Without a commission table there is nothing to tell: the client hears why, in its own format."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix", "iso"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix", "iso"]})
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("fix", instruction("A-1", ("626", "2")))

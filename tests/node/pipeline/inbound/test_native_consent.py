@@ -19,7 +19,8 @@ from native_messages import (
     statuses,
     taken,
 )
-from scene import Scene, in_folder, running
+from network_setup import OPEN_FIGURES
+from scene import Scene, running, two_nodes
 
 from canonical.identifiers import Link, LinkKind
 from canonical.submission import SUBMISSION
@@ -28,7 +29,9 @@ from node.pipeline.inbound.steps.earlier_names import with_earlier_names
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix", "iso"]})
+    return two_nodes(
+        tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix", "iso"]}, agreeing=OPEN_FIGURES
+    )
 
 
 async def agreed(scene: Scene) -> None:

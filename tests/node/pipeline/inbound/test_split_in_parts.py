@@ -8,15 +8,15 @@ from memory_ledger import MemoryLedger
 from messages import report
 from mt_messages import affirmation, allocation, cancelled, confirmation, told
 from native_messages import cancellation, heard, split, statuses
-from network_setup import SERVED, founded
-from scene import Scene, in_folder, running
+from network_setup import OPEN_FIGURES, SERVED, founded
+from scene import Scene, running, two_nodes
 
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["mt", "iso"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["mt", "iso"]})
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
     return scene
 
 

@@ -13,7 +13,7 @@ from messages import block, file, report
 from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from page_users import person
 from page_views import AT, viewing
-from scene import Node, Scene, in_folder, running, until
+from scene import Node, Scene, running, two_nodes, until
 
 from node.core.store.store import STORE_FILE, read_store
 from node.pipeline.clients.permissions import AccessRights, Permission
@@ -33,7 +33,7 @@ DAYS = DateRange(date(2026, 11, 1), date(2026, 12, 1))
 
 def made(tmp_path: Path) -> Scene:
     """An asset manager and a broker with clients of several formats, who do not run yet."""
-    found = in_folder(tmp_path, MemoryLedger())
+    found = two_nodes(tmp_path, MemoryLedger())
     notices = {"fix": {"copies": {"execution_notice": "AS", "confirmation": "AK"}}}
     figures = {"broker": {"copies": {"allocation_instruction": "J", "investor_calculation": "J"}}}
     found.sp1.clients = tuple(client(name, **figures.get(name, {})) for name in BROKERS)

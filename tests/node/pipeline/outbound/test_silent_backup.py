@@ -9,7 +9,7 @@ import pytest
 from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import instruction
-from network_setup import BROKER, INVESTOR, RIVAL, client
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, client
 from rich.console import Console
 from scene import Scene, in_folder, running, until
 from store_reader import seen
@@ -28,7 +28,9 @@ SERVED = {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)}
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """The investor's backup is at sp3."""
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, SERVED)
+    made = in_folder(
+        tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, SERVED, agreeing=OPEN_FIGURES
+    )
     made.sp3.clients = (client("fix", backup=True),)
     return made
 

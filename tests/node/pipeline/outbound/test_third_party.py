@@ -7,7 +7,7 @@ from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import amended, broker_cancellation, response, split
 from network_setup import client
-from scene import Scene, in_folder, running
+from scene import Scene, running, two_nodes
 
 BANKS = {
     "iso": {"copies": {"confirmation": "setr.027"}, "result": "setr.044"},
@@ -61,7 +61,7 @@ CANCELLED = {
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
     banks = [client(name, reads={}, drop_copy="agreed", **said) for name, said in BANKS.items()]
     named = [bank.model_copy(update={"name": f"bank-{bank.name}"}) for bank in banks]
     scene.sp2.clients = (*scene.sp2.clients, *named)
@@ -122,7 +122,7 @@ async def test_it_hears_of_a_trade_once_both_sides_agree(scene: Scene):
 
 async def test_each_trust_bank_hears_of_its_own_funds(tmp_path: Path):
     """Of two that hold a fund each, and a third one whose fund has no part in the trade."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    scene = two_nodes(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
     bank = client("iso", reads={}, drop_copy="agreed", **BANKS["iso"])
     holding = [
         bank.model_copy(update={"name": f"bank-{fund}", "funds": (fund,)}) for fund in ("F1", "F2", "F3")

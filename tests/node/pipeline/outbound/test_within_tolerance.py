@@ -11,7 +11,7 @@ from memory_ledger import MemoryLedger
 from network_setup import BROKER, INVESTOR, SERVED, client, founded
 from page_users import person
 from page_views import viewing
-from scene import Node, Scene, in_folder, running
+from scene import Node, Scene, running, two_nodes
 from trades import message
 
 from canonical.encoding import canonical_bytes
@@ -63,9 +63,9 @@ def submission(side: str, without_gross: str, **words: Any) -> bytes:
 async def agree(folder: Path, holds: str, without_gross: str = "") -> Scene:
     near = {"code": "PTOL", "percent": 20, "holds": holds}
     compare = {"block": {"price": near}, "fund": dict.fromkeys(("price", "gross", "commission", "net"), near)}
-    scene = in_folder(folder, MemoryLedger(), {})
+    scene = two_nodes(folder, MemoryLedger(), {})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/5", compare=compare)
+        node.network = founded(SERVED, compare=compare)
     scene.sp1.clients = (client("broker", **CANONICAL, copies={}), CLEARER)
     scene.sp2.clients = (client("investor", **CANONICAL, copies={}), FIX, MT, ROWS, RECORDS, COPIES_ONLY)
     async with running(scene):

@@ -1,5 +1,6 @@
 """A second block goes out before the first is read back, unless it would rest on what that one changes."""
 
+import asyncio
 import sqlite3
 from collections.abc import Iterator
 from contextlib import closing
@@ -62,6 +63,7 @@ async def test_nothing_follows_what_changes_who_can_read(
     async with running(scene):
         for number in range(40):
             await scene.sp1.arrives("broker", report(f"B-{number}"))
+            await asyncio.sleep(0.005)  # messages arrive while blocks are in flight
         await scene.sp2.arrives("investor", file(*(block(f"A-{n}", order=f"B-{n}") for n in range(40))))
         await scene.settled()
         assert scene.sp1.rows("SELECT COUNT(*) FROM outcome WHERE status = 'MAGR'") == [(40,)]

@@ -36,7 +36,7 @@ HOUR = SILENT_MINUTES_MAX * 60_000_000
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """Nobody has a custodian yet."""
-    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, has_ssis=True)
 
 
 async def with_custodian(node: Node) -> None:

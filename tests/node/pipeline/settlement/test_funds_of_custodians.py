@@ -14,7 +14,7 @@ from node.pipeline.settlement.custodian_coverage import find_coverage_errors
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]})
+    return in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, has_ssis=True)
 
 
 async def test_an_instruction_for_a_fund_that_no_custodian_holds_waits_for_one(scene: Scene):

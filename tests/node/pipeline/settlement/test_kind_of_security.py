@@ -8,7 +8,7 @@ from custodians import custodian_settings
 from instructed_custodians import settled, status, told
 from memory_ledger import MemoryLedger
 from native_messages import affirmed
-from network_setup import INVESTOR, client
+from network_setup import INVESTOR, OPEN_FIGURES, client
 from one_fund_trade import allocation, report
 from pydantic import ValidationError
 from scene import Node, Scene, in_folder, running, until
@@ -30,7 +30,7 @@ TEN_DAYS = 10 * 86_400 * 1_000_000
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, agreeing=OPEN_FIGURES)
     made.sp2.clients = (*made.sp2.clients, custodian())
     return made
 

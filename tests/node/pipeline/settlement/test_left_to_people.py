@@ -27,7 +27,9 @@ STANDING = """
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """The asset manager has a custodian that answers."""
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
+    made = in_folder(
+        tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP, has_ssis=False
+    )
     for node in made.nodes.values():
         node.network = founded(WITH_BACKUP)
         node.desk = ActionDispatcher(node.settings, node.network)

@@ -11,7 +11,7 @@ from custodians import custodian_settings
 from instructed_custodians import settled, status, told
 from memory_ledger import MemoryLedger
 from native_messages import affirmed
-from network_setup import BROKER, INVESTOR, founded
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, founded
 from one_fund_trade import allocation, report
 from scene import Scene, in_folder, running
 from ssi_proposals import SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
@@ -44,9 +44,11 @@ def of_broker(claim: str = "", place: str = "JJSDJPJT", **head: str):
 
 @pytest.fixture
 def scene(tmp_path: Path):
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, WITH_BACKUP)
+    made = in_folder(
+        tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, WITH_BACKUP, has_ssis=False
+    )
     for node in made.nodes.values():
-        node.network = founded(WITH_BACKUP)
+        node.network = founded(WITH_BACKUP, agreeing=OPEN_FIGURES)
         node.desk = ActionDispatcher(node.settings, node.network)
     made.sp2.clients = (*made.sp2.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR))
     return made

@@ -34,7 +34,9 @@ BOOK = "SELECT institution, account, detail FROM standing_detail"
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """The investor has a custodian and a backup SP."""
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP)
+    made = in_folder(
+        tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, WITH_BACKUP, has_ssis=False
+    )
     for node in made.nodes.values():
         node.network = founded(WITH_BACKUP)
         node.desk = ActionDispatcher(node.settings, node.network)
@@ -116,7 +118,7 @@ async def test_a_later_sp_and_an_upgraded_one_get_the_whole_book(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     """A released node passes over the book; where two entries fit alike, the client hears of both."""
-    made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["investor"]})
+    made = in_folder(tmp_path, MemoryLedger(), {"sp2": ["investor"]}, has_ssis=False)
     for node in made.nodes.values():
         node.network = founded(SERVED)
     made.sp3.keys = keys_of("sp3", (INVESTOR,))

@@ -6,7 +6,6 @@ from mapping_scene import TESTS, said
 from network_setup import client, network
 from one_fund_trade import allocation
 
-from canonical.contracts import NEWEST
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser
@@ -47,6 +46,6 @@ def test_what_is_no_trade_is_rejected_in_a_network_that_cannot_carry_its_type(ki
     head, *rows = path.read_bytes().decode("cp932").replace(",12410,,", ",,BRKAJPJT,").splitlines()
     raw = "\r\n".join((f"{head},取引種別", *(f"{row},{kind}" for row in rows), "")).encode("cp932")
     sender = Client(client("investor"), network(), None)
-    parser = MessageParser(MasterDataIndex(network()), contract=lambda: NEWEST)
+    parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/3")
     [reply] = parser.read(sender, "allocations", sender.decode(raw), "a" * 64, None)
     assert [one.field for one in reply.answer.problems] == ["取引種別"]

@@ -5,6 +5,7 @@ from pathlib import Path
 from memory_ledger import MemoryLedger
 from messages import report
 from native_messages import affirmed, amended, broker_cancellation, instruction, taken
+from network_setup import OPEN_FIGURES
 from page_views import sources_of, viewing
 from scene import Scene, in_folder, running
 
@@ -20,7 +21,7 @@ async def listed(scene: Scene) -> TradeRow:
 
 async def test_consent_without_a_reference_leaves_a_trade_its_name(tmp_path: Path):
     """An acknowledgement in FIX (35=AT) has none: it goes by the digest of its bytes."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, agreeing=OPEN_FIGURES)
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.sp2.arrives("fix", instruction("A-1", ("626", "2")))

@@ -13,7 +13,7 @@ from listed import LONG, indexed, listed, viewed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, identity_of
-from scene import DAY, in_folder, running, until
+from scene import DAY, running, two_nodes, until
 from trade_days import TradeDays, noticed
 
 from node.consortium.network.act import DestroyDay
@@ -27,7 +27,7 @@ from node.reporting.trade_index.search_query import SearchQuery
 async def test_nothing_is_left_of_a_destroyed_day(tmp_path: Path):
     """A trade of that day, and the half of one that was answered the day after."""
     folder = tmp_path / "sp1"
-    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+    async with running(two_nodes(tmp_path, MemoryLedger())) as scene:
         with TradeIndex(folder) as index:
             await scene.sp1.arrives("broker", report("XQZ-1", order="XQZ"))
             await scene.sp2.arrives("investor", file(block("QXZ-1", order="XQZ")))

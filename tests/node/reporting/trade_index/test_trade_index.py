@@ -8,8 +8,8 @@ import pytest
 from listed import LONG, indexed, listed, viewed
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, INVESTOR, RIVAL
-from scene import DAY, Scene, in_folder, running
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL
+from scene import DAY, Scene, running, two_nodes
 
 from canonical.message import Role
 from canonical.result import TradeStatus
@@ -20,7 +20,7 @@ from node.reporting.trade_index.index import TradeIndex
 @pytest.fixture
 async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
     """T1 is agreed, T2 differs, T3 has one side."""
-    async with running(in_folder(tmp_path, MemoryLedger())) as found:
+    async with running(two_nodes(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)) as found:
         await found.sp1.arrives("broker", report("B1", order="T1"))
         await found.sp2.arrives("investor", file(block("A1", order="T1")))
         await found.sp1.arrives("broker", report("B2", order="T2"))

@@ -11,7 +11,7 @@ from api_queue import ApiQueue, opened
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, RIVAL
-from scene import in_folder, running
+from scene import running, two_nodes
 
 from adapters.links.http.call import HttpError, HttpRequest
 from node.pipeline.clients.permissions import AccessRights, Permission
@@ -113,7 +113,7 @@ async def test_results_wait_where_another_ledger_was_signed(queue: ApiQueue, mon
 
 async def test_trades_whichever_client_speaks_of_them(queue: ApiQueue, tmp_path: Path):
     """A client that sent nothing hears how its institution's trades stand, and of no other's."""
-    async with running(in_folder(tmp_path / "scene", MemoryLedger())) as scene:
+    async with running(two_nodes(tmp_path / "scene", MemoryLedger())) as scene:
         await scene.sp1.arrives("broker", report("B1", order="T1"))
         await scene.sp2.arrives("investor", file(block("A1", order="T1", commission="50000")))
         await scene.settled()

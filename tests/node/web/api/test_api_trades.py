@@ -10,7 +10,7 @@ import pytest
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL
-from scene import Node, Scene, in_folder, running
+from scene import Node, Scene, running, two_nodes
 
 from adapters.links.http.call import HttpError
 from canonical.result import TradeStatus
@@ -26,7 +26,7 @@ from node.web.api.trades import load_listed_trade, load_trade_details, load_trad
 @pytest.fixture
 async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
     """T1 is agreed, T2 differs, T3 has one side."""
-    async with running(in_folder(tmp_path, MemoryLedger())) as found:
+    async with running(two_nodes(tmp_path, MemoryLedger())) as found:
         await found.sp1.arrives("broker", report("B1", order="T1"))
         await found.sp2.arrives("investor", file(block("A1", order="T1")))
         await found.sp1.arrives("broker", report("B2", order="T2"))

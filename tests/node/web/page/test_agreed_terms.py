@@ -46,7 +46,7 @@ async def test_a_list_never_shows_or_finds_a_withheld_amount(tmp_path: Path, *, 
     """30,000 shares at 2,845.5 are 85,365,000 yen; the broker's net is 85,458,901."""
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/5", agreeing={"own_figures_first": True})
+        node.network = founded(SERVED, agreeing={"own_figures_first": True})
     sent = [
         (scene.sp1, "broker", report("B1", order="B-1")),
         (scene.sp2, "fix", instruction("J1")),

@@ -48,7 +48,7 @@ async def test_a_price_is_a_bonds_by_the_securitys_kind_although_the_message_doe
         person("a", INVESTOR),
     )
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/5", plan={"securities": SECURITIES})
+        node.network = founded(SERVED, plan={"securities": SECURITIES})
     async with running(scene):
         await send(scene, trade, fund, fund)
         with closing(scene.sp2.reading()) as connection:

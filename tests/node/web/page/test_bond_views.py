@@ -17,9 +17,9 @@ AMOUNTS = r":(?:19A|92B|36B|97A)::((?:SETT|OCMT|EXCH|ACRU|CASH)\S+)"
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, has_ssis=False)
     for node in made.nodes.values():
-        node.network = founded(SERVED, "matching/5", plan={"securities": SECURITIES})
+        node.network = founded(SERVED, plan={"securities": SECURITIES})
     made.sp2.clients = (*made.sp2.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR))
     return made
 

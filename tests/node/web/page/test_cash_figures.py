@@ -10,7 +10,7 @@ import pytest
 from bond_trades import APPLE, SECURITIES, message
 from lxml import html
 from memory_ledger import MemoryLedger
-from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, SERVED, founded
 from page_tables import Fund, headline, read_csv, read_table
 from page_users import person
 from page_views import PageViewer, viewing
@@ -123,7 +123,7 @@ async def check_trades(seen: PageViewer, trades: list[PlannedTrade], reader: str
 @pytest.mark.parametrize("seed", [1, 2, 3])
 async def test_cash_and_trades_equal_a_firms_own_messages_of_random_days(tmp_path: Path, seed: int):
     trades = plan_contested_days(seed)
-    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+    async with running(in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)) as scene:
         await send_days(scene, trades)
         for node, reader in ((scene.sp1, BROKER), (scene.sp2, INVESTOR), (scene.sp2, RIVAL)):
             async with viewing(node) as seen:
@@ -136,7 +136,7 @@ async def test_cash_and_trades_equal_a_firms_own_messages_of_random_days(tmp_pat
 def scene(tmp_path: Path) -> Scene:
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
     for node in made.nodes.values():
-        node.network = founded(SERVED, "matching/5", plan={"securities": SECURITIES})
+        node.network = founded(SERVED, plan={"securities": SECURITIES})
     return made
 
 

@@ -25,9 +25,7 @@ async def followed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIter
     monkeypatch.setattr(
         change_watcher, "read_store", lambda path: opened.append(read_store(path)) or opened[-1]
     )
-    monkeypatch.setattr(
-        change_watcher, "time", SimpleNamespace(monotonic=change_watcher.time.monotonic, time=lambda: 0)
-    )
+    monkeypatch.setattr(change_watcher, "epoch_seconds", lambda: 0)
     monkeypatch.setattr(change_watcher, "SETTLED_SECONDS", ())
     monkeypatch.setattr(change_watcher, "AGAIN_SECONDS", 0.01)
     with closing(open_store(tmp_path / STORE_FILE)) as writer:

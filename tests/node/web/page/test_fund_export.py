@@ -184,7 +184,7 @@ async def test_bonds_charges_and_settlement_currency(
 ):
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/5", plan={"securities": SECURITIES})
+        node.network = founded(SERVED, plan={"securities": SECURITIES})
     async with running(scene), viewing(scene.sp2) as seen:
         await send(scene, trade, fund, fund)
         [row] = read_csv(await fetch(seen, "/funds.csv"))

@@ -22,7 +22,7 @@ MANAGERS = ("56,972,601", "85,458,901")
 def make_scene(folder: Path, **founding: object) -> Scene:
     made = in_folder(folder, MemoryLedger())
     for node in made.nodes.values():
-        node.network = founded(SERVED, "matching/5", **founding)
+        node.network = founded(SERVED, **founding)
     return made
 
 

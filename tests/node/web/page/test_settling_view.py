@@ -10,7 +10,7 @@ from break_views import day_of, viewed
 from instructed_custodians import status
 from messages import report
 from native_messages import amended, response, split
-from network_setup import BROKER, INVESTOR, SERVED, founded
+from network_setup import BROKER, INVESTOR
 from page_views import viewing
 from rich.console import Console
 from scene import Scene, running
@@ -108,8 +108,7 @@ async def test_an_answer_that_belongs_to_nothing_is_shown(scene: Scene):
 async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Path):
     """The broker has another agent for the investor than the investor's book, and has not named its own."""
     scene = with_custodian(tmp_path)
-    for node in scene.nodes.values():
-        node.network = founded(SERVED)
+    scene.has_ssis = False
     own = StandingDetail(
         since=date(2020, 1, 1), place="JJSDJPJT", own=SettlementSide(agent="CUSTJPJT", account="1")
     )

@@ -61,7 +61,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
         usual = client(name).model_dump(exclude={"format", "mappings", "reads", "copies"})
         node.clients = (ClientSettings.model_validate({**usual, "format": "canonical"}),)
     for node in made.nodes.values():
-        node.network = founded(SERVED, "matching/5", agreeing={"own_figures_first": False})
+        node.network = founded(SERVED, agreeing={"own_figures_first": False})
     trades = (
         (figures("A1", 1, {"F1": 10}), figures("B1", 1, {"F2": 10})),
         (figures("A2", 2, {"F1": 20}, side="sell"), figures("B2", 2, {"F1": 20})),

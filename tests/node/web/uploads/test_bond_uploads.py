@@ -29,7 +29,7 @@ US_HEAD = [*HEAD, "Commission", "Tax", "Net Amount"]
 @pytest.fixture(autouse=True)
 def _newest_version(monkeypatch: pytest.MonkeyPatch) -> None:
     contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract="matching/5"))
-    network = founded(SERVED, "matching/5", plan={"securities": SECURITIES})
+    network = founded(SERVED, plan={"securities": SECURITIES})
     view = SimpleNamespace(
         register=SimpleNamespace(now=network, contracts=contracts),
         connection=empty_view().connection,
