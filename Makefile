@@ -4,9 +4,9 @@
 
 help:
 	@echo "make demo    three service providers on this machine confirm a day's trades with one another"
-	@echo "make test    the tests of all packages; of one folder: scripts/test inbound"
-	@echo "make test-all  these, and whole days, drills, kills, earlier releases and what the manual has one type"
-	@echo "make check   lint, form, types, tidiness"
+	@echo "make test    the quick tests; all tests of one folder: scripts/test inbound"
+	@echo "make test-all  these, then all others: nodes, browser, drills, earlier releases, the manual's examples"
+	@echo "make check   lint, form, types"
 	@echo "make bundle  one archive that installs Yakujo on a machine without a network"
 	@echo "make try-installation  install that archive into an empty Debian by the lines of the docs (needs root)"
 	@echo "make try-upgrade  three members go over from an earlier release, RELEASE=0.3.0 or a commit, under load, and one goes back"
@@ -21,10 +21,10 @@ demo: bootstrap
 	@.venv/bin/yakujo demo --keep build/demo
 
 test: bootstrap
-	@scripts/test
+	@scripts/test -m quick
 
 test-all: test
-	@scripts/test whole
+	@scripts/test -m "not quick"
 
 check: bootstrap
 	@scripts/check

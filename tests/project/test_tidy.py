@@ -24,6 +24,7 @@ from tidy import (
     owned_library,
     past_the_facade,
     sideways,
+    system_clock,
     too_long,
     unexplained,
     words,
@@ -59,6 +60,8 @@ def test_locks_are_plain_and_agree():
 
 
 BAD: list[tuple[Rule, str, str]] = [
+    (system_clock, "node/core/store/a.py", "now = time.time()"),
+    (system_clock, "adapters/a.py", "now = datetime.now(UTC)"),
     (direction, "canonical/a.py", "from adapters import fix"),
     (direction, "adapters/a.py", "import node.core.ledger.ledger"),
     (direction, "canonical/contracts/a.py", "from ... import node"),

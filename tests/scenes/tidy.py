@@ -100,6 +100,15 @@ CONNECTIONS = "node/core/store/connections.py"
 MATCHING = "canonical.contracts.matching"
 FACADE = "canonical.contracts.facade"
 
+SYSTEM_CLOCK = re.compile(r"\b(time\.(time|monotonic)(_ns)?|datetime\.now|date\.today)\b")
+REAL_TIME = {  # who reads the system's clock instead of adapters/clock.py, and why
+    "adapters/clock.py": "defines the clock",
+    "adapters/links/sftp_server/mailbox.py": "numbers files in the order of their arrival",
+    "node/core/store/migrations.py": "reports progress from a thread",
+    "node/reporting/trade_index/background_update.py": "its thread waits in real time",
+    "node/trials/*": "measures and drives real processes",
+}
+
 FILE_LINES = 500
 FUNCTION_LINES = 50
 LONGER = {  # "package/module.py" or "package/module.py:function": why it may be longer
@@ -271,6 +280,15 @@ def indeterminate(source: Source) -> Iterator[str]:
             yield f"line {line}: {what}"
 
 
+def system_clock(source: Source) -> Iterator[str]:
+    """Time comes from the injected clock, except where a thread sleeps or a file's age is measured."""
+    if "time.sleep(" in source.text or any(fnmatch.fnmatch(source.path, one) for one in REAL_TIME):
+        return
+    for number, line in enumerate(source.text.splitlines(), 1):
+        if SYSTEM_CLOCK.search(line) and "st_mtime" not in line:
+            yield f"line {number}: reads the system's clock; use adapters.clock"
+
+
 def too_long(source: Source) -> Iterator[str]:
     lines = len(source.text.splitlines())
     if lines > FILE_LINES and source.path not in LONGER:
@@ -316,6 +334,7 @@ PACKAGE_RULES: list[Rule] = [
     connected_elsewhere,
     past_the_facade,
     indeterminate,
+    system_clock,
 ]
 RULES: list[Rule] = [too_long, empty_name, unexplained, imported_test_module]
 

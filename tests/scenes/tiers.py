@@ -1,7 +1,7 @@
 """The markers that divide the tests into two tiers.
 
-`scene`, `process` and `browser` follow from the helpers that a test and its fixtures call. `heavy` and `smoke`
-are written by hand. `make test` runs the tests marked `quick`: the smoke tests, and all without a marker.
+`scene`, `process` and `browser` follow from the helpers that a test and its fixtures call. `heavy` and
+`smoke` are written by hand. `make test` runs the `quick` tests: the smoke tests, and all without a marker.
 """
 
 import inspect

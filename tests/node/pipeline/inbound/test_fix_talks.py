@@ -13,8 +13,11 @@ from scene import Scene, running, two_nodes
 from scripted_conversations import ScriptedConversation, failures_of
 from worker_comparison import decide_twice
 
+from canonical.contracts import NEWEST
+
 FOLDER = Path(__file__).parents[3] / "golden" / "fix_talks"
-PATHS = sorted(FOLDER.glob("*.talk"))
+BEFORE_BONDS = FOLDER / "settled-in-another-currency.talk"
+PATHS = sorted(set(FOLDER.glob("*.talk")) - {BEFORE_BONDS})
 CLIENTS = {
     "broker": ("sp1", "broker"),
     "manager": ("sp2", "fix"),
@@ -22,7 +25,7 @@ CLIENTS = {
 }  # SP, and the name of the client there
 
 
-def scene_of(folder: Path) -> Scene:
+def scene_of(folder: Path, contract: str = NEWEST) -> Scene:
     """A broker and an asset manager on FIX, each at an SP of its own."""
     scene = two_nodes(folder, MemoryLedger())
     copies = {"allocation_instruction": "J", "investor_calculation": "J"}
@@ -33,7 +36,7 @@ def scene_of(folder: Path) -> Scene:
     third |= {"reads": {}, "copies": {"confirmation": "AK"}}
     scene.sp2.clients = (client("fix", copies=copies), client("rival", **third))
     for node in scene.nodes.values():
-        node.network = founded(SERVED, also=("F3",), agreeing=OPEN_FIGURES)
+        node.network = founded(SERVED, contract, also=("F3",), agreeing=OPEN_FIGURES)
     return scene
 
 
@@ -47,6 +50,11 @@ async def test_conversations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     assert failures == {}
     assert decided.entries > len(PATHS)
     assert decided.slow_queries() == {}
+
+
+async def test_an_older_network_rejects_a_second_currency(tmp_path: Path):
+    async with running(scene_of(tmp_path, "matching/4")) as scene:
+        assert await failures_of(scene, [ScriptedConversation(BEFORE_BONDS, 0)], CLIENTS) == {}
 
 
 def test_each_conversation_promises_something():

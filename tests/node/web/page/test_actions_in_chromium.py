@@ -12,7 +12,7 @@ from unmatched_trades import near_match, trade
 
 from node.pipeline.clients.staff import staff_name
 
-pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
+pytestmark = [pytest.mark.asyncio(loop_scope="module")]
 __all__ = ["desks", "firms", "scene"]
 
 

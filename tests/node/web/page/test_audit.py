@@ -43,7 +43,6 @@ from node.web.page import workbook
 pytestmark = [
     pytest.mark.asyncio(loop_scope="module"),
     pytest.mark.timeout(300),
-    pytest.mark.xdist_group("chromium"),
 ]
 
 LARGE, OWN, THEIRS = "50000000", "50000", "60000"  # commissions of F1; the first needs approval

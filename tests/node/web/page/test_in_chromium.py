@@ -23,7 +23,7 @@ from scene import Scene, in_folder, running
 from adapters.clock import current_time
 from node.web.page.access import csrf_token
 
-pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
+pytestmark = [pytest.mark.asyncio(loop_scope="module")]
 
 TOKYO = ZoneInfo("Asia/Tokyo")
 

@@ -18,7 +18,7 @@ from scene import in_folder, running
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionRequest, ActionStatus
 
-pytestmark = [pytest.mark.asyncio, pytest.mark.xdist_group("chromium")]
+pytestmark = [pytest.mark.asyncio]
 
 
 async def test_who_was_reminded_and_answers_can_be_reminded_again(tmp_path: Path):

@@ -12,8 +12,6 @@ from playwright.async_api import Page as Tab
 from playwright.async_api import expect
 from random_days import SETTLES, PlannedTrade, Story, plan_days, send_days
 
-pytestmark = pytest.mark.xdist_group("chromium")
-
 SOON = 20_000
 ROWS = ".queue tbody tr:not(.done)"
 

@@ -15,7 +15,7 @@ from playwright.async_api import Browser, expect
 from report_days import BREAKS, TimedTrade, clocked_scene, listed_numbers, plan_timed_days, send_timed_days
 from scene import running
 
-pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
+pytestmark = [pytest.mark.asyncio(loop_scope="module")]
 NAMES = {INVESTOR: "Investor", RIVAL: "Rival"}
 FITS = "element => element.scrollWidth <= element.clientWidth"
 

@@ -16,7 +16,7 @@ from node.operations.governance.signing_requests import (
     SigningRequest,
 )
 
-pytestmark = [pytest.mark.asyncio, pytest.mark.xdist_group("chromium")]
+pytestmark = [pytest.mark.asyncio]
 
 
 async def test_the_counterparty_sees_the_change_and_signs_it(sides: Sides, tmp_path: Path):

@@ -30,7 +30,7 @@ from node.pipeline.replica.assembly import business_date
 from node.web.action_handlers.approvals import resume_approvals
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
-pytestmark = [pytest.mark.asyncio(loop_scope="module"), pytest.mark.xdist_group("chromium")]
+pytestmark = [pytest.mark.asyncio(loop_scope="module")]
 
 PEOPLE = (
     person("tanaka", INVESTOR, "act"),
