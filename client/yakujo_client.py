@@ -245,6 +245,7 @@ Exclusion = Literal[
     "withheld",
     "no_figures",
     "still_differs",
+    "wrong_amount",
     "no_partner",
     "several_partners",
     "not_sent",
@@ -1381,7 +1382,7 @@ class OpenRow(TypedDict):
     None for the block. field: the canonical field name. yours, theirs: both sides' values. reference: of the
     viewer's message, or the counterparty's if the viewer has sent none. since: the time of the trade's first
     message. english_security: as `security`, with the English name, if that is another. bond: present if the
-    quantity is a face amount.
+    quantity is a face amount. note: the part of the trade's net difference that has another cause.
     """
 
     trade: str
@@ -1396,6 +1397,7 @@ class OpenRow(TypedDict):
     since: str
     english_security: NotRequired[str]
     bond: NotRequired[BondTerms]
+    note: NotRequired[Words]
 
 
 class OwnFigure(TypedDict):

@@ -72,7 +72,9 @@ def test_a_plan_takes_the_same_body(tmp_path: Path):
     assert all(rules == document.rules for rules in network.first_rules.values())
     write_toml(tmp_path / "network.toml", network)
     again = read_network(tmp_path / "network.toml")
-    assert {canonical_bytes(rules) for rules in again.rules.values()} == {canonical_bytes(document.rules)}
+    assert {canonical_bytes(rules) for rules in again.first_rules.values()} == {
+        canonical_bytes(document.rules)
+    }
 
 
 WRONG = {
