@@ -1,0 +1,107 @@
+"""Instructions follow the stored record, which changes only by consent."""
+
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+from instructing_node import CustodianBooks, build_scene, send, within
+from random_conversations import TARIFF
+from scene import Scene, running
+
+from canonical.agreed.record import AgreedTrade, Basis
+from node.pipeline.history.agreed_trades import list_revisions
+
+TRADE = {"links": {"common": "T"}, "quantity": "1000", "price": "1000"}
+A, B = (600, 600_660), (400, 400_440)
+"""Quantity and amount by the tariff: 0.1 percent commission, and 10 percent tax on that."""
+
+
+def figures(reference: str, *funds: str, **more: Any) -> list[dict[str, Any]]:
+    stated = [f"{fund} gross=none" for fund in funds]
+    return [{**TRADE, kind: reference, "funds": stated, **more} for kind in ("instruction", "calculation")]
+
+
+def single(reference: str, fund: str, **more: Any) -> dict[str, Any]:
+    return {**TRADE, "confirmation": reference, "block": False, "funds": [fund], **more}
+
+
+async def confirm_singly(scene: Scene, first: str = "A 600", second: str = "B 400") -> None:
+    for one in ({**TRADE, "notice": "N"}, single("KA", first), single("KB", second)):
+        await send(scene, "broker", one)
+    await scene.settled()
+
+
+async def say(scene: Scene, party: str, *messages: dict[str, Any]) -> None:
+    await send(scene, party, *messages)
+    await scene.settled()
+
+
+def read_revisions(scene: Scene) -> list[AgreedTrade]:
+    [(trade,)] = scene.sp1.rows("SELECT DISTINCT trade FROM outcome WHERE status = 'MAGR'")
+    with closing(scene.sp1.reading()) as connection:
+        return list_revisions(connection, trade)
+
+
+async def test_a_part_that_is_confirmed_twice_settles_once(tmp_path: Path):
+    parts = ("A 600 price=996 commission=0", "A 400 price=1006 commission=0")
+    async with running(build_scene(tmp_path, "A")) as scene:
+        await say(scene, "manager", *figures("J", *parts))
+        await say(scene, "broker", single("K", parts[0]))
+        await say(scene, "broker", {**TRADE, "notice": "S"}, {**TRADE, "confirmation": "S", "funds": parts})
+        assert [one[-3:-1] for one in await CustodianBooks(scene).receive()] == [(1000, 1_000_000)] * 2
+
+
+async def test_figures_that_an_affirmation_has_overridden_are_not_instructed(tmp_path: Path):
+    async with running(build_scene(tmp_path, "AB", commission=TARIFF)) as scene:
+        await say(scene, "manager", *figures("J", "A 60", "B 400", quantity="460"))
+        await confirm_singly(scene, second="B 400 commission=900")
+        await say(scene, "manager", {"affirmation": "U", "answers": "KA", "affirmed": True})
+        await say(scene, "broker", {"calculation_request": "C", "about": "N", "adopts": True})
+        assert sorted(one[-3:-1] for one in await CustodianBooks(scene).receive()) == [B, B, A, A]
+
+
+@pytest.mark.parametrize("contract", ["matching/1", "matching/5"])
+async def test_an_amendment_replaces_only_the_instructions_that_it_changes(tmp_path: Path, contract: str):
+    async with running(build_scene(tmp_path, "AB", contract)) as scene:
+        books = CustodianBooks(scene)
+        await say(scene, "manager", *figures("J", "A 600", "B 400"))
+        await confirm_singly(scene)
+        await books.receive()
+        await say(scene, "manager", *figures("J2", "A 600", "B 400 commission=0", replaces="J", venue="XTKS"))
+        await say(scene, "broker", {"change_response": "Y", "answers": "J2", "agreed": True})
+        assert {one.fund for one in await books.receive()} == {"B"}
+        assert (books.list_live("A"), books.list_live("B")) == ([A, A], [(400, 400_000)] * 2)
+        stored = [[fund.paid.amount for fund in one.funds] for one in read_revisions(scene)]
+        assert stored == [[600_660, 400_440], [600_660, 400_000]]
+        scene.sp1.change("UPDATE outcome SET agreed = NULL")  # as earlier releases have stored them
+        assert [[fund.paid.amount for fund in one.funds] for one in read_revisions(scene)] == stored
+
+
+@pytest.mark.parametrize(
+    ("holds", "amount", "basis"),
+    [
+        ("investor", 600_661, Basis.INVESTOR),
+        ("broker", 600_662, Basis.BROKER),
+        ("calculation", 600_660, Basis.CALCULATION),
+    ],
+)
+async def test_an_amount_within_tolerance_changes_only_by_consent(
+    tmp_path: Path, holds: str, amount: int, basis: Basis
+):
+    async with running(build_scene(tmp_path, "AB", commission=TARIFF, compare=within(2, holds))) as scene:
+        books = CustodianBooks(scene)
+        await say(scene, "manager", *figures("J", "A 600 commission=601", "B 400"))
+        await confirm_singly(scene, first="A 600 commission=602")
+        await books.receive()
+        await say(scene, "manager", {"affirmation": "U", "answers": "KA", "affirmed": True})
+        await say(scene, "broker", single("KA2", "A 600 commission=0", replaces="KA"))
+        await say(scene, "broker", {"cancellation": "X", "cancels": "KA2"})
+        assert await books.receive() == []
+        await say(scene, "broker", single("KB2", "B 400 commission=0", replaces="KB"))
+        await say(scene, "manager", {"change_response": "Y", "answers": "KB2", "agreed": True})
+        assert {one.fund for one in await books.receive()} == {"B"}
+        assert (books.list_live("A"), books.list_live("B")) == ([(600, amount)] * 2, [(400, 400_000)] * 2)
+        first = [min(one.parts, key=lambda part: part.id) for one in read_revisions(scene)]
+        assert [one.figures.net.amount for one in first] == [amount] * 2
+        assert first[0].basis is basis
