@@ -20,14 +20,22 @@ _Place = tuple[int, int, str, str, str]  # the key of a row
 _Sums = tuple[Decimal, Decimal, int, int]
 _NOTHING: _Sums = (Decimal(0), Decimal(0), 0, 0)
 _OF = "settlement_date = ? AND relationship = ? AND account = ? AND currency = ? AND standing = ?"
-_STANDINGS = ("agreed", "instructed", "settled", "excess", "open", "theirs")  # from the viewer's side
+_STANDINGS = (
+    "agreed",
+    "instructed",
+    "settled",
+    "excess",
+    "reopened",
+    "open",
+    "theirs",
+)  # from the viewer's side
 _READ = f"SELECT paid, received, trades, unstated FROM cash WHERE {_OF}"  # noqa: S608 - constants
 _LINES = """
     SELECT settlement_date, investor, account, currency,
         CASE standing WHEN 'agreed' THEN 'agreed' WHEN reader THEN 'open' WHEN reader || ' open' THEN 'open'
             WHEN reader || ' instructed' THEN 'instructed' WHEN reader || ' settled' THEN 'settled'
             WHEN reader || ' theirs' THEN 'theirs' WHEN 'broker' THEN 'theirs' WHEN 'investor' THEN 'theirs'
-            WHEN reader || ' excess' THEN 'excess' END AS seen,
+            WHEN reader || ' excess' THEN 'excess' WHEN reader || ' reopened' THEN 'reopened' END AS seen,
         paid, received, trades, unstated
     FROM cash JOIN (
         SELECT *, CASE ?3 WHEN broker THEN 'broker' ELSE 'investor' END AS reader FROM relationship
@@ -90,7 +98,7 @@ class CashLine:
     investor: the fund's manager. agreed: matched trades. open: other trades, by the institution's own figures
     where it has any. theirs: the same trades, preferring the counterparty's figures. instructed: sent to
     its custodians and not yet settled. settled: confirmed by them. excess: the part of these two that is not
-    agreed, as after an amendment or cancellation that came too late.
+    agreed, as after an amendment or cancellation that came too late. reopened: the excess that is also open.
     """
 
     settlement_date: date
@@ -103,6 +111,7 @@ class CashLine:
     instructed: CashTotals = CashTotals()
     settled: CashTotals = CashTotals()
     excess: CashTotals = CashTotals()
+    reopened: CashTotals = CashTotals()
 
 
 class CashWriter:

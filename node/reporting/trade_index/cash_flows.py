@@ -69,7 +69,7 @@ class CashFlow(NamedTuple):
 
     standing: the total that it belongs to. This is "agreed", or the role of the side whose figures it uses.
     If some figures are undisclosed, it is the viewer's role plus "open" (own figures) or "theirs". Amounts
-    at a custodian have a role plus "instructed" or "settled", and "excess" as far as they are not agreed.
+    at a custodian have a role plus "instructed" or "settled", "excess" or "reopened": see CashLine.
     settles: the settlement date as an ordinal.
     """
 
@@ -140,20 +140,26 @@ def _read_open(
 
 
 def list_custodian_flows(statuses: InstructionStatuses, flows: Sequence[CashFlow]) -> list[CashFlow]:
-    """List each side's instructed and settled amounts, and their excess over the agreed `flows`."""
-    agreed = {flow.account: flow for flow in flows if flow.standing == AGREED}
+    """List each side's instructed and settled amounts, and how far the trade's `flows` contain them."""
+    by_place = {(flow.standing.removesuffix(" open"), flow.account): flow for flow in flows}
     found = list[CashFlow]()
     for (account, role), status in statuses.items():
-        due = agreed.get(account)
+        agreed = by_place.get((AGREED, account))
+        due = agreed or by_place.get((role, account))
         left = {(due.currency, due.settles): Decimal(due.amount or 0)} if due is not None else {}
         for cash in status.cash:
-            amount, settles = _signed(cash.amount, cash.side), cash.settles.toordinal()
-            found.append(CashFlow(f"{role} {cash.standing}", account, cash.currency, amount, settles))
+            amount, settles = Decimal(_signed(cash.amount, cash.side)), cash.settles.toordinal()
             rest = left.get((cash.currency, settles), Decimal(0))
-            covered = sorted((Decimal(0), rest, Decimal(amount)))[1]  # zero if their signs differ
+            covered = sorted((Decimal(0), rest, amount))[1]  # zero if their signs differ
             left[cash.currency, settles] = difference(rest, covered)
-            if excess := difference(Decimal(amount), covered):
-                found.append(CashFlow(f"{role} excess", account, cash.currency, plain(excess), settles))
+            sums = (
+                {"excess": difference(amount, covered)} if agreed else {"excess": amount, "reopened": covered}
+            )
+            found += [
+                CashFlow(f"{role} {name}", account, cash.currency, plain(one), settles)
+                for name, one in {cash.standing.value: amount, **sums}.items()
+                if one
+            ]
     return found
 
 

@@ -40,7 +40,7 @@ class CashQuery(OutputModel):
 class FundCash:
     """A fund's cash totals in one currency. investor: the manager's name, unless it is the user's.
 
-    theirs: the open trades at the counterparty's figures. instructed, settled, excess: as in CashLine.
+    theirs: the open trades at the counterparty's figures. The other totals are as in CashLine.
     """
 
     account: str
@@ -51,6 +51,7 @@ class FundCash:
     instructed: CashTotals
     settled: CashTotals
     excess: CashTotals = field(default_factory=CashTotals)
+    reopened: CashTotals = field(default_factory=CashTotals)
 
     @property
     def uninstructed(self) -> CashTotals:
@@ -60,7 +61,7 @@ class FundCash:
     @property
     def whole(self) -> CashTotals:
         """The totals of agreed and open trades, with what moves although it is not agreed."""
-        return self.agreed + self.open + replace(self.excess, trades=0)
+        return self.agreed + self.open + replace(self.excess - self.reopened, trades=0)
 
     @property
     def may_change(self) -> Decimal:
@@ -294,7 +295,7 @@ def _agreed(every: Iterable[CashLine]) -> Iterator[CashLine]:
 
 def _fund(store: StoreReader, institution: str, line: CashLine) -> FundCash:
     investor = store.name_of(line.investor) if line.investor != institution else ""
-    sums = (line.agreed, line.open, line.theirs, line.instructed, line.settled, line.excess)
+    sums = (line.agreed, line.open, line.theirs, line.instructed, line.settled, line.excess, line.reopened)
     return FundCash(line.account.code, investor, *sums)
 
 

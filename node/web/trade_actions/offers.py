@@ -84,7 +84,7 @@ class PartyTradeState:
 
     parties: broker and investor. is_near_match: `said` belongs to a separate trade, the likely partner of
     this one. alleged: the counterparty's statements in this trade, those with a block first. requested: the
-    party's own change request. agreed: the record of an agreed trade.
+    party's own change request. agreed: the record of an agreed trade. has_trust_bank: one has affirmed it.
     """
 
     trade: str
@@ -108,6 +108,7 @@ class PartyTradeState:
     requested: tuple[Message, ...] = ()
     partners: tuple[LikelyPartner, ...] = ()
     agreed: AgreedTrade | None = None
+    has_trust_bank: bool = False
 
     @property
     def has_sent(self) -> bool:
@@ -228,7 +229,23 @@ def _answering(standing: PartyTradeState, act: Act) -> TradeAction:
     )
     funds = figures_by_account(standing.asked) if act is not Act.REFUSE else {}
     told = tuple(part for of in funds.values() for part in of)
-    return TradeAction(act, assign_references(standing, act, ((message,),)), told, is_bond=standing.is_bond)
+    must_confirm = bool(told) and standing.has_trust_bank and standing.role is Role.BROKER
+    groups = (_confirm_amendment(standing) if must_confirm else ()) or ((message,),)
+    return TradeAction(act, assign_references(standing, act, groups), told, is_bond=standing.is_bond)
+
+
+def _confirm_amendment(standing: PartyTradeState) -> tuple[Group, ...]:
+    """Consent by replacing the broker's confirmations, since a trust bank can affirm nothing else."""
+    replaced = {one.replaces for one in standing.asked}
+    kept = [one for one in standing.heard if one.reference not in replaced]
+    unchanged = figures_by_account(kept).keys() - figures_by_account(standing.asked).keys()
+    groups = tuple(restate_messages(standing.said, standing.asked, unchanged, with_block=not unchanged))
+    if not all(is_valid_message(one) for together in groups for one in together):
+        return ()
+    return groups or tuple(
+        tuple(one.model_copy(update={"reference": UNNAMED, "replaces": one.reference}) for one in together)
+        for together in standing.said[-1:]
+    )
 
 
 def _affirmations(standing: PartyTradeState, theirs: Parts) -> Iterator[Message]:

@@ -68,7 +68,12 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         requested=change.messages if change is not None and change.by is role else (),
         partners=_list_partners(view, role, half, meant),
         agreed=find_record(view.connection, stored.summary),
+        has_trust_bank=any(map(_has_trust_bank, filter(None, (half, paired)))),
     )
+
+
+def _has_trust_bank(half: Half) -> bool:
+    return any(one.source.kind is Kind.TRUST_BANK_AFFIRMATION for one in half.words)
 
 
 class _Sides(NamedTuple):

@@ -24,6 +24,8 @@ from canonical.encoding import canonical_bytes
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import get_access_rights
 from node.web.api.trades import load_trade_details
+from node.web.trade_actions.offers import build_actions
+from node.web.trade_actions.party_state import load_party_state
 
 CANONICAL = {"format": "canonical", "mappings": "canonical", "reads": {"submission": "canonical"}}
 COPIES = {"fix": "AK", "mt": "MT518", "iso": "setr.027", "investor": "confirmation"}
@@ -189,7 +191,14 @@ async def test_an_amendment_is_affirmed_once_the_broker_confirms_it(tmp_path: Pa
         await send(scene, "broker", change_response="R1", answers="K2", agreed=True)
         assert "replace your confirmation" in heard(scene.sp1, "broker")[-1]
         assert statuses(scene.sp2)[-1] == "CREQ"
-        await send(scene, "broker", *amended, confirmation="C2", replaces="C1")
+        [(trade,)] = scene.sp1.rows("SELECT trade FROM outcome WHERE status = 'CREQ'")
+        with seen(scene.sp1) as view:
+            state = load_party_state(view, BROKER, trade)
+        assert state is not None
+        [[replacement]] = build_actions(state)[0].said  # of the page's Consent
+        assert (replacement.kind, replacement.replaces) == ("confirmation", "C1")
+        await scene.sp1.arrives("broker", b'{"messages": [%b]}' % canonical_bytes(replacement))
+        await scene.settled()
         assert statuses(scene.sp2)[-1] == "PEND"
         assert_booked(scene, [100_010], [200_025])
         await affirm_book(scene)

@@ -1,5 +1,7 @@
 """Cash has the amounts that custodians confirm, whatever becomes of the trade."""
 
+from datetime import date
+from decimal import Decimal
 from pathlib import Path
 
 from instructed_custodians import answered
@@ -8,6 +10,11 @@ from native_messages import amended, broker_cancellation, response, split
 from page_views import viewing
 from scene import running
 from settlement_views import cash, confirmation, with_custodian
+
+from canonical.settlement.next_step import Standing
+from canonical.trade import Side
+from node.reporting.trade_index.cash_flows import CashFlow, list_custodian_flows
+from node.reporting.trade_index.settlement_status import CustodianCash, InstructionStatus
 
 PAGE = "/cash?day=2026-11-25"
 
@@ -36,3 +43,12 @@ async def test_settled_amounts_survive_amendment_and_cancellation(tmp_path: Path
             assert await cash(seen) == {"F1": ["0", "0", "56972601"], "F2": ["0", "0", "11394520"]}
         async with viewing(scene.sp2) as seen:
             assert "68,367,121 yen that is settled or instructed but not agreed" in await seen.text(PAGE)
+
+
+def test_a_settled_trade_that_is_open_again_counts_once():
+    day = date(2026, 11, 25)
+    paid = CustodianCash(Standing.SETTLED, "JPY", Decimal(1000), Side.BUY, day)
+    statuses = {("F1", "investor"): InstructionStatus(Standing.KEPT, is_stuck=True, cash=(paid,))}
+    flows = list_custodian_flows(statuses, [CashFlow("investor", "F1", "JPY", "-900", day.toordinal())])
+    amounts = {flow.standing.removeprefix("investor "): flow.amount for flow in flows}
+    assert amounts == {"settled": "-1000", "excess": "-1000", "reopened": "-900"}
