@@ -17,6 +17,7 @@ from canonical.contracts.state import Working
 from canonical.message import Role
 from canonical.result import ChangeState, FundState, Partner, Result, Status, TradeStatus
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store import outcome_table
 from node.pipeline.history.trade_results import ResultHeader, find_last, gives_trade_state, iter_results
 from node.reporting.breaks.causes import BreakFinder
@@ -26,6 +27,7 @@ from node.reporting.breaks.duplicates import DuplicateFinder
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
 from node.reporting.breaks.rejected_funds import read_rejected_quantity
 from node.reporting.breaks.rejections import RejectionFinder
+from node.reporting.inspection.calculation import calculate_trade
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
@@ -209,6 +211,8 @@ def _lacking(view: StoreReader, trade: OpenTrade) -> tuple[frozenset[MissingInpu
     lacks = set()
     if investor.half is not None and (not investor.full or allocated(book, half, book.other(half))):
         lacks.add(MissingInput.SPLIT)
+    if not broker.shares and _is_confirmed_by_calculation(view, trade):
+        return frozenset(lacks or {MissingInput.OWN}), frozenset(over)
     if not broker.full or not all(share.calculated for each in broker.shares.values() for share in each):
         lacks.add(MissingInput.FIGURES)
     if not lacks:
@@ -217,6 +221,14 @@ def _lacking(view: StoreReader, trade: OpenTrade) -> tuple[frozenset[MissingInpu
             MissingInput.OWN if waits is not None and any(map(waits, broker.shares)) else MissingInput.WORD
         )
     return frozenset(lacks), frozenset(over)
+
+
+def _is_confirmed_by_calculation(view: StoreReader, trade: OpenTrade) -> bool:
+    try:
+        rules = view.register.rules_for(trade.broker, trade.investor, trade.trade_date)
+    except RulesUnavailableError:  # this node cannot calculate either
+        return False
+    return rules.agreeing.confirm_by_calculation and calculate_trade(view, trade.id) is not None
 
 
 def _names(listed: Iterable[IndexedTrade]) -> frozenset[str]:

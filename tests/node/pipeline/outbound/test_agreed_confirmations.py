@@ -229,3 +229,15 @@ async def test_amounts_that_no_side_has_stated_reach_every_reader(tmp_path: Path
     assert shown is not None
     agreed = shown.model_dump(mode="json")["agreed"]
     assert (agreed["block"], [one["paid"]["amount"] for one in agreed["funds"]]) == (None, ["200220"])
+
+
+async def test_a_calculated_confirmation_waits_for_the_investor(tmp_path: Path):
+    rules = {"confirm_by_calculation": True}
+    async with running(scene_of(tmp_path, agreeing=rules, commission=TARIFF)) as scene:
+        await send(scene, "broker", notice="N1")
+        await send(scene, "investor", "F1 100", "F2 200", instruction="A1")
+        assert_booked(scene, [], [])
+        async with viewing(scene.sp2) as pages:
+            assert "You have not sent your figures" in await pages.text("/trades/A1")
+        await send(scene, "investor", calculation_request="Q1", about="A1", adopts=True)
+        assert_booked(scene, [100_110], [200_220])

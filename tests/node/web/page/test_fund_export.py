@@ -191,7 +191,7 @@ async def test_bonds_charges_and_settlement_currency(
         for side in ("yours", "theirs"):
             assert {name: row[f"{name} ({side})"] for name in expected} == expected
         if "Fees" in expected:
-            assert [text for text in row.values() if text in ("6.43", "0.17")] == ["6.43", "0.17"] * 2
+            assert [text for text in row.values() if text in ("6.43", "0.17")] == ["6.43", "0.17"] * 3
 
 
 async def correct(scene: Scene, reference: str, commission: str) -> None:
