@@ -95,7 +95,7 @@ class _MappingRules:
                     self._conditions.setdefault(place.partition("/")[0], []).append((place, fields))
 
     def _is_ignored(self, place: str) -> bool:
-        tails = (place, place.partition("/")[2] or place, f"78/{place}")
+        tails = (place, place.rpartition("/")[2], f"78/{place}")
         return any(overlaps(tail, ignored) for tail in tails for ignored in self._ignores)
 
     def read_parties(self, level: Tree, sides: Sides) -> list[StatedParty]:

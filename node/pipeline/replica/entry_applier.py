@@ -415,8 +415,9 @@ class EntryApplier:
         if document.about is DocumentKind.INSTRUCTING:
             self._handlers.instructing.take(connection, document)
         else:
+            before = ssi.list_ssis(connection, document.broker)
             ssi.apply_ssi_document(connection, position, document)
-            self._handlers.instructing.retry_incomplete(connection, document.broker)
+            self._handlers.instructing.retry_incomplete(connection, document.broker, before)
 
     def _is_readable(self, relationship: PartyPair) -> bool:
         """Return whether this node has all the secrets and rules to match a relationship."""

@@ -26,6 +26,7 @@ from node.pipeline.settlement.holds import (
     record_hold,
     withdraw_unsent,
 )
+from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
 
@@ -47,7 +48,10 @@ _WRITABLE: Final = {
 class InstructionDispatcher:
     """Sends or holds the instructions that `SettlementInstructor` has recorded. Writer thread only."""
 
-    def __init__(self, deliveries: DeliveryRouter, find_evidence: FindEvidence, gate: ReleaseGate) -> None:
+    def __init__(
+        self, deliveries: DeliveryRouter, find_evidence: FindEvidence, gate: ReleaseGate, parties: PartyCheck
+    ) -> None:
+        self._parties = parties
         self._gate = gate
         self._deliveries = deliveries
         self._find_evidence = find_evidence
@@ -146,7 +150,8 @@ class InstructionDispatcher:
         if former is FormerHost.UNCHECKED:
             return ()
         findings = self._gate.check(connection, result, instruction)
-        return tuple(findings)
+        files = self._deliveries.find_recipients(connection, instruction) if former is FormerHost.SAME else ()
+        return (*findings, *self._parties.check(connection, result, instruction, files))
 
     def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
         """Find which settlement details make a message unwritable, by trying each alone."""

@@ -21,6 +21,7 @@ from canonical.settlement.reason_words import (
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.core.store import instruction_table
+from node.pipeline.settlement.contradicted import Contradiction, list_contradictions
 from node.pipeline.settlement.holds import HoldReason, InstructionHold
 from node.pipeline.settlement.inherited import list_open_changes
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
@@ -60,11 +61,12 @@ class FundSettlementStatus:
     cancellation_nak: str | None = None
     is_reinstated: bool = False
     differs_in: tuple[str, ...] = ()
+    contradicted_by: tuple[Contradiction, ...] = ()
 
     @property
     def is_stuck(self) -> bool:
         """Whether the fund will not settle as agreed unless somebody acts."""
-        if self.differs_in:
+        if self.differs_in or self.contradicted_by:
             return True
         if self.state is State.HELD:
             return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
@@ -100,7 +102,8 @@ def build_fund_status(
         standing = Standing.INCOMPLETE if is_delivered == 0 else standing  # else another SP has sent it
     is_held = progress.state is State.HELD
     hold = last.hold if is_held else None
-    lacks = lacking(told) if last.standing is Standing.INCOMPLETE else ()
+    lacks = lacking(told) if last.standing is Standing.INCOMPLETE or (is_held and told.claim) else ()
+    is_live = last.standing is Standing.INSTRUCTED
     status = progress.status
     return FundSettlementStatus(
         account=told.account.code,
@@ -121,6 +124,7 @@ def build_fund_status(
         hold=hold,
         discrepancies=progress.discrepancies,
         cancellation_nak=progress.cancellation_nak,
+        contradicted_by=list_contradictions(connection, told.reference) if is_live else (),
         differs_in=list_open_changes(connection, told.reference),
         is_reinstated=progress.is_reinstated and standing is Standing.INSTRUCTED,
     )

@@ -24,6 +24,7 @@ from canonical.settlement.instruction import Function, Movement, SettlementInstr
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
 from canonical.settlement.quantity_type import KindEvidence
+from canonical.settlement.standing_details import StandingDetail
 from canonical.settlement.would_fail import lacking
 from canonical.submission import Submission
 from canonical.trade import Side
@@ -40,6 +41,7 @@ from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.attempts import attempt_instruction
+from node.pipeline.settlement.contradicted import review_ssi_change
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.hold_journal import FormerHost, HoldJournal, compare_former_host
 from node.pipeline.settlement.holds import (
@@ -59,6 +61,7 @@ from node.pipeline.settlement.instructing_range import (
 )
 from node.pipeline.settlement.kind_evidence import collect_evidence
 from node.pipeline.settlement.notes import HandoverInstruction
+from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
@@ -78,7 +81,8 @@ class SettlementInstructor:
         self._retried_at: tuple[datetime.date, int] | None = None  # the day, and the count of signed rules
         self._register = register
         self._deliveries = deliveries
-        self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence, self._gate)
+        self._parties = PartyCheck(self._load_funds)
+        self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence, self._gate, self._parties)
         self._said = set[str]()
         self._looked_among: ServedClients | None = None  # last searched for held messages
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
@@ -129,7 +133,7 @@ class SettlementInstructor:
             return
         if told.position < instruction_table.latest_position(connection, lei, trade):
             return  # read late: custodians already have later instructions
-        funds = self._load_funds(connection, told) if _is_agreed(told) else ()
+        funds = self._parties.load_funds(connection, told) if _is_agreed(told) else ()
         if funds is None:
             return  # depends on a destroyed day: the sent instructions stay in force
         due = dict(self._due(lei, told, funds))
@@ -153,6 +157,8 @@ class SettlementInstructor:
             if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
                 self._issue(connection, told, key, taking_back(earlier.instruction), earlier)
         last = records[-1] if records else None
+        if last is not None and due is not None:
+            last = self._parties.review(connection, told, due, last, self._register.now.time_zone)
         if last is not None:
             known[-1] = self._follow_earlier_release(connection, told, last)
         agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
@@ -206,9 +212,12 @@ class SettlementInstructor:
         ):
             self._dispatcher.send(connection, told, message)
 
-    def retry_incomplete(self, connection: sqlite3.Connection, lei: str) -> None:
-        """Send an institution's incomplete instructions whose missing details its SSIs now supply."""
-        for trade in instruction_table.incomplete_trades(connection, lei):
+    def retry_incomplete(
+        self, connection: sqlite3.Connection, lei: str, before: Sequence[StandingDetail]
+    ) -> None:
+        """Send the instructions that a change of SSIs completes. before: the SSIs until now."""
+        unsent = review_ssi_change(connection, lei, before)
+        for trade in (*instruction_table.incomplete_trades(connection, lei), *unsent):
             self.advance(connection, lei, trade)
         for reference, owner, hold in list_held_messages(connection):
             if owner == lei and hold.reason is HoldReason.UNPROVEN:
@@ -245,8 +254,10 @@ class SettlementInstructor:
         )
 
     def _earlier_submissions(self, connection: sqlite3.Connection, result: Result) -> list[Submission]:
-        """Return the still available submissions behind the trade's earlier results, in order."""
+        """Return the still available submissions behind the trade's earlier results, then its notices."""
         raws = self._sources_before(connection, result)
+        of_funds = {one.raw for fund in result.funds for one in fund.sources}
+        raws |= dict.fromkeys(one.raw for one in result.block.sources if one.raw not in of_funds)
         return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]
 
     def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:

@@ -140,6 +140,12 @@ def find_ssis(connection: sqlite3.Connection, institution: str, account: str) ->
     return [StandingDetail.model_validate_json(text) for (text,) in rows]
 
 
+def list_ssis(connection: sqlite3.Connection, institution: str) -> list[StandingDetail]:
+    """Return all approved SSIs of an institution."""
+    rows = fetch_all(connection, "SELECT detail FROM standing_detail WHERE institution = ?", institution)
+    return [StandingDetail.model_validate_json(text) for (text,) in rows]
+
+
 def has_ssis(connection: sqlite3.Connection, institution: str) -> bool:
     """Return whether an institution has any approved SSI."""
     return bool(

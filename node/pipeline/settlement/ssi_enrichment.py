@@ -42,7 +42,7 @@ def enrich_instruction(
         ):
             return as_told
     claim = due.claim or CounterpartyClaim()
-    entry = _find_entry(connection, due, claim.place)
+    entry = choose_ssi(find_ssis(connection, due.owner.lei or "", due.account.code), due, claim.place)
     place, own = (entry.place, entry.own) if entry is not None else (None, None)
     found = replace(
         due,
@@ -66,11 +66,10 @@ def _keep_recorded_details(due: SettlementInstruction, told: SettlementInstructi
     return replace(due, place=place, own=own, other=due.other or told.other, claim=told.claim)
 
 
-def _find_entry(
-    connection: sqlite3.Connection, due: SettlementInstruction, claimed_place: str | None
+def choose_ssi(
+    book: Sequence[StandingDetail], due: SettlementInstruction, claimed_place: str | None = None
 ) -> StandingDetail | None:
     """Find the book's entry for a fund. The counterparty's place may choose one, but cannot bypass them."""
-    book = find_ssis(connection, due.owner.lei or "", due.account.code)
     isin, settles = due.terms.instrument.isin, due.terms.settlement_date
     places = [due.place] if due.place else [claimed_place, None]
     if claimed_place and not due.place:  # the SSIs' depositories in the security's country

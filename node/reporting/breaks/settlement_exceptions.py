@@ -39,6 +39,8 @@ def list_exceptions(
         yield SettlementException(
             None, Acts.YOU, describe_fail("fail_inherited", reference=fund.reference, fields=fields)
         )
+    texts = (describe_fail(f"fail_contradicted_{source}") for source in fund.contradicted_by)
+    yield from (SettlementException(None, Acts.YOU, one) for one in texts)
     if fund.state is State.REVERSED:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_reversed"))
     if fund.state is State.REFUSED_BY_NETWORK:

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from datetime import date
 from typing import NamedTuple
 
@@ -82,7 +83,7 @@ def find_settlement_issues(
     other = reader.name(trade.investor if reader.role is Role.BROKER else trade.broker)
     instructed = list_settlement_statuses(view.connection, institution, trade.id)
     if is_late:
-        instructed = tuple(one for one in instructed if _outlasts_its_day(one))
+        instructed = tuple(replace(one, contradicted_by=()) for one in instructed if _outlasts_its_day(one))
     lacks = {(one.account, field) for one in instructed for field in one.lacks}
     is_agreed = trade.status is TradeStatus.MATCH_AGREED  # else it is cancelled
     for code, finding in (

@@ -14,6 +14,7 @@ from canonical.trade import Side
 from node.core.store.instruction_table import DELIVERED
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
+from node.pipeline.settlement.contradicted import IS_CONTRADICTED
 from node.pipeline.settlement.fund_status import build_fund_status
 from node.pipeline.settlement.holds import HOLD
 from node.pipeline.settlement.inherited import IS_LISTED
@@ -21,7 +22,8 @@ from node.pipeline.settlement.records import InstructionRecord, load_instruction
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.trade_summary import TradeSummary
 
-_IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR {IS_LISTED} OR EXISTS (
+_IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR {IS_LISTED}
+    OR {IS_CONTRADICTED} OR EXISTS (
     SELECT 1 FROM custodian_answer AS answered
     WHERE answered.institution = instruction.institution AND about = instruction.reference))
 """  # noqa: S608 - constants

@@ -1,0 +1,84 @@
+"""Sent instructions that a later SSI or message contradicts. A person decides whether to replace them."""
+
+import sqlite3
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from canonical.base import Term
+from canonical.settlement.disputes import find_disputes
+from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
+from canonical.settlement.standing_details import StandingDetail
+from node.core.store import instruction_table
+from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
+from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.ssi import list_ssis
+from node.pipeline.settlement.ssi_enrichment import choose_ssi
+
+
+class Contradiction(Term):
+    """The source that contradicts a sent instruction."""
+
+    SSI = "ssi"
+    MESSAGE = "message"  # with a condition or a party that the instruction lacks
+
+
+_PREFIX: Final = "contradicted/"
+IS_CONTRADICTED: Final = f"EXISTS (SELECT 1 FROM setting WHERE name = '{_PREFIX}' || instruction.reference)"  # noqa: S608 - a constant
+"""SQL condition on a row of `instruction`."""
+_YET_TO_SETTLE: Final = """
+    SELECT reference FROM instruction WHERE institution = ? AND standing = 'instructed'
+    AND instruction ->> '$.terms.settlement_date' >= (
+        SELECT date(time / 1000000, 'unixepoch', '-1 day') FROM archive WHERE time > 0
+        ORDER BY sequence DESC LIMIT 1)
+"""
+
+
+def review_ssi_change(
+    connection: sqlite3.Connection, lei: str, before: Sequence[StandingDetail]
+) -> list[str]:
+    """Mark the sent instructions that a change of SSIs contradicts; return the trades of the unsent ones."""
+    now, unsent = list_ssis(connection, lei), dict[str, None]()
+    funds = {one.account for one in set(now) ^ set(before)}
+    for (reference,) in fetch_all(connection, _YET_TO_SETTLE, lei) if funds else ():
+        record = find_instruction(connection, reference)
+        if record is None or funds.isdisjoint((None, record.instruction.account.code)):
+            continue
+        if not was_sent(connection, record):
+            unsent[record.trade] = None
+        elif (ssi := choose_ssi(now, record.instruction)) != choose_ssi(before, record.instruction):
+            mark_contradicted(
+                connection, reference, Contradiction.SSI, applies=_differs(record.instruction, ssi)
+            )
+    return list(unsent)
+
+
+def _differs(instruction: SettlementInstruction, ssi: StandingDetail | None) -> bool:
+    if ssi is None:  # it has been ended
+        return True
+    return bool(find_disputes(replace(instruction, claim=CounterpartyClaim(place=ssi.place, side=ssi.own))))
+
+
+def was_sent(connection: sqlite3.Connection, record: InstructionRecord) -> bool:
+    """Return whether this node has queued an instruction, or its custodian has responded."""
+    states = instruction_table.delivery_states(connection, record.instruction.reference)
+    return record.hold is None and (bool(record.answers) or states != [None])
+
+
+def mark_contradicted(
+    connection: sqlite3.Connection, reference: str, source: Contradiction, *, applies: bool
+) -> None:
+    """Record whether a source contradicts an instruction."""
+    known = set(list_contradictions(connection, reference))
+    if applies == (source in known):
+        return
+    if sources := known ^ {source}:
+        save_setting(connection, f"{_PREFIX}{reference}", " ".join(sorted(sources)))
+    else:
+        drop_setting(connection, f"{_PREFIX}{reference}")
+    instruction_table.touch_instructions(connection, (reference,))
+
+
+def list_contradictions(connection: sqlite3.Connection, reference: str) -> tuple[Contradiction, ...]:
+    """List the sources that contradict an instruction."""
+    return tuple(map(Contradiction, (read_setting(connection, f"{_PREFIX}{reference}") or "").split()))

@@ -1,0 +1,89 @@
+"""Run the release check of parties and conditions (canonical.release.parties) with facts from the store."""
+
+import sqlite3
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from canonical.encoding import canonical_bytes
+from canonical.identifiers import FundAccount
+from canonical.release.finding import Finding
+from canonical.release.parties import check_annotations, check_receiver, find_stated_custodian
+from canonical.result import Result
+from canonical.settlement.agreed import AgreedFund
+from canonical.settlement.annotations import StatedAnnotation
+from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.next_step import Standing, list_changes
+from node.core.store import instruction_table
+from node.pipeline.clients.client import Client
+from node.pipeline.settlement.contradicted import Contradiction, mark_contradicted, was_sent
+from node.pipeline.settlement.holds import awaits_release
+from node.pipeline.settlement.inherited import find_inherited
+from node.pipeline.settlement.records import InstructionRecord
+from node.pipeline.settlement.ssi import has_ssis
+from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
+
+
+class PartyCheck:
+    """Checks instructions, reading a result's annotations once for all its funds."""
+
+    def __init__(
+        self, load_funds: Callable[[sqlite3.Connection, Result], Sequence[AgreedFund] | None]
+    ) -> None:
+        self._load_funds = load_funds
+        self._result = ""
+        self._annotations: dict[FundAccount, Sequence[StatedAnnotation]] = {}
+
+    def load_funds(self, connection: sqlite3.Connection, result: Result) -> Sequence[AgreedFund] | None:
+        """Load a result's funds, and keep their annotations for the checks that follow."""
+        funds = self._load_funds(connection, result)
+        self._result, self._annotations = result.id, {one.account: one.annotations for one in funds or ()}
+        return funds
+
+    def check(
+        self,
+        connection: sqlite3.Connection,
+        result: Result,
+        instruction: SettlementInstruction,
+        custodians: Sequence[Client] = (),
+    ) -> list[Finding]:
+        """List the stated parties and conditions that an instruction lacks, and the faults of its address."""
+        if result.id != self._result:
+            self.load_funds(connection, result)
+        findings = list(check_annotations(instruction, self._annotations.get(instruction.account, ())))
+        keeps_ssis = instruction.own is None and has_ssis(connection, instruction.owner.lei or "")
+        for one in custodians:
+            findings += check_receiver(instruction, one.recipient, has_ssis=keeps_ssis)
+        return list(dict.fromkeys(findings))
+
+    def review(
+        self,
+        connection: sqlite3.Connection,
+        result: Result,
+        due: SettlementInstruction,
+        last: InstructionRecord,
+        time_zone: str,
+    ) -> InstructionRecord:
+        """Complete an unsent instruction from the present SSIs, or list a sent one that lacks a condition.
+
+        Other providers do not see a hold. They assume it where they find its cause, and complete their record
+        too, so that they could cancel the instruction as it is finally sent.
+        """
+        recorded, reference = last.instruction, last.instruction.reference
+        if last.standing is not Standing.INSTRUCTED:
+            return last
+        is_lacking = bool(self.check(connection, result, recorded))
+        if was_sent(connection, last):
+            mark_contradicted(connection, reference, Contradiction.MESSAGE, applies=is_lacking)
+            return last
+        has_cause = is_lacking or find_stated_custodian(recorded) is None
+        is_assumed = has_cause and last.hold is None and find_inherited(connection, reference) is None
+        if not (is_assumed or awaits_release(connection, reference)):
+            return last
+        is_amended = list_changes(enrich_instruction(connection, due, [last.instructed], time_zone), recorded)
+        if is_amended or may_be_settled_manually(connection, last.instructed, time_zone):
+            return last
+        fresh = enrich_instruction(connection, due, (), time_zone)
+        completed = replace(recorded, own=fresh.own, place=fresh.place, claim=fresh.claim)
+        if completed != recorded:
+            instruction_table.set_content(connection, reference, canonical_bytes(completed).decode())
+        return replace(last, instruction=completed)

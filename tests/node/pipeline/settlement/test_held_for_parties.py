@@ -1,0 +1,95 @@
+"""A node holds an instruction for its parties or conditions, and sends it once they are supplied."""
+
+from pathlib import Path
+
+from custodians import custodian_settings
+from instructed_custodians import settled, told
+from memory_ledger import MemoryLedger
+from messages import fix
+from native_messages import affirmed
+from network_setup import INVESTOR, founded
+from one_fund_trade import allocation, report
+from scene import Scene, in_folder, running
+from ssi_proposals import JONES, OF_BROKER, SMITH, SUZUKI, TANAKA, WITH_BACKUP, asked, proposed
+
+from node.web.action_handlers.dispatcher import ActionDispatcher
+
+WHERE = r"(?:\{2:I541|SAFE//|DEAG//)([A-Z]{8}|\w+)"
+NET = "154=2000000"
+BROKERS = "85=1|165=1|787=S|781=2|782=JJSDJPJT|783=B|784=10|782=AGNTJPJT|783=B|784=30"
+CHAIN = "85=1|165=2|787=S|781=2|782=SUBCJPJT|783=B|784=30|782=CUSTJPJT|783=B|784=28|801=1|785=A1|786=10"
+
+
+def build_scene(folder: Path, **rules) -> Scene:
+    scene = in_folder(
+        folder, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"], "sp3": ["fix"]}, WITH_BACKUP
+    )
+    scene.has_ssis = False
+    for sp, node in scene.nodes.items():
+        node.network = founded(WITH_BACKUP, **rules)
+        node.desk = ActionDispatcher(node.settings, node.network)
+        if sp != "sp1":
+            node.clients = (*node.clients, custodian_settings("mt", {}, institution=INVESTOR))
+    return scene
+
+
+def fields_of(raw: bytes) -> list[tuple[str, ...]]:
+    return [tuple(one.split("=")) for one in raw.decode().split("\x01")[2:-2]]
+
+
+async def send(scene: Scene, sp: str, raw: bytes):
+    """Send a message, with a settlement date that is yet to come."""
+    await scene.settled()
+    fields = ((tag, "20991125" if tag == "64" else value) for tag, value in fields_of(raw))
+    await scene.nodes[sp].arrives("broker" if sp == "sp1" else "fix", fix(*fields))
+    await scene.settled()
+
+
+async def approve(scene: Scene, account: str):
+    change = await proposed(scene.sp2, TANAKA, own={"agent": "CUSTJPJT", "account": account})
+    await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y")
+    await scene.settled()
+
+
+async def test_a_fund_waits_for_its_ssi_and_a_later_change_is_listed(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path)):
+        await send(scene, "sp2", allocation("6=2", NET))
+        await send(scene, "sp1", report("6=2", f"{NET}|{BROKERS}"))
+        assert told(scene.sp2, "custodian") == []
+        assert "SSI" in settled(scene.sp2)[0].why[0][0]
+        await approve(scene, "A1")
+        query = "SELECT reference, instruction FROM instruction"
+        assert scene.nodes["sp3"].rows(query) == scene.sp2.rows(query)
+        assert not settled(scene.sp2)[0].is_stuck
+        await approve(scene, "A2")
+        assert settled(scene.sp2)[0].contradicted_by == ("ssi",)
+        await approve(scene, "A1")
+        assert not settled(scene.sp2)[0].is_stuck
+        assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "AGNTJPJT"]
+
+
+async def test_a_condition_holds_at_another_provider_until_it_is_corrected(tmp_path: Path):
+    async with running(scene := build_scene(tmp_path)):
+        await send(scene, "sp2", allocation("6=2", f"{NET}|{CHAIN}"))
+        await send(scene, "sp1", report("6=2", f"{NET}|780=4|{BROKERS}"))
+        assert told(scene.sp2, "custodian") == []
+        assert "780 4" in settled(scene.sp2)[0].why[0][0]
+        await send(scene, "sp1", report("6=2", f"{NET}|{BROKERS}", head="755=A2|71=1|795=A1|796=1"))
+        assert told(scene.sp2, "custodian") == []
+        await send(scene, "sp2", affirmed("A2"))
+        assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "AGNTJPJT"]
+        await send(scene, "sp1", report("6=2", f"{NET}|780=4|{BROKERS}", head="755=A3|71=1|795=A2|796=1"))
+        await send(scene, "sp2", affirmed("A3"))
+        assert settled(scene.sp2)[0].contradicted_by == ("message",)
+
+
+async def test_the_brokers_ssi_goes_with_its_notice(tmp_path: Path):
+    automatic = {"confirm_by_calculation": True, "auto_affirm": True}
+    scene = build_scene(tmp_path, agreeing=automatic, commission={"tariffs": [{"bands": [{"rate": 0}]}]})
+    async with running(scene):
+        await scene.settled()
+        change = await proposed(scene.sp1, SMITH, **OF_BROKER)
+        await asked(scene.sp1, JONES, "answer details", change=change, approves="Y")
+        await send(scene, "sp2", allocation("6=2", CHAIN, head="70=J1|71=0|626=2"))
+        await send(scene, "sp1", fix(*fields_of(report("6=2"))[:-3]))
+        assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "67890", "AGNTJPJT"]
