@@ -37,26 +37,30 @@ PATIENCE_SECONDS = 60.0
 
 def main() -> None:
     """Create the fixture for the commit on the command line, printing progress."""
-    parser = argparse.ArgumentParser(
-        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("commit", metavar="COMMIT", help="the release, in any form that git understands")
-    sys.stdout.reconfigure(line_buffering=True)  # in order with what the release logs
-    commit = _git("rev-parse", "--short=7", f"{parser.parse_args().commit}^{{commit}}").decode().strip()
+    commit = parse_commit(__doc__, NODE)
     kept = KEPT / commit
-    if (kept / NODE).exists():
-        sys.exit(
-            f"{kept / NODE} exists and is not made anew: it stands for what operators of that release have"
-        )
     with TemporaryDirectory() as temporary:
-        release = Release(_code(commit, Path(temporary) / commit), Path(temporary) / "node")
+        release = Release(check_out(commit, Path(temporary) / commit), Path(temporary) / "node")
         release.run_scenario()
         kept.mkdir(exist_ok=True)
         for command in ("trades", "stats"):
             (kept / f"{command}.json").write_text(release.yakujo(command, "--json"), encoding="utf-8")
-        _pack(release.folder, kept / NODE)
+        pack(release.folder, kept / NODE)
         subprocess.run([sys.executable, SURFACE, release.code, kept], check=True)
     print(f"{kept / NODE}: {(kept / NODE).stat().st_size:,} bytes")
+
+
+def parse_commit(description: str, archive: str) -> str:
+    """Return the short hash of the commit on the command line. Exit if it has this archive already."""
+    parser = argparse.ArgumentParser(
+        description=description, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("commit", metavar="COMMIT", help="the release, in any form that git understands")
+    sys.stdout.reconfigure(line_buffering=True)  # in order with what the release logs
+    commit = _git("rev-parse", "--short=7", f"{parser.parse_args().commit}^{{commit}}").decode().strip()
+    if (KEPT / commit / archive).exists():
+        sys.exit(f"{KEPT / commit / archive} exists and is never rebuilt: it represents what operators have")
+    return commit
 
 
 @dataclass(frozen=True)
@@ -79,11 +83,10 @@ class Release:
         self.yakujo("init", "--port", str(claim_node_ports()))
         investor = self.code / "conf" / "clients" / "manager-iso20022.toml"
         (self.folder / "clients" / investor.name).write_bytes(investor.read_bytes())
-        with self._running():
+        with self.running():
             for message in sorted(BEFORE.glob("*/*"), key=lambda path: path.name):
-                print(f"{message.parent.name} sends {message.name}")
-                self._send(message)
-            _until(self._is_agreed_on, "the node signs how far the ledger goes")
+                self.send(message.parent.name, message.name, message.read_bytes())
+            wait_until(self._is_agreed_on, "the node signs how far the ledger goes")
         print(f"{WAITING.name} is proposed, and waits in the outbox")
         self.yakujo("propose", "master-data", "--no-wait", str(WAITING))
 
@@ -92,25 +95,35 @@ class Release:
         return subprocess.run(command, cwd=self.code, capture_output=True, text=True, check=False)
 
     @contextmanager
-    def _running(self) -> Iterator[None]:
-        command = [*YAKUJO, "run", str(self.folder), "--log-level", "warning"]
+    def running(self, program: tuple[str, ...] = YAKUJO) -> Iterator[None]:
+        """Run the node, and stop it on exit."""
+        command = [*program, "run", str(self.folder), "--log-level", "warning"]
         with subprocess.Popen(command, cwd=self.code) as process:
             try:
-                _until(lambda: self._run("status").returncode == 0, "the node runs")
+                wait_until(self._is_running, "the node runs")
                 yield
             finally:
                 process.send_signal(signal.SIGTERM)
         if process.returncode:
             sys.exit(f"the node ended with exit code {process.returncode}")
 
-    def _send(self, message: Path) -> None:
+    def send(self, client: str, name: str, message: bytes) -> None:
         """Have a client send a message, and wait until all that follows from it is done."""
-        folder = self.folder / "exchange" / message.parent.name / "in"
-        _until(folder.exists, f"the node makes {folder}")
-        beside = folder / f".{message.name}"
-        beside.write_bytes(message.read_bytes())
-        arrived = beside.rename(folder / message.name)
-        _until(lambda: not arrived.exists() and self._is_at_rest(), f"{message.name} is answered")
+        self.drop(client, name, message)
+        wait_until(self._is_at_rest, f"{name} is answered")
+
+    def drop(self, client: str, name: str, message: bytes) -> None:
+        """Have a client send a message, and wait until the node has stored it."""
+        print(f"{client} sends {name}")
+        folder = self.folder / "exchange" / client / "in"
+        wait_until(folder.exists, f"the node makes {folder}")
+        beside = folder / f".{name}"
+        beside.write_bytes(message)
+        arrived = beside.rename(folder / name)
+        wait_until(lambda: not arrived.exists(), f"{name} is stored")
+
+    def _is_running(self) -> bool:
+        return json.loads(self._run("status", "--json").stdout or "{}").get("state") == "running"
 
     def _is_at_rest(self) -> bool:
         status = self._status()
@@ -125,7 +138,7 @@ class Release:
         return json.loads(self.yakujo("status", "--json"))
 
 
-def _code(commit: str, folder: Path) -> Path:
+def check_out(commit: str, folder: Path) -> Path:
     """The files of a commit."""
     folder.mkdir()
     subprocess.run(["tar", "-x", "-C", str(folder)], input=_git("archive", commit), check=True)
@@ -136,7 +149,8 @@ def _git(*arguments: str) -> bytes:
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, check=True).stdout
 
 
-def _until(condition: Any, what: str) -> None:
+def wait_until(condition: Any, what: str) -> None:
+    """Poll a condition, and exit if it does not come true."""
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not condition():
         if time.monotonic() > deadline:
@@ -144,7 +158,7 @@ def _until(condition: Any, what: str) -> None:
         time.sleep(0.2)
 
 
-def _pack(folder: Path, file: Path) -> None:
+def pack(folder: Path, file: Path) -> None:
     """The node's whole folder; whose user it was is left out."""
 
     def nobodys(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:

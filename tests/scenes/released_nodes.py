@@ -26,13 +26,17 @@ def unpacked(archive: Path, folder: Path) -> Path:
 
 
 def with_free_ports(nodes: Sequence[Path]) -> dict[int, int]:
-    """Have these nodes use ports that are free here; the new ones by the old."""
+    """Have these nodes use ports that are free here; the new ones by the old.
+
+    Nightly archiving is postponed, so that the hour at which a test runs makes no difference.
+    """
     files = [file for node in nodes for file in (node / "node.toml", *(node / "clients").glob("*.toml"))]
     texts = {file: file.read_text(encoding="utf-8") for file in files}
     old = sorted({int(port) for text in texts.values() for port in _PORT.findall(text)})
     new = dict(zip(old, range(first := free_ports(len(old)), first + len(old)), strict=True))
     for file, text in texts.items():
-        file.write_text(_PORT.sub(lambda found: str(new[int(found[0])]), text), encoding="utf-8")
+        moved = _PORT.sub(lambda found: str(new[int(found[0])]), text)
+        file.write_text(re.sub(r"(?m)^after_days = \d+", "after_days = 36500", moved), encoding="utf-8")
     return new
 
 

@@ -1,5 +1,6 @@
 """The store of each release archives its past while its node runs, and every command answers as before."""
 
+import re
 import sqlite3
 import sys
 from contextlib import closing
@@ -61,8 +62,8 @@ def test_a_released_node_archives_its_past_while_it_serves_clients(release: str,
     last_fund, *new_trade = sorted((RELEASED / "messages" / "after").glob("*/*"), key=lambda path: path.name)
     (folder / "old").mkdir()
     (folder / "old" / "hold").touch()
-    with (folder / NODE_FILE).open("a") as settings:
-        settings.write('\n[old_days]\nfolder = "old"\n')
+    settings = re.sub(r"(?m)^\[old_days]\n(?:[^[\n].*\n)*", "", (folder / NODE_FILE).read_text())
+    (folder / NODE_FILE).write_text(f'{settings}\n[old_days]\nfolder = "old"\n')
     with Daemon(folder, program=(sys.executable, "-c", AT_NIGHT)) as daemon:
         until(lambda: any((folder / "old").glob("*.sealed")))
         daemon.drop(last_fund.parent.name, last_fund)

@@ -58,12 +58,14 @@ CHANGES = (
     "DELETE FROM delivery",
     "DELETE FROM decided",
 )
+WITHOUT_COUNTS = ("f0d5e5f", "bad4ff1", "218e6b4", "7470dd4")  # later stores fix their slice size
 
 
-@pytest.fixture(params=sorted(path.parent.name for path in RELEASED.glob("*/node.tar.xz")))
+@pytest.fixture(params=WITHOUT_COUNTS)
 def migrated(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    """The store of each release, with slices so small that the rows of one trade lie in several."""
-    monkeypatch.setattr(slice_counts, "SLICE_BITS", 0)
+    """A release's store. If it lacks counts, its slices are so small that one trade lies in several."""
+    if request.param in WITHOUT_COUNTS:
+        monkeypatch.setattr(slice_counts, "SLICE_BITS", 0)
     path = unpacked(RELEASED / request.param / "node.tar.xz", tmp_path) / "node" / "data" / STORE_FILE
     with closing(open_store(path)) as connection:
         yield connection
@@ -80,6 +82,9 @@ def recount(connection: sqlite3.Connection) -> None:
     save_counts(connection, {one: count_slice(connection, one, SP) for one in stale})
 
 
+@pytest.mark.parametrize(
+    "migrated", sorted(path.parent.name for path in RELEASED.glob("*/node.tar.xz")), indirect=True
+)
 def test_a_migrated_store_is_counted_once_and_follows_every_change(migrated: sqlite3.Connection):
     assert read_counts(migrated, SP) == scan(migrated)
     assert read_counts(migrated, SP)["trades", "MAGR"] > 0
