@@ -11,6 +11,7 @@ from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import PRESENT, Tree
 from adapters.mapping.read import MessageReading, ValueOrigin
 from adapters.mapping.rules import HERE, FieldRule, MappingFile, RuleLevel
+from adapters.messages import CodedText
 from adapters.validation_messages import describe_validation_error
 from canonical.amounts import plain
 from canonical.base import Canonical
@@ -169,7 +170,7 @@ def build_native_problem(
     if origin is None:
         native, advice = _would_stand(mapping, place)
         origin = ValueOrigin(native or mapping.message, "", reading.line)
-        text = advice if advice and rule is Rule.REQUIRED else text
+        text = advice if advice and rule is Rule.REQUIRED and not isinstance(text, CodedText) else text
     return build_problem(
         field=origin.field,
         value="" if rule is Rule.REQUIRED else shortened(origin.text),

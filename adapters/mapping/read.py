@@ -21,6 +21,7 @@ from adapters.mapping.fast_read import ensure_list, read_fast
 from adapters.mapping.objections import find_relevant_doubts
 from adapters.mapping.paths import Found, Tree, find, get_first, put
 from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile
+from adapters.mapping.security_codes import IDENTIFIED_ISIN, is_about_security
 from adapters.mapping.steps import FastReadError, currency_options
 from canonical.problems import Problem, Rule
 
@@ -103,7 +104,7 @@ def read_one(
     if not traced and not problems:
         with suppress(FastReadError, ConversionError):
             reading.document = read_fast(mapping, decoded.fields, given, wanted)
-            return reading
+            return _with_identified_isin(reading, given)
     fields: Tree = {**decoded.fields, **given}
     scope = PathPrefix(line=decoded.line)
     at, otherwise = mapping.currency.at, mapping.currency.default
@@ -113,6 +114,15 @@ def read_one(
     for group in mapping.group:
         if group.reads and group.to_path[0].name in wanted:
             _read_group(reading, group, fields, reading.document, scope)
+    return _with_identified_isin(reading, given)
+
+
+def _with_identified_isin(reading: MessageReading, given: ReadContext) -> MessageReading:
+    """Use the ISIN that the caller has identified, unless the mapping has read one."""
+    if IDENTIFIED_ISIN in given:
+        terms = reading.document.setdefault("terms", {})
+        terms["instrument"] = {"isin": terms.get("instrument", {}).get("isin") or given[IDENTIFIED_ISIN]}
+        reading.problems[:] = [one for one in reading.problems if not is_about_security(one)]
     return reading
 
 

@@ -19,6 +19,7 @@ from adapters.mapping.mapping import (
     ZONE,
     Completer,
     MappingResult,
+    ReadContext,
     locate_problems,
     read_native,
 )
@@ -36,11 +37,10 @@ from node.consortium.network.placeholder import build_placeholder_network
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.defaults import ConsistencyChecker
 from node.pipeline.clients.message_parser import text_at
 from node.pipeline.clients.scale import is_scale_problem
-from node.pipeline.clients.security_kind import gather_price_evidence
 from node.pipeline.clients.self_check import check_consistency
+from node.pipeline.clients.trade_reader import read_trade
 from node.pipeline.inbound.multipart import locate_numbered_part
 
 _CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # placeholder LEIs
@@ -91,7 +91,7 @@ def try_mappings(
 
     network: supplies the calendars for dates that the file omits; None for weekdays.
     """
-    complete = ConsistencyChecker(MasterDataIndex(network or build_placeholder_network(_OTHER, _CLIENT)))
+    directory = MasterDataIndex(network or build_placeholder_network(_OTHER, _CLIENT))
     one, *_ = mappings.values()
     messages = []
     for parts in _together(one.decode(raw), mappings):
@@ -100,14 +100,17 @@ def try_mappings(
         if own is None or (head.problems and not head.fields):
             messages.append(_unread(head, mappings))
         else:
-            messages.append(_tried(own, parts, complete))
+            messages.append(_tried(own, parts, directory))
     names = tuple(dict.fromkeys(each.name for each in mappings.values()))
     rejected = sum(message.rejected for message in messages)
     return MappingTrial(mappings=names, messages=tuple(messages), rejected=rejected)
 
 
 def apply_mapping(
-    chosen: LoadedMapping, parts: Sequence[NativeMessage], complete: Completer = LEFT
+    chosen: LoadedMapping,
+    parts: Sequence[NativeMessage],
+    given: ReadContext | None = None,
+    complete: Completer = LEFT,
 ) -> MappingResult:
     """Map the parts of one native message. Raises NoMappingError if the mapping only writes.
 
@@ -118,7 +121,7 @@ def apply_mapping(
         if chosen.mapping.custodian:
             text = "it reads what a custodian says, which only a node can try that has instructed it"
         raise NoMappingError(f"{chosen.name}: {text}")
-    return read_native(chosen.mapping, parts, build_trial_context(chosen), complete)
+    return read_native(chosen.mapping, parts, given or build_trial_context(chosen), complete)
 
 
 def build_trial_context(chosen: LoadedMapping) -> dict[str, str]:
@@ -179,11 +182,12 @@ def _unread(message: NativeMessage, mappings: Mapping[str, LoadedMapping]) -> Ma
 
 
 def _tried(
-    chosen: LoadedMapping, parts: Sequence[NativeMessage], checker: ConsistencyChecker
+    chosen: LoadedMapping, parts: Sequence[NativeMessage], directory: MasterDataIndex
 ) -> MappingTrialMessage:
-    complete = partial(checker, evidence=gather_price_evidence(chosen.mapping, parts))
-    locate = partial(locate_problems, chosen.mapping, parts, build_trial_context(chosen))
-    said = check_consistency(chosen.mapping, parts, apply_mapping(chosen, parts, complete), locate)
+    given = build_trial_context(chosen)
+    locate = partial(locate_problems, chosen.mapping, parts, given)
+    said = read_trade(directory, chosen.mapping, parts, given, partial(apply_mapping, chosen, parts))
+    said = check_consistency(chosen.mapping, parts, said, locate)
     goes_on = _goes_on(chosen.mapping.parts, parts)
     if goes_on:  # the rest of the sum comes with the other parts
         said = replace(

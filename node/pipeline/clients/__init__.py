@@ -5,6 +5,10 @@ settings_files, exposed_clients   clients' configuration files; clients that str
 links                             the transports that carry clients' bytes
 message_parser                    bytes to messages
 code_lookup, defaults             resolves parties, securities and accounts; fills in and cross-checks fields
+trade_reader                      applies a mapping with master data; it uses the next three lines
+stated_codes, venues              identifies a security from all its codes
+trade_rules, market_dates         the signed rules, tax, cycle and clock that cover a trade
+derived_amounts, derived_interest derives a missing net amount, unless amount_flags forbid it
 native_fields                     finds the native field behind a canonical one
 known_fields                      strips fields that older releases do not know
 permissions                       who may read which data of an institution

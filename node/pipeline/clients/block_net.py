@@ -12,8 +12,9 @@ from typing import Any
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import Tree
+from adapters.mapping.unstated import states_tax
 from canonical.amounts import plain, total
-from canonical.calculation.arithmetic import EXACT, rounded, tax_rate_on
+from canonical.calculation.arithmetic import EXACT, rounded
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import Problem, Rule
 from canonical.rules import Rules
@@ -21,6 +22,7 @@ from canonical.rules.rounding import Mode
 from canonical.trade import Side
 from node.pipeline.clients.bonds import BLOCK_NET, read_factor
 from node.pipeline.clients.scale import StatedAmount, describe_scale_error
+from node.pipeline.clients.trade_rules import TradeRules
 
 _NEAR = (0, 1, -1)  # units by which the rounding of the tax moves the commission
 _ROUNDED_PER_FUND = 2  # gross amount and tax, each by less than the smallest unit of its currency
@@ -44,10 +46,12 @@ def _sum_of(amounts: Sequence[Tree | None]) -> Decimal:
     return sum((one["amount"] for one in amounts if one and "amount" in one), Decimal(0))
 
 
-def apply_block_net(document: Tree, whole: Tree, given: Sequence[Tree], rules: Rules) -> Sequence[Problem]:
+def apply_block_net(
+    document: Tree, whole: Tree, given: Sequence[Tree], covering: TradeRules
+) -> Sequence[Problem]:
     """Give a single fund the block's net amount; for several, report if theirs do not add up to it.
 
-    given: the funds without a net amount, as the client sent them. rules: give the tax on commission.
+    given: the funds without a net amount, as the client sent them. covering: gives the tax on commission.
     """
     funds, terms = document["funds"], document.get("terms", {})
     is_sound = terms.get("side") in list(Side) and isinstance(terms.get("trade_date"), date)
@@ -61,7 +65,10 @@ def apply_block_net(document: Tree, whole: Tree, given: Sequence[Tree], rules: R
         funds[0]["net"] = whole
         if not follows and not _has_charges(given[0]):
             charges = beyond if terms["side"] == Side.BUY else -beyond
-            funds[0].update(_commission_in(charges, whole["currency"], terms["trade_date"], rules))
+            rate = Decimal(0) if states_tax(given[0]) else covering.tax_rate
+            may_be_interest = "bond" in terms and "accrued" not in funds[0]
+            if rate is not None and not may_be_interest and charges < nets:
+                funds[0].update(_commission_in(charges, whole["currency"], rate, covering.rules))
         elif not follows and "consumption_tax" in given[0]:
             funds[0]["consumption_tax"] = given[0]["consumption_tax"]
     elif not follows:
@@ -76,9 +83,9 @@ def _has_charges(fund: Tree) -> bool:
     )
 
 
-def _commission_in(charges: Decimal, currency: str, day: date, rules: Rules) -> Tree:
+def _commission_in(charges: Decimal, currency: str, rate: Decimal, rules: Rules) -> Tree:
     """Split total charges into commission and its tax; empty if no split adds up."""
-    decimals, rate = MINOR_UNITS.get(currency, 0), tax_rate_on(rules.consumption_tax.rates, day) or Decimal(0)
+    decimals = MINOR_UNITS.get(currency, 0)
     near = rounded(charges / (1 + rate), decimals, Mode.DOWN)
     for units in _NEAR:
         commission = EXACT.add(near, Decimal(units).scaleb(-decimals))

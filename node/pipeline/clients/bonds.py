@@ -4,9 +4,8 @@ A price without a stated unit is taken as a percentage only on evidence: the mes
 bond, and the stated amounts, or else the kind of bond, leave no other reading.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import date
 from decimal import Decimal
 from typing import Any, Final
 
@@ -15,13 +14,10 @@ from adapters.mapping.machine_values import PRICE_DECIMALS_MAX, hundredth_of_pri
 from adapters.mapping.paths import Tree
 from adapters.mapping.price_units import PER_UNIT, PERCENT, PRICE_BY
 from adapters.messages import CodedText
-from canonical.amounts import DIGITS_MAX, plain
-from canonical.calculation.accrued import accrual_on
+from canonical.amounts import plain
 from canonical.calculation.arithmetic import EXACT
-from canonical.calendar import Calendar
-from canonical.currencies import MINOR_UNITS
 from canonical.problems import Problem, Rule
-from canonical.security import Coupon, SecurityKind
+from canonical.security import SecurityKind
 from canonical.settlement.quantity_type import FACE_PRICE_MAX
 from canonical.trade import BondTerms
 from node.pipeline.clients.code_lookup import try_validate
@@ -88,30 +84,6 @@ def complete_bond(document: Tree, evidence: PriceEvidence, kind: SecurityKind | 
     elif "factor" in bond:
         problems.append(_problem("terms/bond/factor", CodedText("bond_factor_without_face")))
     return problems
-
-
-def add_accrued(document: Tree, coupon: Coupon, calendars: Sequence[Calendar]) -> Sequence[Problem]:
-    """Calculate the accrued interest of each fund that states neither that nor its net amount.
-
-    A net amount that the node derives would otherwise lack the interest.
-    """
-    funds = [
-        (number, fund)
-        for number, fund in enumerate(document.get("funds", ()))
-        if "net" not in fund and "accrued" not in fund
-    ]
-    day = document["terms"].get("settlement_date")
-    if not funds or not isinstance(day, date) or day == date.max:
-        return ()
-    accrual = accrual_on(coupon, day, calendars)
-    if isinstance(accrual, Problem):
-        return (_problem(f"funds/{funds[0][0]}/accrued", accrual.text),)
-    for _, fund in funds:
-        face, currency = fund.get("quantity"), fund.get("price", {}).get("currency")
-        if isinstance(face, Decimal) and currency in MINOR_UNITS and face.adjusted() < DIGITS_MAX:
-            amount = accrual.amount(EXACT.multiply(face, read_factor(document)), MINOR_UNITS[currency])
-            fund["accrued"] = {"amount": amount, "currency": currency}
-    return ()
 
 
 def read_factor(document: Tree) -> Decimal:

@@ -6,33 +6,34 @@ alias. The ledger uses one identifier for each; unknown codes are reported to th
 
 from collections import Counter
 from collections.abc import Iterator
-from datetime import date
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Any, TypeVar
 from unicodedata import normalize
 
 from pydantic import ValidationError
 
+from adapters.bounded_problem import build_problem
 from adapters.mapping.converter import ConversionError, RuleOptions
 from adapters.mapping.converters import CONVERTERS
+from adapters.messages import CodedText
 from canonical.base import Canonical
-from canonical.calculation.selection import narrow_rules
 from canonical.calendar import Calendar
 from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party
-from canonical.market import market_for
 from canonical.message import Affirmation, Message, Role
 from canonical.problems import Problem, Rule
-from canonical.rules import Rules
-from canonical.rules.scope import TradeFacts
 from canonical.security import SecurityTerms
+from canonical.trade import Terms
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
+from node.pipeline.clients.venues import find_foreign_sign
 
 _UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
 _UNKNOWN_SECURITY = "not a security of this network: check the code, or have the security added"
 _UNKNOWN_ACCOUNT = "not a fund account of this investor: check the code, or have the fund added"
 _BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
 _ORDINARY = 4  # characters of the code of ordinary shares
+_WITH_CUSIP = ("US", "CA", "BM", "KY", "VG", "BS", "MH", "PA", "PR")  # the ISIN is built from it
+_WITH_SEDOL = ("GB00", "IE00", "JE00", "GG00", "IM00")
 _COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one raw message
 
 
@@ -102,6 +103,8 @@ class MasterDataIndex:
         terms = getattr(message, "terms", None)
         if terms is not None:
             instrument = self._instrument(terms.instrument, problems)
+            if terms.instrument.isin is None and instrument.isin is not None:
+                problems += _check_japan_code(message, terms)
             changes["terms"] = terms.model_copy(update={"instrument": instrument})
         return changes
 
@@ -132,51 +135,45 @@ class MasterDataIndex:
         pairs = [pair for pair in self.network.first_rules if lei in pair]
         return tuple(broker if investor == lei else investor for broker, investor in pairs)
 
-    def find_rules(self, document: dict[str, Any]) -> Rules | None:
-        """Return the matching rules of a document's two parties in its market; None if they are unknown."""
-        leis = []
-        for role in (Role.BROKER, Role.INVESTOR):
-            party = try_validate(Party, document.get(role.value))
-            found = [one for _, _, one in self._named(party) if one is not None] if party is not None else []
-            leis.append(found[0].lei if found else "")
-        day = document.get("terms", {}).get("trade_date")
-        is_known = isinstance(day, date) and self.state.is_relationship(*leis)
-        rules = self.state.rules_for(leis[0], leis[1], day) if is_known else None
-        if rules and self.network.markets:
-            rules = self._in_market(rules, document.get("terms", {}))
-        return narrow_rules(rules, self._facts(document)) if rules else None
-
-    def _in_market(self, rules: Rules, terms: dict[str, Any]) -> Rules:
-        """Adjust rules to the market that the security belongs to on the trade date."""
-        instrument, day = try_validate(Instrument, terms.get("instrument")), terms.get("trade_date")
-        if instrument is None or not isinstance(day, date):
-            return rules
-        known = self._share(instrument.japan_code or "")
-        isin = instrument.isin or (known.isin if known is not None else "")
-        market = market_for(self.network.markets, isin, day)
-        return market.rules_on(day, rules, self.network.calendars) if market is not None else rules
+    def find_relationship(self, document: dict[str, Any]) -> tuple[str, str] | None:
+        """Return the LEIs of a document's broker and investor; None if they have no relationship."""
+        parties = (try_validate(Party, document.get(role.value)) for role in (Role.BROKER, Role.INVESTOR))
+        broker, investor = (self.institution(one) if one is not None else None for one in parties)
+        if broker is None or investor is None or not self.state.is_relationship(broker.lei, investor.lei):
+            return None
+        return broker.lei, investor.lei
 
     def find_security_terms(self, document: dict[str, Any]) -> SecurityTerms | None:
         """Return the kind and coupon of a document's security; None if master data has neither."""
         if not self.network.security_terms:
             return None
-        return self.network.security_terms.get(self._isin(document) or "")
-
-    def _isin(self, document: dict[str, Any]) -> str | None:
-        codes = document.get("terms", {}).get("instrument", {})
-        known = self._by_isin.get(codes.get("isin")) or self._share(codes.get("japan_code") or "")
-        return known.isin if known is not None else None
-
-    def _facts(self, document: dict[str, Any]) -> TradeFacts:
-        """Collect what decides a trade's settlement cycle and tax."""
-        terms, parts = document.get("terms", {}), (document.get("block", {}), *document.get("funds", ()))
-        return TradeFacts(
-            currency=next((part["price"].get("currency", "") for part in parts if "price" in part), ""),
-            isin=self._isin(document),
-            venue=terms.get("venue"),
-            security=self.find_security_terms(document),
-            face_amount="bond" in terms,
+        return self.network.security_terms.get(
+            self.find_isin(document.get("terms", {}).get("instrument", {}))
         )
+
+    def find_isin(self, codes: dict[str, str]) -> str:
+        """Return the ISIN of a mapped instrument: as stated, or by its Japanese code; else empty."""
+        known = None if codes.get("isin") else self._share(codes.get("japan_code") or "")
+        return known.isin if known is not None else codes.get("isin") or ""
+
+    def find_by_national_code(self, code: str) -> str:
+        """Return the only listed ISIN that contains a CUSIP or SEDOL; else empty."""
+        return self._by_national_code.get(code.upper(), "")
+
+    @cached_property
+    def _by_national_code(self) -> dict[str, str]:
+        codes = [(isin[2:11], isin) for isin in self._by_isin if isin.startswith(_WITH_CUSIP)]
+        codes += [(isin[4:11], isin) for isin in self._by_isin if isin.startswith(_WITH_SEDOL)]
+        counts = Counter(code for code, _ in codes)
+        return {code: isin for code, isin in codes if counts[code] == 1}
+
+    def is_listed(self, isin: str) -> bool:
+        """Return whether master data has a security with this ISIN."""
+        return isin in self._by_isin
+
+    def is_japanese(self, isin: str) -> bool:
+        """Return whether a security is issued in Japan, or has a Japanese code in master data."""
+        return isin.startswith("JP") or bool(self._japan_codes.get(isin))
 
     def find_unknown_codes(self, document: dict[str, Any]) -> tuple[Problem, ...]:
         """Return problems for the unknown codes in a message that is already rejected for other reasons."""
@@ -254,7 +251,8 @@ class MasterDataIndex:
         if first is None or any(s is not first for s in found):
             value = instrument.isin or instrument.japan_code or ""
             field = "terms/instrument/isin" if instrument.isin else "terms/instrument/japan_code"
-            problems.append(_problem(field, value, Rule.UNKNOWN_INSTRUMENT, _UNKNOWN_SECURITY))
+            text = CodedText("security_codes_differ", isin=first.isin) if first else _UNKNOWN_SECURITY
+            problems.append(_problem(field, value, Rule.UNKNOWN_INSTRUMENT, text))
             return instrument
         return _instrument_of(first.isin, self._japan_codes[first.isin])
 
@@ -286,6 +284,14 @@ class MasterDataIndex:
                 )
             problems.append(_problem(f"{place}/account/{field}", value, Rule.UNKNOWN_ACCOUNT, text))
         return account or said
+
+
+def _check_japan_code(message: Message, terms: Terms) -> Iterator[Problem]:
+    """Yield a problem if the venue or currency of a trade without an ISIN is foreign."""
+    parts = (getattr(message, "block", None), *getattr(message, "funds", ())[:1])
+    if sign := find_foreign_sign(terms.venue, (one.price.currency for one in parts if one is not None)):
+        code, text = terms.instrument.japan_code or "", CodedText("security_code_abroad", sign=sign)
+        yield _problem("terms/instrument/japan_code", code, Rule.UNKNOWN_INSTRUMENT, text)
 
 
 def _taken_over(message: Message, said: Message, resolved: Message) -> dict[str, Any]:
@@ -346,4 +352,4 @@ def _shown(party: Party) -> str:
 
 
 def _problem(path: str, value: str, rule: Rule, text: str) -> Problem:
-    return Problem(field=path, value=value[:64], rule=rule, text=text, path=path)
+    return build_problem(field=path, value=value[:64], rule=rule, text=text, path=path)

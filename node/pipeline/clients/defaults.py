@@ -12,38 +12,33 @@ from collections.abc import Iterator, Sequence
 from datetime import date
 from decimal import Decimal
 
+from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import Tree
-from canonical.amounts import plain, total
-from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded, tax_rate_on
+from adapters.messages import CodedText
+from canonical.amounts import plain
 from canonical.calendar import calendar_named
-from canonical.currencies import MINOR_UNITS
 from canonical.identifiers import AccountScheme, FundAccount, Party
 from canonical.message import Role
 from canonical.problems import Problem, Rule
-from canonical.rules import Rules
-from canonical.rules.rounding import Mode
-from canonical.security import Coupon
-from canonical.trade import Side
 from node.consortium.network.network_file import Institution
+from node.pipeline.clients.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.clients.block_net import apply_block_net, check_block_net_scale
 from node.pipeline.clients.bonds import (
     BLOCK_NET,
     NO_EVIDENCE,
     PriceEvidence,
-    add_accrued,
     complete_bond,
     read_factor,
 )
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
+from node.pipeline.clients.derived_amounts import BY, BY_UNIT, COMMISSION_BY, AmountDeriver
+from node.pipeline.clients.derived_interest import add_accrued
 from node.pipeline.clients.percent_as_rate import check_commission_rate
 from node.pipeline.clients.several_firms import check_single_counterparty
 from node.pipeline.clients.several_orders import add_order_links
+from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
 
-_ZERO = Decimal(0)
-# For a charge that is no amount: "unit", "rate" (the client writes 0.01 for 1 %), "percent" (it writes 1).
-# Mappings set this next to the charge, for this module only.
-COMMISSION_BY, BY = "@commission_by", "@by"
-_UNIT, _RATE, _PERCENT_RATE = "unit", "rate", "percent"
+_RATE, _PERCENT_RATE = "rate", "percent"
 # The parties that the message names on the investor's side and on the opposite side.
 OWN_SIDE, OTHER_SIDE = "@own_side", "@other_side"
 SECOND_ACCOUNT = "@account"  # a second code for a fund's account
@@ -60,7 +55,9 @@ class DefaultsFiller:
     def __init__(self, directory: MasterDataIndex) -> None:
         self._directory = directory
 
-    def __call__(self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE) -> Sequence[Problem]:
+    def __call__(
+        self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE, flags: AmountFlags = NO_FLAGS
+    ) -> Sequence[Problem]:
         """Fill in derivable values; return problems for implausible figures, at canonical paths."""
         add_order_links(document)
         security = self._directory.find_security_terms(document)
@@ -72,42 +69,65 @@ class DefaultsFiller:
             if not _is_whole(fund) and (found := list(_beyond_the_trade(f"funds/{number}", fund, factor))):
                 problems += found
                 fund.pop("gross", None)  # a net amount derived from this charge would not match it
-        whole, funds = document.pop(BLOCK_NET, None), document.get("funds", ())
-        open_funds = [{**fund} for fund in funds if "net" not in fund] if whole else []
-        problems += self._complete(document, security.coupon if security is not None else None)
-        if whole and not problems:
-            problems += check_block_net_scale(document, whole)
-        if open_funds and not problems:
-            rules = self._directory.find_rules(document) or Rules()
-            problems += apply_block_net(document, whole, open_funds, rules)
-        return problems
+        return [*problems, *self._derive(document, evidence, flags, is_sound=not problems)]
 
-    def _complete(self, document: Tree, coupon: Coupon | None) -> Sequence[Problem]:
-        terms = document.get("terms")
+    def _derive(
+        self, document: Tree, evidence: PriceEvidence, flags: AmountFlags, *, is_sound: bool
+    ) -> Sequence[Problem]:
+        """Derive the settlement date and amounts. is_sound: no other problem explains a doubtful amount."""
+        whole, funds, terms = document.pop(BLOCK_NET, None), document.get("funds", ()), document.get("terms")
         if not isinstance(terms, dict):
             return ()
-        incomplete = [fund for fund in document.get("funds", ()) if not _is_whole(fund)]
-        if "settlement_date" in terms and not incomplete:
-            return ()
-        rules = self._directory.find_rules(document) or Rules()
-        if "settlement_date" not in terms:
-            self._settle(terms, rules)
-        problems = add_accrued(document, coupon, self._directory.calendars) if coupon is not None else ()
-        factor = read_factor(document)
-        for fund in incomplete:
-            _calculate(fund, terms, rules, factor)
+        if "settlement_date" in terms and all(map(_is_whole, funds)):
+            return check_block_net_scale(document, whole) if whole and is_sound else ()
+        covering = select_trade_rules(self._directory, document)
+        problems = [] if "settlement_date" in terms else [*self._derive_settlement_date(terms, covering)]
+        open_funds = [{**fund} for fund in funds if "net" not in fund] if whole else []
+        deriver = AmountDeriver(terms, covering, read_factor(document), flags, evidence.minor_unit)
+        for number, fund in enumerate(funds):
+            is_covered = whole and "net" not in fund  # by the block's stated net amount
+            if (cause := self._complete_fund(fund, document, deriver)) and is_sound and not is_covered:
+                problems.append(_problem(f"funds/{number}/net", f"funds.{number}.net", cause, Rule.REQUIRED))
+        if whole and is_sound and not problems:
+            problems += check_block_net_scale(document, whole)
+        if open_funds and is_sound and not problems:
+            problems += apply_block_net(document, whole, open_funds, covering)
         return problems
 
-    def _settle(self, terms: Tree, rules: Rules) -> None:
-        """Derive the settlement date. A bad trade date gives date.max, to avoid a second error."""
-        calendar = calendar_named(self._directory.calendars, rules.settlement.calendar)
-        if calendar is not None:
-            day = terms.get("trade_date")
-            found = (
-                calendar.business_day_after(day, rules.settlement.days) if isinstance(day, date) else date.max
-            )
+    def _complete_fund(self, fund: Tree, document: Tree, deriver: AmountDeriver) -> str:
+        if _is_whole(fund):
+            return ""
+        security, cause = self._directory.find_security_terms(document), ""
+        if "net" not in fund:
+            coupon = security.coupon if security is not None else None
+            cause = add_accrued(fund, document, coupon, self._directory.calendars, deriver.flags)
+        return deriver.complete(fund) or cause
+
+    def _derive_settlement_date(self, terms: Tree, covering: TradeRules) -> Iterator[Problem]:
+        """Count the stated or agreed cycle. A bad trade date gives date.max, to avoid a second error."""
+        cycle, after, traded = covering.rules.settlement, terms.get(SETTLES_AFTER), terms.get("trade_date")
+        calendar = calendar_named(self._directory.calendars, cycle.calendar)
+        place, path = (
+            f"terms/{'settlement_date' if after is None else SETTLES_AFTER}",
+            "terms.settlement_date",
+        )
+        if not isinstance(traded, date):
+            terms |= {"settlement_date": date.max} if calendar is not None else {}
+        elif after == AGREED:
+            yield _problem(place, path, "the two sides agree on this date for each trade: send the date")
+        elif after == "0" and not covering.has_cycle:
+            terms["settlement_date"] = traded
+        elif covering.unusable or not covering.has_cycle:
+            yield _problem(place, path, covering.unusable or CodedText("derive_no_cycle"), Rule.REQUIRED)
+        else:
+            days = cycle.days if after is None or after == REGULAR else int(after)
+            found = calendar.business_day_after(traded, days) if calendar is not None else None
             if isinstance(found, date):
                 terms["settlement_date"] = found
+            elif after is not None:
+                yield _problem(
+                    place, path, "no calendar is known by which this code gives a date: send the date"
+                )
 
 
 def _presume_price(document: Tree) -> None:
@@ -126,7 +146,7 @@ def _beyond_the_trade(place: str, fund: Tree, factor: Decimal) -> Iterator[Probl
         charges.append((f"{place}/fees/{number}/charge", fee.get("charge"), fee.get(BY)))
     for at, charge, how in charges:
         amount = charge.get("amount") if isinstance(charge, dict) else None
-        limit = unit if how == _UNIT else Decimal(1)
+        limit = unit if how == BY_UNIT else Decimal(1)
         path, text = at.replace("/", "."), ""
         if how and isinstance(amount, Decimal) and isinstance(limit, Decimal) and amount >= limit > 0:
             text = _why_beyond(how, amount)
@@ -137,7 +157,7 @@ def _beyond_the_trade(place: str, fund: Tree, factor: Decimal) -> Iterator[Probl
 
 
 def _why_beyond(how: str, amount: Decimal) -> str:
-    if how == _UNIT:
+    if how == BY_UNIT:
         return "so much for each unit is at least its whole price: send the amount of the trade as an amount"
     written = "0.75" if how == _PERCENT_RATE else "0.0075"
     return f"a rate of {plain(amount * 100)} % takes at least the whole trade: 0.75 % is written {written}"
@@ -148,47 +168,6 @@ def _is_whole(fund: Tree) -> bool:
     return "net" in fund and COMMISSION_BY not in fund and not any(BY in fee for fee in fund.get("fees", ()))
 
 
-def _calculate(fund: Tree, terms: Tree, rules: Rules, factor: Decimal) -> None:
-    """Calculate per-unit and rate charges, the tax on commission, and the net amount.
-
-    No tax is added if the sender states the net amount.
-    """
-    by, fees = fund.pop(COMMISSION_BY, ""), fund.get("fees", ())
-    bys = [fee.pop(BY, "") for fee in fees]
-    quantity, price, side = fund.get("quantity"), fund.get("price"), terms.get("side")
-    if (
-        not isinstance(quantity, Decimal)
-        or not isinstance(price, dict)
-        or side not in list(Side)
-        or not isinstance(terms.get("trade_date"), date)
-    ):
-        fund.setdefault("net", fund.get("commission"))  # placeholder: only the missing input is reported
-        return
-    currency = price["currency"]
-    decimals = MINOR_UNITS.get(currency, 0)
-    gross = fund.get("gross", {}).get("amount")
-    if gross is None:
-        gross = gross_of(EXACT.multiply(quantity, factor), price["value"], decimals, rules.gross)
-    commission = fund.setdefault("commission", {"amount": _ZERO, "currency": currency})
-    mode = rules.commission.rounding if rules.commission is not None else Mode.DOWN
-    charges = [commission, *(fee.get("charge") for fee in fees)]
-    for charge, how in zip(charges, (by, *bys), strict=True):
-        if how and charge is not None:
-            whole = EXACT.multiply(charge["amount"], quantity if how == _UNIT else gross)
-            charge["amount"] = rounded(whole, decimals, mode)
-    if "net" not in fund:
-        if not fund.get("consumption_tax", {}).get("amount"):
-            rate = tax_rate_on(rules.consumption_tax.rates, terms["trade_date"]) or _ZERO
-            tax = rounded(
-                EXACT.multiply(commission["amount"], rate), decimals, rules.consumption_tax.rounding
-            )
-            fund["consumption_tax"] = {"amount": tax, "currency": currency}
-        amounts = [each["amount"] for each in (fund["consumption_tax"], *filter(None, charges))]
-        accrued = fund.get("accrued", {}).get("amount", _ZERO)
-        net = net_of(Side(side), gross, total(amounts), accrued)
-        fund["net"] = {"amount": net, "currency": currency}
-
-
 class ConsistencyChecker:
     """Fills in a parsed document's defaults, and reports values that contradict each other."""
 
@@ -196,11 +175,13 @@ class ConsistencyChecker:
         self._directory = directory
         self._complete = DefaultsFiller(directory)
 
-    def __call__(self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE) -> Sequence[Problem]:
+    def __call__(
+        self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE, flags: AmountFlags = NO_FLAGS
+    ) -> Sequence[Problem]:
         """Fill in derivable values; each problem's field is the canonical path of its mapping note."""
         problems = [*check_single_counterparty(document, self._directory), *self._sides(document)]
-        problems += [*self._accounts(document), *self._settlement(document)]
-        return [*problems, *self._complete(document, evidence)]
+        problems += self._accounts(document)
+        return [*problems, *self._complete(document, evidence, flags)]
 
     def _sides(self, document: Tree) -> Iterator[Problem]:
         """Yield problems for a broker on the investor's side, or the investor on the opposite side."""
@@ -247,31 +228,11 @@ class ConsistencyChecker:
                     text = "this is another fund than its safekeeping account has: correct one of the two"
                     yield _problem(f"{name}/{number}/{SECOND_ACCOUNT}", path, text)
 
-    def _settlement(self, document: Tree) -> Iterator[Problem]:
-        """Derive the settlement date from a settlement code and the relationship's calendar."""
-        terms = document.get("terms", {})
-        after, traded = terms.get(SETTLES_AFTER), terms.get("trade_date")
-        if after is None or not isinstance(traded, date) or "settlement_date" in terms:
-            return
-        if after == AGREED:
-            text = "the two sides agree on this date for each trade: send the date"
-            yield _problem(f"terms/{SETTLES_AFTER}", "terms.settlement_date", text)
-            return
-        rules = self._directory.find_rules(document) or Rules()
-        calendar = calendar_named(self._directory.calendars, rules.settlement.calendar)
-        days = rules.settlement.days if after == REGULAR else int(after)
-        found = calendar.business_day_after(traded, days) if calendar is not None else None
-        if isinstance(found, date):
-            terms["settlement_date"] = found
-        else:
-            text = "no calendar is known by which this code gives a date: send the date"
-            yield _problem(f"terms/{SETTLES_AFTER}", "terms.settlement_date", text)
-
 
 def _is_own(account: Tree) -> bool:
     """Return whether an account code is proprietary, and so may identify something other than a fund."""
     return bool(account["scheme"] == AccountScheme.PROPRIETARY)
 
 
-def _problem(place: str, path: str, text: str) -> Problem:
-    return Problem(field=place, path=path, rule=Rule.STRUCTURE, text=text)
+def _problem(place: str, path: str, text: str, rule: Rule = Rule.STRUCTURE) -> Problem:
+    return build_problem(field=place, path=path, rule=rule, text=text)

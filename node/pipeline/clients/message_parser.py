@@ -31,7 +31,6 @@ from node.core.base.lockstep import Steps, run_in_lockstep
 from node.pipeline.clients.bonds import WAS_PERCENT
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
-from node.pipeline.clients.defaults import ConsistencyChecker
 from node.pipeline.clients.direct_replies import DirectReply, build_recorded_receipt, build_rejection
 from node.pipeline.clients.known_fields import (
     cancels_one_fund,
@@ -42,9 +41,10 @@ from node.pipeline.clients.known_fields import (
 from node.pipeline.clients.minor_units import with_minor_unit_advice
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
-from node.pipeline.clients.security_kind import KIND, detect_security_kind, gather_price_evidence
+from node.pipeline.clients.security_kind import KIND, detect_security_kind
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.clients.stored_upload import digest_upload_source
+from node.pipeline.clients.trade_reader import read_trade
 from node.pipeline.clients.trust_bank import apply_sender_role
 from node.pipeline.publishing.outbox import serialize_submission
 
@@ -153,7 +153,6 @@ class MessageParser:
     ) -> None:
         self._directory = directory
         self._contract = contract
-        self._complete = ConsistencyChecker(directory)
         self._speaks_for = speaks_for
 
     @property
@@ -276,8 +275,8 @@ class MessageParser:
     ) -> MappingResult:
         """Map a message, fill in its defaults and check its consistency."""
         mapping = find_mapping(client, name)
-        complete = partial(self._complete, evidence=gather_price_evidence(mapping, parts))
-        said = client.read(name, parts, given, complete, head)
+        read = partial(client.read, name, parts, head=head)
+        said = read(given) if mapping is None else read_trade(self._directory, mapping, parts, given, read)
         locate = partial(client.locate_problems, name, parts, given)
         return check_consistency(mapping, parts, said, locate)
 

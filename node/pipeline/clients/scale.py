@@ -1,7 +1,7 @@
 """Find amounts that differ from quantity x price by a change of unit: pence, percent or thousands.
 
-Both parties can make the same error and then agree, so the matching would not find it. Every other difference
-is left to the matching.
+Both parties can make the same error and then agree, so the matching would not find it. The same goes for
+an amount with the wrong sign or a digit too many or too few. Smaller differences become breaks.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,6 +15,7 @@ from canonical.amounts import plain
 from canonical.currencies import MINOR_UNITS
 from canonical.message import Message
 from canonical.problems import Problem, Rule
+from canonical.release.arithmetic import find_amount_error
 from canonical.trade import Allocation, BlockFigures, FundFigures, Side, Terms
 from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS, unit_names
 
@@ -22,6 +23,7 @@ GROSS_TOLERANCE: Final = Decimal("0.01")  # for a rounded average price
 NET_TOLERANCE: Final = Decimal("0.1")  # for charges and accrued interest that are not itemised
 NEAR: Final = 2  # a net amount or a price between half and double of a change of unit is that change
 
+_ABSURD: Final = 5  # times quantity x price, or that fraction of it
 _CONTEXT: Final = Context(prec=64)
 _ZERO: Final = Decimal(0)
 _ONE: Final = Decimal(1)
@@ -72,11 +74,28 @@ def find_scale_problems(
             yield from _problems("block", block, stated, multipliers)
         funds: Sequence[FundFigures] = getattr(message, "funds", ())
         for number, fund in enumerate(funds):
-            yield from _problems(f"funds.{number}", fund, select_stated_amount(fund, message), multipliers)
+            place, stated = f"funds.{number}", select_stated_amount(fund, message)
+            yield from [*_problems(place, fund, stated, multipliers)] or _check_magnitude(
+                place, fund, stated, message
+            )
         if block is not None:
             for name in ("allocations", "funds"):
                 for number, part in enumerate(getattr(message, name, ())):
                     yield from _price_problems(f"{name}.{number}.price", part, block)
+
+
+def _check_magnitude(
+    place: str, fund: FundFigures, stated: StatedAmount, message: Message
+) -> Iterator[Problem]:
+    """Yield a problem for an amount that no charge or rounding can explain."""
+    bare = stated.amount - stated.added if stated.name == "net" else stated.amount
+    if stated.value / _ABSURD < bare < stated.value * _ABSURD:
+        return
+    error = find_amount_error(fund, getattr(message, "terms"))  # noqa: B009 - it has funds
+    if error is not None and error.field == stated.name:
+        path = f"{place}.{error.field}.amount"
+        text = CodedText("unit_absurd_amount", expected=plain(error.expected), currency=error.currency)
+        yield build_problem(field=path, value=plain(error.stated), rule=Rule.SUM, text=text, path=path)
 
 
 def get_factor(message: Message) -> Decimal:

@@ -137,10 +137,10 @@ def build_page(
     orders = Counter(one.after.order for one in preview.sending if one.after is not None)
     shown = []
     for trade in preview.trades:
-        if trade.after is None or trade.outcome in (Outcome.SENT, Outcome.SKIP):
+        if preview.layout is None or trade.after is None or trade.outcome in (Outcome.SENT, Outcome.SKIP):
             shown.append(PreviewEntry(trade))
             continue
-        warnings = [*trade.draft.warnings, *find_warnings(trade.after, network, institution, own, today)]
+        warnings = [*trade.draft.warnings, *find_warnings(trade.after, preview.layout.known, own, today)]
         if trade.outcome is Outcome.NEW and trade.question is None:
             warnings += find_duplicate(trade.after, own)
         if trade.after.order and orders[trade.after.order] > 1:

@@ -1,21 +1,21 @@
 """Works out a row's commission, tax and net amount, and checks the amounts that it states against them."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
 from adapters.mapping.paths import Tree
 from canonical.amounts import total
-from canonical.calculation.arithmetic import EXACT, gross_of, rounded, tax_rate_on
+from canonical.calculation.arithmetic import EXACT, gross_of, rounded
 from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import add_up_net
 from canonical.message import Role
-from canonical.rules import Rules
 from canonical.trade import Side
 from node.onboarding.mapping_tools.column_guess import CURRENCY
+from node.pipeline.clients.trade_rules import TradeRules
 from node.web.uploads.bonds import confirms_deduction, may_deduct_interest
 from node.web.uploads.findings import Finding
-from node.web.uploads.layout import NO_TAX, PERCENT, TAX_INCLUDED, Layout
+from node.web.uploads.layout import NO_TAX, PERCENT, TAX_ADDED, TAX_INCLUDED, Layout
 from node.web.uploads.meanings import (
     ACCOUNT,
     ACCRUED,
@@ -29,7 +29,6 @@ from node.web.uploads.meanings import (
     SETTLEMENT_AMOUNT,
     SIDE,
     TAX,
-    TRADE_DATE,
     label_of,
 )
 from node.web.uploads.questions import Question, options_of
@@ -48,7 +47,7 @@ class RowBasis(NamedTuple):
 
     quantity: Decimal
     terms: Mapping[str, Any]
-    rules: Rules
+    covering: TradeRules
     is_sent: bool
 
     @property
@@ -63,13 +62,13 @@ class RowBasis(NamedTuple):
 
     def tax_on(self, commission: Decimal) -> Decimal:
         """Return the consumption tax on a commission, by the rules of the two sides."""
-        rules = self.rules.consumption_tax
+        rules = self.covering.rules.consumption_tax
         return rounded(EXACT.multiply(commission, self.tax_rate), self.decimals, rules.rounding)
 
     @property
     def tax_rate(self) -> Decimal:
-        """The rate of consumption tax on the trade date."""
-        return tax_rate_on(self.rules.consumption_tax.rates, self.terms[TRADE_DATE]) or _ZERO
+        """The rate of consumption tax on this trade: zero abroad."""
+        return self.covering.tax_rate or _ZERO
 
 
 def sends_amounts(layout: Layout, *, is_bond: bool) -> bool:
@@ -104,7 +103,9 @@ def check_amounts(
         stated |= _split_tax(layout, figures, stated)
     elif figures.is_sent:
         stated = {COMMISSION: _ZERO, TAX: _ZERO, **stated}
-    computed = gross_of(figures.current_quantity, figures.terms[PRICE], figures.decimals, figures.rules.gross)
+    computed = gross_of(
+        figures.current_quantity, figures.terms[PRICE], figures.decimals, figures.covering.rules.gross
+    )
     net = _add_up(figures, {GROSS: computed, **stated})
     if may_deduct_interest(row.values):
         less = _add_up(figures, {GROSS: computed, **stated, ACCRUED: -stated[ACCRUED]})
@@ -127,6 +128,17 @@ def check_amounts(
     errors += found
     stated[NET] = stated[NET].copy_sign(net) if NET in stated else net
     return _as_canonical(stated, figures.terms[CURRENCY])
+
+
+def check_derivable(layout: Layout, row: Row, figures: RowBasis, *, is_bond: bool) -> Iterator[Finding]:
+    """Yield an error for a row without a net amount, if its tax or interest is not known."""
+    if NET in row.values or NET in layout.columns:
+        return
+    is_open = figures.covering.tax_rate is None or figures.covering.unusable
+    if is_open and row.values.get(COMMISSION) and TAX not in row.values and layout.tax_treatment == TAX_ADDED:
+        yield Finding("tax_unknown", row.line, layout.column(COMMISSION))
+    if is_bond and ACCRUED not in layout.columns:
+        yield Finding("interest_unknown", row.line)
 
 
 def _add_up(figures: RowBasis, amounts: Mapping[str, Decimal]) -> Decimal:

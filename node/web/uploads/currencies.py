@@ -16,6 +16,7 @@ from node.web.uploads.questions import Option, Question, Scope
 from node.web.uploads.values import is_blank, read_number
 
 _COMMON: Final = ("JPY", "USD", "EUR", "GBP")
+_ONE_CURRENCY: Final = ("JP", "US")  # other countries' ISINs are traded in several
 _OPTIONS: Final = tuple(Option(code, "", code) for code in dict.fromkeys((*_COMMON, *sorted(MINOR_UNITS))))
 
 
@@ -36,7 +37,8 @@ def currency_of(layout: Layout, row: GridRow, isin: str) -> str | Finding:
     currency = exact[0][1] if exact else ""
     if not currency:
         marks = {*titles, *(code for _, code in stated)}
-        currency = _ask(layout, marks, next(iter(titles.values()), ""), isin[:2])
+        issuer = isin[:2] if isin.startswith(_ONE_CURRENCY) else isin
+        currency = _ask(layout, marks, next(iter(titles.values()), ""), issuer)
     elif titles and currency not in titles:
         options = (Option(currency, "answer_currency_of_rows", currency),)
         example = shortened(next(iter(titles.values())))
@@ -100,7 +102,10 @@ def _stated_in(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
 
 
 def _ask(layout: Layout, marks: set[str], title: str, country: str) -> str:
-    """Ask once for each way in which a layout states its currency; if in none, for each issuing country."""
+    """Ask once for each way in which a layout states its currency; if in none, for each security.
+
+    country: the ISIN, or its first letters where one answer covers the country.
+    """
     if len(marks) == 1 and (code := min(marks)) in MINOR_UNITS:
         return layout.form.ask(Question("currency", "", _OPTIONS, Scope.LAYOUT, code, shortened(title), code))
     if marks:

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
+from datetime import date
 from decimal import Decimal
 from typing import Any, Final, cast
 
@@ -16,9 +17,10 @@ from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.clients.defaults import DefaultsFiller
+from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
 from node.pipeline.clients.upload_defaults import generate_reference
 from node.web.uploads.bonds import bond_terms, price_evidence
-from node.web.uploads.charges import RowBasis, check_amounts, sends_amounts
+from node.web.uploads.charges import RowBasis, check_amounts, check_derivable, sends_amounts
 from node.web.uploads.conversions import other_currency, read_conversion
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
@@ -43,7 +45,7 @@ from node.web.uploads.meanings import (
     VENUE,
     label_of,
 )
-from node.web.uploads.questions import Question, options_of
+from node.web.uploads.questions import Question, Scope, options_of
 from node.web.uploads.rows import Row
 from node.web.uploads.unread import CANCEL
 
@@ -206,7 +208,9 @@ def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     if quantity is None:
         return
     document = _document(layout, draft, quantity)
-    rules = layout.known.directory.find_rules(document) or Rules()
+    rules = select_trade_rules(layout.known.directory, document)
+    if "settlement_date" not in document["terms"] and (rules.unusable or not rules.has_cycle):
+        _ask_settlement_date(layout, document["terms"])
     _add_shares(layout, draft, document, rules)
     evidence = price_evidence(document, draft.rows[0].price_unit)
     problems = DefaultsFiller(layout.known.directory)(document, evidence=evidence)
@@ -218,7 +222,14 @@ def _complete(layout: Layout, draft: Draft, seen: Counter[str]) -> None:
     document["reference"] = draft.reference
     if not draft.errors:
         draft.messages = _validate(layout, draft, document)
-        _check_arithmetic(layout, draft, rules)
+        _check_arithmetic(layout, draft, rules.rules)
+
+
+def _ask_settlement_date(layout: Layout, terms: Tree) -> None:
+    """Ask for the settlement date of a security and trade date that no known cycle covers."""
+    subject = f"{terms['instrument']['isin']} {terms['trade_date']}"
+    if answer := layout.form.ask(Question("settlement_date", subject, (), Scope.FILE, example=subject)):
+        terms["settlement_date"] = date.fromisoformat(answer)
 
 
 def _block_quantity(layout: Layout, draft: Draft) -> Decimal | None:
@@ -267,7 +278,7 @@ def _document(layout: Layout, draft: Draft, quantity: Decimal) -> Tree:
     return document
 
 
-def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: Rules) -> None:
+def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules) -> None:
     """Add the allocations and the funds' amounts. Amounts that cannot be sent are checked all the same."""
     is_sent = sends_amounts(layout, is_bond="bond" in document["terms"]) and not draft.cancels
     shares = list[Tree]()
@@ -285,6 +296,7 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: Rules) -> N
         figures = RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent)
         found = check_amounts(layout, row, figures, draft.errors, draft.warnings)
         if is_sent:
+            draft.errors += check_derivable(layout, row, figures, is_bond="bond" in document["terms"])
             found |= read_conversion(layout, row, found["net"], draft.errors)
         elif other_currency(row) and layout.known.own.role is Role.BROKER:
             draft.warnings.append(Finding("currency_unsent", row.line))

@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import Final
 
 from adapters.mapping.human_input import restore_code
-from canonical.calendar import calendar_named
+from canonical.calendar import Calendar, calendar_named
 from canonical.identifiers import FundAccount
 from canonical.market import market_for
 from canonical.message import Role
@@ -18,6 +18,7 @@ from canonical.security import SecurityKind
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
+from node.pipeline.clients.trade_rules import select_trade_rules
 
 _CODE: Final = r"(?P<code>[0-9][0-9A-Za-z]{3}|[A-Z]{2}[0-9A-Z]{10})"
 _CODE_AND_NAME: Final = (
@@ -78,10 +79,16 @@ class MasterDataLookup:
             market_for(network.markets, one.isin, date.max) for one in network.securities
         )
         self.finds_settlement = bool(in_markets) or all(
-            calendar_named(directory.calendars, rules.settlement.calendar) is not None
-            for pair, rules in network.first_rules.items()
-            if institution in pair
+            self.find_calendar(one.lei, date.max) is not None for one in self.partners
         )
+
+    def find_calendar(self, counterparty: str, day: date, isin: str = "") -> Calendar | None:
+        """Return the calendar by which a trade settles; None if no market or signed rules give one."""
+        parties = {self.own.role.value: {"lei": self.own.lei}, self.other.value: {"lei": counterparty}}
+        terms = {"trade_date": day, "instrument": {"isin": isin}}
+        covering = select_trade_rules(self.directory, {**parties, "terms": terms})
+        name = covering.rules.settlement.calendar
+        return calendar_named(self.directory.calendars, name) if covering.has_cycle else None
 
     @cached_property
     def _by_name(self) -> dict[str, Security]:
@@ -138,11 +145,18 @@ class MasterDataLookup:
         if whole is not None:
             return whole.isin, ""
         plain = unicodedata.normalize("NFKC", text)
+        if isin := self.directory.find_by_national_code(plain):
+            return isin, ""
         for pattern in _CODE_AND_NAME:
             if (found := pattern.fullmatch(plain)) and (one := self._securities.get(found["code"].upper())):
                 name = found["name"] or ""
                 return one.isin, "" if _VENDOR_SUFFIX.fullmatch(name) else name
         return "", ""
+
+    def is_japan_code(self, text: str) -> bool:
+        """Tell whether a cell holds a Japanese security code and nothing else."""
+        code = restore_code(text).upper()
+        return code in self._securities and not self.directory.is_listed(code)
 
     def compare_name(self, name: str, isin: str) -> NameCheck:
         """Compare a security's name in a file with the master data of the security that its code names."""

@@ -7,12 +7,10 @@ from decimal import Decimal
 from statistics import median_low
 from typing import Final
 
-from canonical.calendar import Calendar, calendar_named
-from canonical.market import market_for
 from canonical.message import Role
-from node.consortium.network.network_file import Network
 from node.reporting.trade_index.trades import IndexedTrade
 from node.web.uploads.findings import Finding
+from node.web.uploads.master_data import MasterDataLookup
 from node.web.uploads.summary import UploadedTrade
 
 RECENT_DAYS: Final = 30
@@ -45,13 +43,15 @@ def find_duplicate(trade: UploadedTrade, recent: RecentTrades) -> Iterator[Findi
 
 
 def find_warnings(
-    trade: UploadedTrade, network: Network, own: str, recent: RecentTrades, today: date
+    trade: UploadedTrade, known: MasterDataLookup, recent: RecentTrades, today: date
 ) -> Iterator[Finding]:
     """Yield a warning for a fraction of a share, a day that is no business day, and an unusual price."""
     quantities = (trade.quantity, *(fund.quantity for fund in trade.funds))
     if fraction := next((one for one in quantities if one % 1), None):
         yield Finding("fraction", values={"quantity": fraction})
-    calendar = _calendar_of(trade, network, own)
+    calendar = known.find_calendar(
+        trade.counterparty, trade.terms.trade_date, trade.terms.instrument.isin or ""
+    )
     for name in ("trade_date", "settlement_date"):
         day: date = getattr(trade.terms, name)
         is_known = calendar is not None and calendar.covers(day)
@@ -66,12 +66,6 @@ def find_warnings(
 def _shown(trade: UploadedTrade, price: Decimal) -> Decimal:
     """Return a price as people write it: a bond's in percent."""
     return price.scaleb(2) if trade.is_bond else price
-
-
-def _calendar_of(trade: UploadedTrade, network: Network, own: str) -> Calendar | None:
-    market = market_for(network.markets, trade.terms.instrument.isin or "", trade.terms.trade_date)
-    rules = network.first_rules.get((own, trade.counterparty)) or network.first_rules[trade.counterparty, own]
-    return calendar_named(network.calendars, market.calendar if market else rules.settlement.calendar)
 
 
 def _compare_price(trade: UploadedTrade, recent: Sequence[tuple[Decimal, str]]) -> Iterator[Finding]:

@@ -12,6 +12,7 @@ from canonical.problems import shortened
 from node.onboarding.mapping_tools.action_codes import infer_action_codes
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
 from node.onboarding.mapping_tools.hints import find_cancel_word, find_format_hints, is_ordinary_status
+from node.pipeline.clients.venues import YEN, find_foreign_sign
 from node.web.uploads.bonds import ask_price_unit
 from node.web.uploads.currencies import currency_of, is_price_in_minor_unit, settlement_currency_of
 from node.web.uploads.findings import Finding
@@ -109,6 +110,7 @@ class RowReader:
                 row.errors.append(currency)
             elif currency:
                 row.values[meaning] = currency
+        self._check_japan_code(row)
         if PRICE in row.values:
             self._scale_price(row)
         row.errors += check_unread_cells(self._layout, source, row.values)
@@ -219,6 +221,16 @@ class RowReader:
                 row.errors.append(self._security_finding("other_security", row, index))
             elif check is NameCheck.DIFFERS or (check is NameCheck.UNKNOWN and len(codes) == 1):
                 self._confirm_name(row, index, name)  # two codes that agree need no name to confirm them
+
+    def _check_japan_code(self, row: Row) -> None:
+        """Add an error if only an exchange code names the security, and the venue or currency is foreign."""
+        sign = find_foreign_sign(row.values.get(VENUE), [row.values.get(CURRENCY, YEN)])
+        if not sign or SECURITY not in row.values:
+            return
+        columns = (one for name in (SECURITY, SECURITY_NAME) for one in self._layout.columns.get(name, ()))
+        texts = [text for index in columns if not is_blank(text := row.source.cells[index].text)]
+        if all(map(self._known.is_japan_code, texts)):
+            row.errors.append(Finding("code_abroad", row.line, self._layout.column(SECURITY), {"sign": sign}))
 
     def _confirm_name(self, row: Row, index: int, name: str) -> None:
         """Ask once whether an unfamiliar name belongs to the security of its code."""

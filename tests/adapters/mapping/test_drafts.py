@@ -104,7 +104,7 @@ def test_the_funds_of_a_trade_are_joined(tmp_path: Path, sample: str):
 def test_a_currency_in_a_part_of_its_own_is_used(tmp_path: Path):
     """Whoever reads that no rule looks at it would fear for the amounts."""
     price = {"amount": 2845.5, "currency": "USD"}
-    trade = {"id": "T1", "broker": {"id": "B1", "bic": "BRKAJPJT"}, "instrument": {"code": "7203"}}
+    trade = {"id": "T1", "broker": {"id": "B1", "bic": "BRKAJPJT"}, "instrument": {"isin": "JP3633400001"}}
     trade |= {"side": {"code": "B"}, "dates": {"trade": "2026-11-19T15:30:00Z", "settlement": "2026-11-25"}}
     trade |= {"price": price, "quantity": 100, "funds": [{"account": {"id": "F1"}, "quantity": 100}]}
     (tmp_path / "sample.json").write_text(json.dumps({"trades": [trade]}))

@@ -60,9 +60,8 @@ def test_a_change_of_unit_is_rejected_at_the_amount(
     ("quantity", "side", "of_block", "of_fund"),
     [
         ("1000", "1", "6=500|381=500001", "154=500001"),
-        ("1000", "1", "6=500|381=5000000", "154=5000000"),
-        ("1000", "1", "6=500|381=50000", "154=50000"),
-        ("1000", "1", "6=500|381=2500", "154=2500"),
+        ("1000", "1", "6=500|381=1000000", "154=1000000"),
+        ("1000", "1", "6=500|381=250000", "154=250000"),
         ("1", "1", "6=20", "12=1980|13=3|154=2000"),  # a minimum commission
         ("1", "2", "6=2000", "12=1980|13=3|154=20"),
         ("1", "2", "6=2000", "12=1800|13=3|154=20"),  # and its tax, which is not itemised
@@ -73,6 +72,13 @@ def test_a_change_of_unit_is_rejected_at_the_amount(
 )
 def test_other_differences_are_left_to_the_matching(quantity: str, side: str, of_block: str, of_fund: str):
     assert problems("fix", allocation(of_block, of_fund, quantity=quantity, side=side)) == ()
+
+
+@pytest.mark.parametrize("net", ["5000000", "50000", "2500", "-500000"])
+def test_a_net_amount_with_a_wrong_sign_or_number_of_digits_is_rejected(net: str):
+    [problem] = problems("fix", allocation("6=500", f"154={net}", quantity="1000"))
+    assert (problem.field, problem.value) == ("78[1]/154", net)
+    assert "give 500000 JPY" in problem.text
 
 
 def test_files_and_iso_and_mt_messages_are_checked_alike():
@@ -97,7 +103,7 @@ def test_canonical_json_is_checked_at_its_pointer():
     assert all("send GBP, with the price divided by 100" in one.text for one in in_pence)
 
 
-@pytest.mark.parametrize(("multiplier", "net"), [("50", "25000000"), ("0.8", "400000")])
+@pytest.mark.parametrize(("multiplier", "net"), [("4", "2000000"), ("0.8", "400000")])
 def test_an_amount_with_the_stated_multiplier_is_named(multiplier: str, net: str):
     """This is for mappings that ignore the multiplier's field."""
     messages = read("fix", allocation("6=500", f"154={net}", quantity="1000")).submission.messages
@@ -134,11 +140,11 @@ def test_pence_are_never_capitalised_into_pounds():
 @pytest.mark.parametrize(
     ("of_block", "of_fund"),
     [
-        ("167=TNOTE", ""),
+        ("167=TNOTE", "742=0"),
         ("460=6|381=985000", "154=985000"),
         ("461=DBFTFR", "154=985000"),
         ("223=2.5|118=985000", ""),
-        ("541=20300101|381=985000", ""),
+        ("541=20300101|381=985000", "742=0"),
         ("", "742=2000|154=987000"),
     ],
 )
@@ -191,7 +197,7 @@ def test_a_bond_without_a_price_type_is_rejected(mark: str, of_fund: str):
     ],
 )
 def test_what_fix_states_about_the_kind(fields: str, kind: str):
-    assert read("fix", allocation(fields)).echo[KIND] == kind
+    assert read("fix", allocation(fields, "742=0")).echo[KIND] == kind
 
 
 @pytest.mark.parametrize(

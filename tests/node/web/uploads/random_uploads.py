@@ -192,7 +192,7 @@ class RandomUpload:
             "terms/trade_date": trade.trade_date,
             "terms/settlement_date": trade.settlement_date,
             "terms/side": self.sides[trade.side == "sell"],
-            "terms/instrument": (code, isin)[self.identifier],
+            "terms/instrument": (code, isin)[self.identifier or self.currency != "JPY"],
             "security_name": name,
             "block/price": trade.price,
             "block/quantity": sum(share.quantity for share in trade.shares) * factor,

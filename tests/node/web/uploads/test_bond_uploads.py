@@ -9,7 +9,10 @@ import uploading
 from network_setup import PLAN, SERVED, founded
 from uploading import confirmed, empty_view, errors, open_topics
 
+from canonical.calendar import Calendar
 from canonical.trade import BondTerms
+from node.consortium.network.network_file import copy_network
+from node.consortium.network_state.state import NetworkState
 from node.web.uploads.preview import Preview
 
 GILT, VODAFONE, APPLE = "GB00B16NNR78", "GB00BH4HKS39", "US0378331005"
@@ -28,10 +31,9 @@ US_HEAD = [*HEAD, "Commission", "Tax", "Net Amount"]
 
 @pytest.fixture(autouse=True)
 def _newest_version(monkeypatch: pytest.MonkeyPatch) -> None:
-    contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract="matching/5"))
     network = founded(SERVED, plan={"securities": SECURITIES})
     view = SimpleNamespace(
-        register=SimpleNamespace(now=network, contracts=contracts),
+        register=NetworkState(network),
         connection=empty_view().connection,
         language=None,
     )
@@ -118,3 +120,24 @@ def test_an_incomplete_conversion_is_an_error_at_its_cell(cells: list[object], e
 def test_an_allocation_carries_its_settlement_currency():
     [sent] = last_messages(confirmed(saved.text([*HEAD, "Settlement currency"], [*US[:9], "JPY"])))
     assert sent.allocations[0].settlement_currency == "JPY"
+
+
+def test_an_answer_that_tax_is_added_does_not_tax_a_us_trade():
+    file = saved.text([*HEAD, "Commission"], [*TERMS, APPLE, 1000, "300.5", "USD", 300])
+    [trade] = confirmed(file, tax="added").trades
+    assert trade.draft.messages[-1].funds[0].net.amount == 300_800
+
+
+def test_the_settlement_date_of_a_us_trade_is_asked_for_despite_a_tokyo_calendar():
+    state = uploading.empty_view().register
+    tokyo = Calendar(name="JPX", first=saved.TRADED, last=saved.TRADED.replace(year=2030))
+    state.now = copy_network(state.now, calendars=(tokyo,))
+    file = saved.text([HEAD[0], *HEAD[2:]], [TERMS[0], *TERMS[2:], APPLE, 1000, "300.5", "USD"])
+    assert open_topics(confirmed(file)) == ["settlement_date"]
+    [trade] = confirmed(file, settlement_date="2026-11-23").trades
+    assert str(trade.draft.messages[0].terms.settlement_date) == "2026-11-23"
+
+
+def test_the_net_amount_of_a_bond_is_not_derived_without_its_interest():
+    preview = confirmed(saved.text([*HEAD, "Commission"], [*BOND, 10]), tax="none")
+    assert errors(preview) == [("2", "interest_unknown")]

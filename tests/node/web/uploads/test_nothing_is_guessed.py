@@ -18,6 +18,7 @@ from uploading import NETWORK, answered, confirmed, empty_view, errors, open_top
 
 from adapters.clock import current_time
 from node.web.page.renderer import get_translator
+from node.web.uploads.master_data import MasterDataLookup
 from node.web.uploads.plausibility import find_warnings
 from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.questions import Question
@@ -29,6 +30,7 @@ HEAD = ["Trade Date", "Settle Date", "Broker", "Side", "Code", "Fund", "Quantity
 JAPANESE = ["約定日", "受渡日", "証券会社", "売買", "銘柄コード", "ファンド", "数量", "単価"]
 TERMS = [TRADED, SETTLES, "Broker", "Buy", 7203]
 ROW = [*TERMS, "F1", 1000, 2859]
+BY_ISIN = [*TERMS[:-1], "JP3633400001", "F1", 1000]
 
 
 def blocks(preview: Preview):
@@ -107,14 +109,14 @@ def test_a_commission_without_a_word_on_tax_is_asked_about():
 @pytest.mark.parametrize(
     ("file", "currency"),
     [
-        (saved.workbook([*HEAD[:-1], "Price (USD)"], [*ROW[:-1], 18.4]), "USD"),
-        (saved.text(["Currency: USD"], HEAD, [*ROW[:-1], 18.4]), "USD"),
-        (saved.text(HEAD, [*ROW[:-1], 18.4], [], ["※金額は米ドル建て"]), "USD"),
-        (saved.text(HEAD, [*[""] * 7, "EUR"], [*ROW[:-1], 18.4]), "EUR"),
-        (saved.workbook(HEAD, [*ROW[:-1], 18.4], change=formatted("H2", '"€"#,##0.00')), "EUR"),
-        (saved.text(HEAD, [*ROW[:-1], "£18.40"]), "GBP"),
-        (saved.text([*HEAD, "Currency"], [*ROW[:-1], 18.4, "EUR"]), "EUR"),
-        (saved.workbook(HEAD, [*ROW[:-1], 18.4], change=lambda sheet: setattr(sheet, "title", "HKD")), "HKD"),
+        (saved.workbook([*HEAD[:-1], "Price (USD)"], [*BY_ISIN, 18.4]), "USD"),
+        (saved.text(["Currency: USD"], HEAD, [*BY_ISIN, 18.4]), "USD"),
+        (saved.text(HEAD, [*BY_ISIN, 18.4], [], ["※金額は米ドル建て"]), "USD"),
+        (saved.text(HEAD, [*[""] * 7, "EUR"], [*BY_ISIN, 18.4]), "EUR"),
+        (saved.workbook(HEAD, [*BY_ISIN, 18.4], change=formatted("H2", '"€"#,##0.00')), "EUR"),
+        (saved.text(HEAD, [*BY_ISIN, "£18.40"]), "GBP"),
+        (saved.text([*HEAD, "Currency"], [*BY_ISIN, 18.4, "EUR"]), "EUR"),
+        (saved.workbook(HEAD, [*BY_ISIN, 18.4], change=lambda sheet: setattr(sheet, "title", "HKD")), "HKD"),
     ],
     ids=["header", "title", "footer", "second header row", "format", "cell", "column", "sheet"],
 )
@@ -122,11 +124,17 @@ def test_a_currency_counts_wherever_it_stands(file: bytes, currency: str):
     assert blocks(confirmed(file)) == [(1000, Decimal("18.4"), currency)]
 
 
+def test_a_japanese_code_alone_names_no_security_in_hong_kong_dollars():
+    assert errors(confirmed(saved.text([*HEAD, "Ccy"], [*ROW, "HKD"]))) == [("E2", "code_abroad")]
+
+
 def test_currencies_that_are_unclear_or_differ():
     assert open_topics(confirmed(saved.text(HEAD, [*ROW[:-1], "$18.40"]))) == ["currency"]
-    differing = saved.text([*HEAD[:-1], "Price (USD)", "Ccy"], [*ROW[:-1], 18.4, "EUR"])
+    differing = saved.text([*HEAD[:-1], "Price (USD)", "Ccy"], [*BY_ISIN, 18.4, "EUR"])
     assert errors(confirmed(differing)) == [("H2", "two_currencies")]
-    assert blocks(confirmed(saved.text([*HEAD, "Ccy"], [*ROW, "GBp"]))) == [(1000, Decimal("28.59"), "GBP")]
+    assert blocks(confirmed(saved.text([*HEAD, "Ccy"], [*BY_ISIN, 2859, "GBp"]))) == [
+        (1000, Decimal("28.59"), "GBP")
+    ]
 
 
 @pytest.mark.parametrize(
@@ -205,7 +213,7 @@ def test_a_date_in_the_title_has_to_agree_with_the_column():
 
 
 def test_terms_between_the_rows_are_not_passed_over():
-    file = saved.text(HEAD, ROW, ["Currency: USD"], [*ROW[:-1], 18.4])
+    file = saved.text(HEAD, ROW, ["Currency: USD"], [*BY_ISIN, 18.4])
     assert errors(confirmed(file)) == [("3", "terms_between_rows")]
 
 
@@ -378,7 +386,10 @@ def test_warnings_of_the_implausible():
         recent = {
             "JP3633400001": [SimpleNamespace(price=Decimal(one), currency=code) for one, code in prices]
         }
-        return [one.code for one in find_warnings(trade.after, NETWORK, INVESTOR, recent, TRADED)]
+        return [
+            one.code
+            for one in find_warnings(trade.after, MasterDataLookup(NETWORK, INVESTOR), recent, TRADED)
+        ]
 
     assert warnings(ROW, [(2800, "JPY")]) == []
     assert warnings([*ROW[:6], 0.5, 2859]) == ["fraction"]

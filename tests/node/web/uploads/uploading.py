@@ -11,6 +11,8 @@ from typing import Any
 from network_setup import INVESTOR, SERVED, founded
 
 from canonical.contracts import NEWEST
+from node.consortium.network.network_file import copy_network
+from node.consortium.network_state.state import NetworkState
 from node.core.store import store
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
@@ -29,9 +31,8 @@ UPLOADED = date(2026, 11, 20)
 def empty_view() -> Any:
     connection = sqlite3.connect(":memory:", check_same_thread=False)
     connection.executescript((Path(store.__file__).parent / "schema.sql").read_text())
-    contracts = SimpleNamespace(at=lambda _: SimpleNamespace(contract=NEWEST))
     return SimpleNamespace(
-        register=SimpleNamespace(now=NETWORK, contracts=contracts), connection=connection, language=None
+        register=NetworkState(copy_network(NETWORK, contract=NEWEST)), connection=connection, language=None
     )
 
 

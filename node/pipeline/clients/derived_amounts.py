@@ -1,0 +1,160 @@
+"""Turn a fund's charges per unit or as a rate into amounts, and derive its tax and net amount.
+
+A net amount is derived only if the message's figures and the rules that cover the trade determine it.
+"""
+
+from dataclasses import dataclass
+from datetime import date
+from decimal import Decimal
+from typing import Final, NamedTuple
+
+from adapters.mapping.machine_values import hundredth_of_price
+from adapters.mapping.paths import Tree
+from adapters.mapping.unstated import TAX, states_tax
+from adapters.messages import CodedText
+from canonical.amounts import plain, total
+from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded
+from canonical.currencies import MINOR_UNITS
+from canonical.rules.rounding import Mode
+from canonical.trade import Side
+from node.pipeline.clients.amount_flags import COMMISSION_CURRENCY, FACTOR, PRICE, AmountFlags, Flag
+from node.pipeline.clients.trade_rules import TradeRules
+
+# For a charge that is no amount: "unit", "rate" (the client writes 0.01 for 1 %), "percent" (it writes 1).
+# Mappings set this next to the charge.
+COMMISSION_BY, BY = "@commission_by", "@by"
+BY_UNIT: Final = "unit"
+
+_ZERO: Final = Decimal(0)
+_LIKELY_CENTS: Final = Decimal("0.02")  # of the gross amount: a higher charge per unit is probably in cents
+
+
+class _Charge(NamedTuple):
+    """A commission or fee. money: its place in the document. exact: its amount before rounding."""
+
+    money: Tree
+    by: str
+    exact: Decimal
+
+
+@dataclass(frozen=True, slots=True)
+class AmountDeriver:
+    """Completes the funds of one document. minor_unit: of its prices, such as GBX."""
+
+    terms: Tree
+    covering: TradeRules
+    factor: Decimal
+    flags: AmountFlags
+    minor_unit: str
+
+    def complete(self, fund: Tree) -> str:
+        """Fill in a fund's amounts; return the cause of any doubt. A stated net amount gets no tax."""
+        bys = [fund.pop(COMMISSION_BY, ""), *(fee.pop(BY, "") for fee in fund.get("fees", ()))]
+        if not self._has_inputs(fund):
+            fund.setdefault("net", fund.get("commission"))  # placeholder: only the missing input is reported
+            return ""
+        currency, gross = fund["price"]["currency"], self._gross(fund, fund["price"]["value"])
+        commission = fund.setdefault("commission", {"amount": _ZERO, "currency": currency})
+        stated = [commission, *(fee.get("charge") for fee in fund.get("fees", ()))]
+        bases = {"": Decimal(1), BY_UNIT: fund["quantity"]}
+        charges = [
+            _Charge(money, by, EXACT.multiply(money["amount"], bases.get(by, gross)))
+            for money, by in zip(stated, bys, strict=True)
+            if money is not None
+        ]
+        if "net" in fund:
+            return self._fit_to_net(fund, charges, gross)
+        _round_charges(fund, charges, self.covering.charge_rounding or Mode.DOWN)
+        cause = self._add_tax(fund) or self._check_charges(fund, charges, gross) or self._check_gross(fund)
+        fund["net"] = {"amount": self._add_up(fund, charges, gross), "currency": currency}
+        return self.covering.unusable or cause
+
+    def _has_inputs(self, fund: Tree) -> bool:
+        return (
+            isinstance(fund.get("quantity"), Decimal)
+            and isinstance(fund.get("price"), dict)
+            and self.terms.get("side") in list(Side)
+            and isinstance(self.terms.get("trade_date"), date)
+        )
+
+    def _gross(self, fund: Tree, price: Decimal) -> Decimal:
+        stated: Decimal | None = fund.get("gross", {}).get("amount")
+        if stated is not None:
+            return stated
+        units = EXACT.multiply(fund["quantity"], self.factor)
+        return gross_of(units, price, _decimals(fund), self.covering.rules.gross)
+
+    def _add_up(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> Decimal:
+        tax, accrued = (fund.get(name, {}).get("amount", _ZERO) for name in (TAX, "accrued"))
+        return net_of(
+            Side(self.terms["side"]), gross, total([tax, *(one.money["amount"] for one in charges)]), accrued
+        )
+
+    def _fit_to_net(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> str:
+        """Round the charges as the stated net amount shows; return the cause if it shows them in cents."""
+        usual = self.covering.charge_rounding or Mode.DOWN
+        # Without an exact gross amount, the odd unit may come from its rounding instead.
+        is_exact = "gross" in fund or gross == fund["quantity"] * self.factor * fund["price"]["value"]
+        for mode in (usual, Mode.HALF_UP, Mode.UP, Mode.DOWN) if is_exact else ():
+            _round_charges(fund, charges, mode)
+            if self._add_up(fund, charges, gross) == fund["net"]["amount"]:
+                return ""
+        _round_charges(fund, charges, usual)
+        excess = self._add_up(fund, charges, gross) - fund["net"]["amount"]
+        per_unit = total([one.money["amount"] for one in charges if one.by == BY_UNIT])
+        left = per_unit - (excess if self.terms["side"] == Side.BUY else -excess)
+        if per_unit / 200 < left < per_unit / 50:
+            return CodedText("derive_hundredfold_charge", charge=plain(per_unit), left=plain(left))
+        return ""
+
+    def _add_tax(self, fund: Tree) -> str:
+        if states_tax(fund):
+            return ""
+        rules, rate = self.covering.rules.consumption_tax, self.covering.tax_rate
+        fees = (fee["charge"] for fee in fund.get("fees", ()) if rules.on_fees and "charge" in fee)
+        taxed = total([one["amount"] for one in (fund["commission"], *fees)])
+        tax = rounded(EXACT.multiply(taxed, rate or _ZERO), _decimals(fund), rules.rounding)
+        fund[TAX] = {"amount": tax, "currency": fund["price"]["currency"]}
+        return CodedText("derive_tax_unknown") if taxed and rate is None else ""
+
+    def _check_charges(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> str:
+        if any(one.exact for one in charges) and (flag := self.flags.find(Flag.CHARGES_INCLUDED)):
+            return CodedText("derive_against_flag", flag=flag)
+        may_be_pence = self.minor_unit and not self.flags.texts(COMMISSION_CURRENCY)
+        for one in charges:
+            limit = _ZERO if may_be_pence else gross * _LIKELY_CENTS
+            if one.by == BY_UNIT and _decimals(fund) and one.exact > limit:
+                return CodedText("derive_charge_unit")
+            if self.covering.charge_rounding is None and one.money["amount"] != one.exact:
+                return CodedText("derive_charge_rounding", charge=plain(one.exact))
+        return ""
+
+    def _check_gross(self, fund: Tree) -> str:
+        """Return the cause if a bond's factor or price does not determine the amounts."""
+        if "bond" not in self.terms:
+            return ""
+        if self.factor != 1 and (flag := self.flags.find(Flag.FACTOR_IN_PRICE)):
+            return CodedText("derive_against_flag", flag=flag)
+        if (
+            self.factor == 1
+            and not self.flags.numbers(FACTOR)
+            and (flag := self.flags.find(Flag.NEEDS_FACTOR))
+        ):
+            return CodedText("derive_no_factor", flag=flag)
+        kept = fund["price"]["value"]
+        for stated in self.flags.numbers(PRICE):
+            if hundredth_of_price(stated) == kept and self._gross(fund, stated / 100) != self._gross(
+                fund, kept
+            ):
+                return CodedText("derive_fine_price")
+        return ""
+
+
+def _round_charges(fund: Tree, charges: list[_Charge], mode: Mode) -> None:
+    for one in charges:
+        if one.by:
+            one.money["amount"] = rounded(one.exact, _decimals(fund), mode)
+
+
+def _decimals(fund: Tree) -> int:
+    return MINOR_UNITS.get(fund["price"]["currency"], 0)

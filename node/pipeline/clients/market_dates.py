@@ -1,0 +1,77 @@
+"""Date a trade by the clock of its security's market, where the message states only a timestamp.
+
+Mappings use the network's clock. If that is Tokyo's and a foreign security has no market in master data, the
+date is accepted only if it is the same in the region of the trade's currency.
+"""
+
+from collections.abc import Iterator
+from datetime import date, datetime, timedelta, timezone
+from typing import Final
+
+from adapters.bounded_problem import build_problem
+from adapters.mapping.machine_values import fix_time_to_iso
+from adapters.mapping.mapping import ZONE
+from adapters.mapping.paths import Tree
+from adapters.mapping.rules import MappingFile
+from adapters.messages import CodedText
+from canonical.market import market_for
+from canonical.problems import Problem, Rule
+from canonical.security import YEARS
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.trade_rules import is_japanese_trade
+
+_TOKYO: Final = "Asia/Tokyo"
+_REGIONS: Final = {
+    9: "JPY KRW AUD",
+    8: "HKD CNY TWD SGD MYR PHP THB IDR VND",
+    12: "NZD",
+    -5: "USD CAD MXN BRL CLP COP PEN ARS",
+}
+"""Hours ahead of UTC. The trading hours of all other currencies' markets lie within the UTC day."""
+_HOURS: Final = {currency: hours for hours, currencies in _REGIONS.items() for currency in currencies.split()}
+
+
+def apply_market_clock(
+    mapping: MappingFile, native: Tree, document: Tree, directory: MasterDataIndex
+) -> Iterator[Problem]:
+    """Correct the dates that a mapping took from timestamps; yield a problem for each that stays open."""
+    terms, network = document.get("terms", {}), directory.network
+    if network.time_zone == _TOKYO and is_japanese_trade(directory, terms):
+        return
+    isin = directory.find_isin(terms.get("instrument", {}))
+    for name, moment in _find_timestamps(mapping, native):
+        if not isinstance(terms.get(name), date):
+            continue
+        market = market_for(network.markets, isin, moment.date())
+        if market is None and network.time_zone != _TOKYO:
+            continue
+        if name != "trade_date":  # midnight in any zone stands for the day as it is written
+            local = moment
+        elif market is not None:
+            terms[name] = market.on_its_clock(moment).date()
+            continue
+        else:
+            local = moment.astimezone(timezone(timedelta(hours=_HOURS.get(_currency(document), 0))))
+        if moment.utcoffset() and moment.date() == local.date():
+            terms[name] = local.date()
+        elif terms[name] != local.date():
+            text = CodedText("derive_no_clock")
+            yield build_problem(field=f"terms/{name}", path=f"terms.{name}", rule=Rule.NOT_ALLOWED, text=text)
+
+
+def _find_timestamps(mapping: MappingFile, native: Tree) -> Iterator[tuple[str, datetime]]:
+    """Yield the name of each date that is read from a timestamp with a time zone, and that timestamp."""
+    for rule in mapping.field:
+        if ZONE in rule.at and rule.reads and all(one.holds(native) for one in rule.conditions):
+            text = str(rule.getters[0](native))
+            try:
+                moment = datetime.fromisoformat(fix_time_to_iso(text) or text)
+            except ValueError:  # absent, or rejected by the mapping
+                continue
+            if moment.tzinfo is not None and moment.year in YEARS:
+                yield rule.to[0].removeprefix("terms/"), moment
+
+
+def _currency(document: Tree) -> str:
+    parts = (document.get("block", {}), *document.get("funds", ()))
+    return next((str(part["price"].get("currency")) for part in parts if "price" in part), "")

@@ -1,0 +1,155 @@
+"""Identify a security from all the codes that a FIX, MT or ISO 20022 message states.
+
+The standards' own fields are read here, whichever mapping a client uses. A CUSIP or SEDOL is found inside the
+ISINs of master data. A code that master data cannot check, such as a ticker, is accepted beside an ISIN.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from adapters.bounded_problem import build_problem
+from adapters.format import NativeMessage
+from adapters.mapping.paths import Tree
+from adapters.messages import CodedText
+from canonical.problems import Problem, Rule
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.venues import YEN, is_abroad, is_in_japan
+
+_ISIN, _CUSIP, _SEDOL, _JAPAN, _SYMBOL, _OTHER = "ISIN", "CUSIP", "SEDOL", "japan", "symbol", "other"
+_FIX_SCHEMES: Final = {"1": _CUSIP, "2": _SEDOL, "3": _JAPAN, "4": _ISIN} | dict.fromkeys(
+    ("", "5", "8", "A"), _SYMBOL
+)
+_MT_SCHEMES: Final = {"US": _CUSIP, "CA": _CUSIP, "GB": _SEDOL, "JP": _JAPAN, "TS": _SYMBOL}
+_ISO_SCHEMES: Final = {
+    **dict.fromkeys(("CUSP", "CUSIP"), _CUSIP),
+    **dict.fromkeys(("SEDL", "SEDOL"), _SEDOL),
+    **dict.fromkeys(("SICC", "QUIC", "QUICK", "JPX", "TSE"), _JAPAN),
+    **dict.fromkeys(("TIKR", "RICC", "BLOM"), _SYMBOL),
+    **_MT_SCHEMES,
+}
+_LOCAL_CODE: Final = re.compile(r"([0-9][0-9A-Z]{3}[0-9]?)(\.T| J[PT](?: Equity)?)?")
+_FOREIGN_SYMBOL: Final = re.compile(
+    r"[0-9]{1,6}(?:\.(?:HK|TWO?|SE|KL|K[SQ])| (?:HK|TT|AB|MK|KS)(?: Equity)?)"
+)
+_MT_CODE_LINE: Final = re.compile(r"^/([A-Z]{2})/([^/\s]+)$", re.MULTILINE)
+_CUSIP_LENGTH: Final = 9
+
+
+class StatedCode(NamedTuple):
+    """One code of a security. is_main: mappings read this field as the ISIN by themselves."""
+
+    field: str
+    scheme: str
+    code: str
+    is_main: bool = False
+
+
+class SecurityIdentity(NamedTuple):
+    """The result of comparing a message's codes.
+
+    isin: found where a mapping would not look. conflicts: they reject the message. unlisted: an unknown CUSIP
+    or SEDOL, the cause if the mapping finds no security either. abroad: a foreign venue or symbol.
+    """
+
+    isin: str = ""
+    conflicts: tuple[Problem, ...] = ()
+    unlisted: Problem | None = None
+    abroad: str = ""
+
+
+def identify_security(
+    format_kind: str, parts: Sequence[NativeMessage], directory: MasterDataIndex
+) -> SecurityIdentity:
+    """Find the security that the codes of a message's parts name, and the codes that name another."""
+    if format_kind not in _READERS:
+        return SecurityIdentity()
+    head = parts[0].fields
+    codes = list(
+        dict.fromkeys(one for part in parts for one in _READERS[format_kind](part.fields) if one.code)
+    )
+    venues = _text(head, "207"), _text(head, "30")
+    symbols = (one.code for one in codes if one.scheme == _SYMBOL and _FOREIGN_SYMBOL.fullmatch(one.code))
+    abroad = next(filter(is_abroad, venues), "") or next(symbols, "")
+    isins = [_find_isin(one, directory) for one in codes]
+    isin = next(filter(None, isins), "")
+    if not isin:
+        unlisted = (one for one in codes if one.scheme in (_CUSIP, _SEDOL))
+        problems = (_problem(one, CodedText("security_code_unlisted", scheme=one.scheme)) for one in unlisted)
+        return SecurityIdentity(unlisted=next(problems, None), abroad=abroad)
+    has_japanese_sign = directory.is_japanese(isin) or head.get("15") == YEN or any(map(is_in_japan, venues))
+    is_read = all(one.is_main for one, own in zip(codes, isins, strict=True) if own)
+    conflicts = tuple(
+        _problem(one, CodedText("security_codes_differ", isin=isin))
+        for one in codes
+        if not (is_read and one.is_main)  # joining the parts compares these
+        and _names_another(one, isin, directory, in_japan=has_japanese_sign and not abroad)
+    )
+    return SecurityIdentity("" if is_read else isin, conflicts, abroad=abroad)
+
+
+def _find_isin(stated: StatedCode, directory: MasterDataIndex) -> str:
+    if stated.scheme == _ISIN or directory.is_listed(stated.code):
+        return stated.code
+    return directory.find_by_national_code(stated.code) if stated.scheme in (_CUSIP, _SEDOL) else ""
+
+
+def _names_another(stated: StatedCode, isin: str, directory: MasterDataIndex, *, in_japan: bool) -> bool:
+    """Return whether a code cannot be of this ISIN. An unknown SEDOL may be that of a second listing."""
+    if own := _find_isin(stated, directory):
+        return own != isin
+    if stated.scheme == _CUSIP and len(stated.code) == _CUSIP_LENGTH:
+        return isin.startswith(("US", "CA")) and stated.code.upper() not in isin
+    local = _LOCAL_CODE.fullmatch(stated.code) if stated.scheme in (_JAPAN, _SYMBOL) else None
+    if local and (in_japan or local[2] or stated.scheme == _JAPAN) and directory.is_listed(isin):
+        return directory.find_isin({"japan_code": local[1]}) not in ("", isin)
+    return False
+
+
+def _read_fix(fields: Tree) -> Iterator[StatedCode]:
+    scheme = _FIX_SCHEMES.get(_text(fields, "22"), _OTHER)
+    yield StatedCode("48", scheme, _text(fields, "48"), is_main=scheme == _ISIN)
+    for number, entry in enumerate(_entries(fields, "454"), start=1):
+        yield StatedCode(
+            f"454[{number}]/455", _FIX_SCHEMES.get(_text(entry, "456"), _OTHER), _text(entry, "455")
+        )
+    if "455" in fields:  # FIX 4.2 has no such group
+        yield StatedCode("455", _FIX_SCHEMES.get(_text(fields, "456"), _OTHER), _text(fields, "455"))
+    yield StatedCode("55", _SYMBOL, _text(fields, "55"))
+
+
+def _read_mt(fields: Tree) -> Iterator[StatedCode]:
+    for name in ("CONFDET", "ORDRDET"):
+        for field in (one for sequence in _entries(fields, name) for one in _entries(sequence, "35")):
+            yield StatedCode(f"{name}/35/isin", _ISIN, _text(field, "isin"), is_main=True)
+            first = _text(field, "issuer"), _text(field, "code")
+            for issuer, code in (first, *_MT_CODE_LINE.findall(_text(field, "description"))):
+                yield StatedCode(f"{name}/35/code", _MT_SCHEMES.get(issuer, _OTHER), code)
+
+
+def _read_iso(fields: Tree) -> Iterator[StatedCode]:
+    for security in _entries(fields, "FinInstrmId"):
+        yield StatedCode("FinInstrmId/ISIN", _ISIN, _text(security, "ISIN"), is_main=True)
+        for number, other in enumerate(_entries(security, "OthrId"), start=1):
+            kind = next((_text(one, "Cd") or _text(one, "Prtry") for one in _entries(other, "Tp")), "")
+            yield StatedCode(
+                f"FinInstrmId/OthrId[{number}]/Id", _ISO_SCHEMES.get(kind, _OTHER), _text(other, "Id")
+            )
+
+
+_READERS: Final = {"fix": _read_fix, "swift_mt": _read_mt, "iso20022": _read_iso}
+
+
+def _entries(tree: Tree, name: str) -> list[Tree]:
+    found: Any = tree.get(name)
+    return [one for one in (found if isinstance(found, list) else (found,)) if isinstance(one, dict)]
+
+
+def _text(tree: Tree, name: str) -> str:
+    found = tree.get(name)
+    return found.strip() if isinstance(found, str) else ""
+
+
+def _problem(stated: StatedCode, text: str) -> Problem:
+    rule = Rule.UNKNOWN_INSTRUMENT
+    return build_problem(field=stated.field, value=stated.code, rule=rule, text=text, path="terms.instrument")

@@ -1,0 +1,120 @@
+"""Select the signed rules, the market and the tax that cover one mapped trade.
+
+The default calendar and tax of the rules are Japan's, so they cover Japanese trades only.
+"""
+
+from dataclasses import dataclass, replace
+from datetime import date
+from decimal import Decimal
+from typing import Final
+
+from adapters.mapping.paths import Tree
+from adapters.messages import CodedText
+from canonical.calculation.arithmetic import tax_rate_on
+from canonical.calculation.selection import select_tax_rate
+from canonical.market import market_for
+from canonical.rules import Rules
+from canonical.rules.charges import ConsumptionTax
+from canonical.rules.rounding import Mode
+from canonical.rules.scope import MissingFact, TradeFacts
+from node.consortium.network_state.rules_consent import are_rules_signed
+from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
+from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.venues import YEN, is_abroad, is_in_japan
+
+_DEFAULT: Final = Rules()
+_ZERO: Final = Decimal(0)
+
+
+@dataclass(frozen=True, slots=True)
+class TradeRules:
+    """The rules from which one trade's omitted values follow.
+
+    rules: with the settlement cycle of its market and kind. tax_rate, charge_rounding: None if the rules
+    leave it open. has_cycle: whether that cycle covers the trade. unusable: why nothing follows from them.
+    """
+
+    rules: Rules = _DEFAULT
+    tax_rate: Decimal | None = _ZERO
+    charge_rounding: Mode | None = Mode.DOWN
+    has_cycle: bool = True
+    unusable: str = ""
+
+
+def select_trade_rules(directory: MasterDataIndex, document: Tree) -> TradeRules:
+    """Return the rules for a document. Unknown parties or dates, reported elsewhere, get the defaults."""
+    day = document.get("terms", {}).get("trade_date")
+    if not isinstance(day, date):
+        return TradeRules()
+    sides, state = directory.find_relationship(document), directory.state
+    try:
+        rules = state.rules_for(*sides, day) if sides else _DEFAULT
+    except RulesUnavailableError:
+        return TradeRules(unusable=CodedText("derive_rules_unavailable"))
+    found = _narrow(rules, directory, document, day)
+    is_signed = sides is None or are_rules_signed(state, *sides, day, LATEST)
+    if is_signed or _derives_alike(found, _narrow(_DEFAULT, directory, document, day)):
+        return found
+    return replace(found, unusable=CodedText("derive_rules_unsigned"))
+
+
+def is_japanese_trade(directory: MasterDataIndex, terms: Tree) -> bool:
+    """Return whether the venue is Japanese, or else the security is and the venue is not foreign."""
+    isin, venue = terms.get("instrument", {}).get("isin"), terms.get("venue")
+    if not isin:  # a Japanese code is checked against venue and currency when it is resolved
+        return True
+    return is_in_japan(venue) or (directory.is_japanese(isin) and not is_abroad(venue))
+
+
+def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date) -> TradeRules:
+    facts, is_japanese = _collect_facts(directory, document), is_japanese_trade(directory, document["terms"])
+    market = market_for(directory.network.markets, facts.isin or "", day)
+    if market is not None:
+        rules = market.rules_on(day, rules, directory.calendars)
+    cycle, tariffs = rules.settlement.for_security(facts.security), rules.commission
+    rounds = facts.currency == YEN or (tariffs and any(one.covers(facts) is True for one in tariffs.tariffs))
+    return TradeRules(
+        rules.model_copy(update={"settlement": cycle}),
+        _find_tax_rate(rules.consumption_tax, facts, day, is_japanese=is_japanese),
+        (tariffs.rounding if tariffs else Mode.DOWN) if rounds else None,
+        has_cycle=is_japanese
+        or cycle.calendar != _DEFAULT.settlement.calendar
+        or ((market is not None or facts.currency == YEN) and not is_abroad(facts.venue)),
+    )
+
+
+def _collect_facts(directory: MasterDataIndex, document: Tree) -> TradeFacts:
+    terms, parts = document["terms"], (document.get("block", {}), *document.get("funds", ()))
+    return TradeFacts(
+        currency=next((part["price"].get("currency", "") for part in parts if "price" in part), None),
+        isin=directory.find_isin(terms.get("instrument", {})) or None,
+        venue=terms.get("venue"),
+        security=directory.find_security_terms(document),
+        face_amount="bond" in terms,
+        trade_date=terms["trade_date"],
+    )
+
+
+def _find_tax_rate(tax: ConsumptionTax, facts: TradeFacts, day: date, *, is_japanese: bool) -> Decimal | None:
+    """Return the rate of tax on commission. A tax that names no currency, security or venue is Japan's."""
+    rate = select_tax_rate(tax, facts)
+    if isinstance(rate, MissingFact):
+        return None
+    if not rate or tax.currency or tax.securities or tax.venues or (is_japanese and facts.currency == YEN):
+        return rate or _ZERO
+    is_default = rate == tax_rate_on(_DEFAULT.consumption_tax.rates, day)
+    return _ZERO if is_default and facts.currency != YEN else None
+
+
+def _derives_alike(one: TradeRules, other: TradeRules) -> bool:
+    first, second = (
+        (
+            each.tax_rate,
+            each.charge_rounding,
+            each.rules.settlement,
+            each.rules.gross,
+            each.rules.consumption_tax.rounding,
+        )
+        for each in (one, other)
+    )
+    return first == second

@@ -1,0 +1,35 @@
+"""Tell Japanese venues from foreign ones: several Asian exchanges use four-digit codes, as Tokyo does."""
+
+from collections.abc import Iterable
+from typing import Final
+
+YEN: Final = "JPY"
+
+# Market identifier codes, then the Reuters codes of FIX 4.2.
+_IN_JAPAN: Final = (
+    "XJPX XTKS XTK1 XTK2 XTK3 XTAM XOSE XOSJ XJAS XHER XNGO XFKA XSAP XSBI XJNB XIJP SBIJ SBIU CHIJ ODXE "
+    "T OS NG FU SP"
+)
+_ABROAD: Final = "ROCO SHSC SZSC ARCX BATS IEXG CHIX BATE TRQX MTAA BVMF HK TW TWO SE KL KS KQ SS SZ SI AX"
+_JAPANESE, _FOREIGN = frozenset(_IN_JAPAN.split()), frozenset(_ABROAD.split())
+_NO_EXCHANGE: Final = frozenset(("XOFF", "XXXX", "XOTC"))
+_MIC_LENGTH: Final = 4
+
+
+def is_in_japan(venue: str | None) -> bool:
+    """Return whether a venue is known to be Japanese."""
+    return venue in _JAPANESE
+
+
+def is_abroad(venue: str | None) -> bool:
+    """Return whether a venue is known to be foreign. A broker's own venue may be anywhere."""
+    if not venue or venue in _JAPANESE or venue in _NO_EXCHANGE:
+        return False
+    return venue in _FOREIGN or (len(venue) == _MIC_LENGTH and venue.startswith("X"))
+
+
+def find_foreign_sign(venue: str | None, currencies: Iterable[str]) -> str:
+    """Return the venue or currency against reading an exchange code as Japanese; empty if there is none."""
+    if venue and is_abroad(venue):
+        return venue
+    return "" if is_in_japan(venue) else next((one for one in currencies if one != YEN), "")
