@@ -3,9 +3,11 @@
 import os
 import re
 import subprocess
+import sys
 from pathlib import Path
 
 from running_node import YAKUJO
+from shell_relay import relay_commands
 
 ROOT = Path(__file__).parent.parent.parent
 CONF = ROOT / "conf"
@@ -18,19 +20,29 @@ def shell_of(page: Path) -> list[str]:
 
 def execute(commands: str, folder: Path) -> str:
     """Type them into a shell whose PATH has `yakujo`; fail at the first that fails."""
-    path = f"{Path(YAKUJO).parent}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "YAKUJO_CONF": str(CONF)}
-    done = subprocess.run(
-        ["sh", "-eux"],
-        input=commands,
-        cwd=folder,
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    with relay_commands() as relay:
+        path = os.pathsep.join((str(relay), str(Path(YAKUJO).parent), os.environ["PATH"]))
+        environment = {**os.environ, "PATH": path, "YAKUJO_CONF": str(CONF)}
+        done = subprocess.run(
+            ["sh", "-eux"],
+            input=commands,
+            cwd=folder,
+            env=environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
+
+
+def check_pages(*arguments: str | Path) -> None:
+    """Run scripts/type_page.py; fail if a page shows other output than its commands print."""
+    with relay_commands() as relay:
+        script = [sys.executable, "scripts/type_page.py", *arguments]
+        environment = {**os.environ, "YAKUJO_TESTS_BIN": str(relay)}
+        typed = subprocess.run(script, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+    assert typed.returncode == 0, typed.stdout + typed.stderr
 
 
 def move_ports(node: Path, first: int) -> None:

@@ -15,7 +15,7 @@ from adapters.orphaned_process import stop_orphan
 
 BROKER, TRADE = "YAKUJOTRIALBROKER023", "A20261120-1"
 SHARED_LOCK = (1_073_741_826, 510)  # first byte and length: SQLite's lock of who has a database open
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(300)]  # three lives of a node
+pytestmark = pytest.mark.timeout(300)  # three lives of a node
 
 
 @pytest.fixture

@@ -26,8 +26,6 @@ from running_node import as_data, until
 
 from adapters.formats.canonical_json.format import BYTES_MAX
 
-pytestmark = pytest.mark.xdist_group("running node")
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiNode]:

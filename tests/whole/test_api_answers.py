@@ -14,8 +14,6 @@ from running_node import PATIENCE_SECONDS, until
 
 from client.yakujo_client import Client, RejectedError
 
-pytestmark = pytest.mark.xdist_group("running node")
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiNode]:

@@ -12,8 +12,6 @@ from adapters.formats.canonical_json.format import CanonicalJson, parse_submissi
 from canonical.identifiers import Party
 from canonical.message import CLASSES, NODE_KINDS, Kind
 
-pytestmark = pytest.mark.xdist_group("running node")
-
 
 @pytest.mark.skipif(which("curl") is None, reason="curl is not installed, which the page has people type")
 def test_what_the_page_shows(tmp_path: Path):

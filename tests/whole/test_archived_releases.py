@@ -37,7 +37,6 @@ app()
 """
 AGREED, CANCELLED = "B20261120-1", "B20261120-4"
 DELIVERED = "delivery WHERE delivered IS NOT NULL"
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 def count(folder: Path, rows: str) -> int:

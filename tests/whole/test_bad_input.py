@@ -4,8 +4,8 @@ No node has to be started again for any of it, and what arrived is kept.
 """
 
 import asyncio
-from collections.abc import Callable
-from contextlib import closing
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, closing
 from pathlib import Path
 
 import pytest
@@ -15,10 +15,10 @@ from node.trials.demo import Demo, csv_messages
 from node.trials.demo.answers import REFUSED, ParsedAnswer, parse_answer
 from node.trials.demo.clients import DemoClient, DemoFixClient
 from node.trials.demo.market import BROKER, MANAGER_A, MANAGER_B, MANAGER_C
-from node.trials.demo.scenario import UNKNOWN, DemoPayload, Scenario
+from node.trials.demo.scenario import UNKNOWN, DemoPayload
 from node.trials.demo.scenario_builder import build_scenario
 
-SECONDS_MAX = 30
+SECONDS_MAX = 120
 HEADER = csv_messages.encode_rows([])
 XML = b'<?xml version="1.0" encoding="UTF-8"?>\n'
 
@@ -50,12 +50,12 @@ FIX = {
 }
 OWN_TYPE = b"35=U7\x019000=x\x01"  # refused by the FIX engine itself, with 35=3, which is between the engines
 
-pytestmark = [pytest.mark.xdist_group("demo"), pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 
 async def test_everybody_is_told_and_no_node_stops(tmp_path: Path):
     """Whatever one client sends, it hears of it in its own format, and the others' trades go on."""
-    async with Demo(build_scenario(6, seed=5), tmp_path) as demo:
+    async with Demo(build_scenario(6, seed=5), tmp_path) as demo, refused_stranger(demo):
         await send_files(demo)
         await send_fix(demo)
         await demo.play()
@@ -70,19 +70,20 @@ async def test_everybody_is_told_and_no_node_stops(tmp_path: Path):
         assert kept_bytes(demo) == {name for name, (_, make, _) in FILES.items() if len(make()) < 20_000_000}
 
 
-async def test_a_stranger_is_not_let_in(tmp_path: Path):
+@asynccontextmanager
+async def refused_stranger(demo: Demo) -> AsyncIterator[None]:
     """A FIX engine under a name that nobody has agreed on gets no session; the agreed ones keep theirs."""
-    async with Demo(Scenario(()), tmp_path) as demo:
-        stranger = DemoFixClient(MANAGER_C, demo.providers[BROKER.sp], tmp_path / "stranger")
-        task = asyncio.create_task(stranger.run())
-        try:
-            await asyncio.sleep(3)  # it tries once a second
-            assert not stranger.is_ready()
-            assert demo.clients[BROKER.client].is_ready()
-            demo.providers[BROKER.sp].check()
-        finally:
-            task.cancel()
-            await asyncio.gather(task, return_exceptions=True)
+    stranger = DemoFixClient(MANAGER_C, demo.providers[BROKER.sp], demo.folder / "stranger")
+    task = asyncio.create_task(stranger.run())
+    attempts = asyncio.create_task(asyncio.sleep(3))  # it tries once a second
+    try:
+        yield
+        await attempts
+        assert not stranger.is_ready()
+        assert demo.clients[BROKER.client].is_ready()
+    finally:
+        task.cancel()
+        await asyncio.gather(task, attempts, return_exceptions=True)
 
 
 async def send_files(demo: Demo) -> None:

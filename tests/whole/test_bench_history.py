@@ -5,8 +5,6 @@ from running_node import as_data
 
 from node.trials.bench.history_report import HistoryReport, compare_figure
 
-pytestmark = pytest.mark.xdist_group("running node")
-
 
 @pytest.mark.timeout(900)
 def test_a_tiny_history_has_every_figure(tmp_path):

@@ -3,7 +3,6 @@
 import json
 from pathlib import Path
 
-import pytest
 from api_scene import BROKER, MANAGER, api_node
 from running_node import as_data, until, yakujo
 from trades import message
@@ -28,7 +27,6 @@ BREAKS = {
     "settlement_currency": ({"funds": [DOLLARS]}, {"funds": [SHARES]}),
     "settlement_amount": ({"funds": [DOLLARS]}, {"funds": [f"{SHARES} settles=USD:565952 rate=USD/JPY:151"]}),
 }
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 def document(kind: str, name: str, words: dict[str, object]) -> dict[str, object]:

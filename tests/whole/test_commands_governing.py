@@ -24,7 +24,6 @@ from node.reporting.inspection.store_reader import open_reader
 token = softhsm_token.place  # a token of its own, with a key that this test does not use
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 LONG_AGO = "2026-01-05"
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 def trial(folder: Path) -> Daemon:

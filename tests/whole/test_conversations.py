@@ -6,8 +6,6 @@ from pathlib import Path
 import pytest
 from conversations import PAGES, played
 
-pytestmark = pytest.mark.xdist_group("running node")
-
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_what_the_page_shows(page: Path, tmp_path: Path):

@@ -3,11 +3,8 @@
 import asyncio
 from pathlib import Path
 
-import pytest
 from custodian_conversations import FOLDER, played
 from swift_mt_checker import faults
-
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 def test_conversations_with_custodians(tmp_path: Path):

@@ -28,7 +28,7 @@ SECONDS_MAX = 240
 SHARED = os.environ.get("YAKUJO_SHARED")
 ISO = ("head.001.001.02", "sese.023.002.11", "sese.020.002.07")
 
-pytestmark = [pytest.mark.xdist_group("demo"), pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 
 def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):

@@ -27,7 +27,6 @@ from node.pipeline.clients.settings_files import paths_named_in
 OPERATORS = ROOT / "docs" / "operators"
 NO_COMMANDS = {"yakujo canonical 1"}  # what the layout's digests begin with
 SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 def test_the_commands_page_is_their_help():

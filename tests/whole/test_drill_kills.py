@@ -2,11 +2,11 @@ import pytest
 from drilled import held, told
 
 
-@pytest.mark.parametrize(("processes", "seconds", "count"), [(1, 44, 18), (4, 24, 8)])
+@pytest.mark.parametrize(("processes", "seconds", "count"), [(1, 22, 9), (4, 16, 8)])
 def test_no_message_is_lost_or_doubled_whatever_is_killed(processes: int, seconds: float, count: int) -> None:
     """Servers, daemons and their processes die under load, alone and all at once; nobody has to mend a thing.
 
-    Each kind of kill comes twice; with judges each of those that hit them comes once.
+    Each kind of kill comes once, and again in the custodians drill.
     """
     report = held("kills", seconds=seconds, count=count, processes=processes)
     assert told(report, "kill -9") == count

@@ -14,7 +14,7 @@ from fix_peers import free_port, until, value
 from running_node import Daemon, as_data
 
 pytest.importorskip("quickfix")
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 PACKAGE = "jspurefix@5.11.4"
 PEER = Path(__file__).with_name("jspurefix_peer.js")

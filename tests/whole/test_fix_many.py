@@ -21,7 +21,7 @@ SEED = int(os.environ.get("YAKUJO_FIX_SEED", "1"))
 FAULTS = COUNT // 100
 LOT = 50
 PATIENCE_SECONDS = 50 + COUNT / 20
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(120 + COUNT / 5)]
+pytestmark = pytest.mark.timeout(120 + COUNT / 5)
 
 
 class Line:

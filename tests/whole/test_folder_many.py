@@ -21,7 +21,7 @@ SEED = int(os.environ.get("YAKUJO_FOLDER_SEED", "1"))
 KILLS = max(2, FILES // 100)
 TRADES, LARGE = 3, 135  # in a file, and in the large one
 PATIENCE_SECONDS = 60 + FILES
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(240 + 4 * FILES)]
+pytestmark = pytest.mark.timeout(240 + 4 * FILES)
 
 HEADER = (
     "取引参照番号,処理区分,証券会社コード,銘柄コード,売買区分,約定日,受渡日,合計数量,平均単価,ファンドコード,数量,手数料,"

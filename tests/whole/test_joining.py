@@ -19,7 +19,7 @@ from node.core.ledger.block import Block, sign_block
 from node.core.ledger.entry import RetireEntry, encode_entry
 
 ALL = ("sp1", "sp2", "sp3", "sp4")
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 
 def test_a_fourth_joins_takes_part_and_leaves(tmp_path: Path):

@@ -29,7 +29,7 @@ IS_OWN = os.environ.get("YAKUJO_MQTT_BROKER", "") != "mosquitto"
 LOT = 10
 IN, OUT, STATUS = "yakujo/manager/in", "yakujo/manager/out", "yakujo/status"
 PATIENCE_SECONDS = 50 + COUNT / 20
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(120 + COUNT / 5)]
+pytestmark = pytest.mark.timeout(120 + COUNT / 5)
 
 
 def order(name: str) -> str:

@@ -14,7 +14,6 @@ from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 pytestmark = [
-    pytest.mark.xdist_group("demo"),
     pytest.mark.timeout(900),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]

@@ -29,7 +29,6 @@ from api_scene import (
 from running_node import PATIENCE_SECONDS, until, yakujo
 
 # ruff: noqa: E501 - a table
-pytestmark = pytest.mark.xdist_group("running node")
 
 PAGE = Path(__file__).parent.parent.parent / "docs" / "who-can-read-what.md"
 

@@ -27,7 +27,7 @@ BLOCKS = 60
 GIVEN_UP_SECONDS = 60.0
 REASONS = ("yakujo rebuild", "its directory is lost")  # the node says so, or the guard of its own server
 
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 
 async def test_under_load_nothing_is_lost_and_nobody_goes_on_alone(tmp_path: Path):

@@ -13,7 +13,6 @@ from released_surface import lacking
 from running_node import Daemon, as_data, until, yakujo
 
 TYPED = (RELEASED / "typed.txt").read_text(encoding="utf-8").splitlines()
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 @pytest.fixture(params=sorted(RELEASED.glob("*/node.tar.xz")), ids=lambda path: path.parent.name)

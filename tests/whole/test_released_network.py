@@ -26,7 +26,7 @@ ALL = ("--limit", "1000")  # a node lists its latest trades only
 _OWN_FOLDER = re.compile(r'(?<=_folder = ")/[^"]*(?=/sp\d/)')
 _FIX_PORT = re.compile(r'kind = "fix".*^port = (\d+)', re.DOTALL | re.MULTILINE)
 
-pytestmark = [pytest.mark.xdist_group("demo"), pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 
 @pytest.fixture

@@ -4,7 +4,6 @@ import asyncio
 import json
 import shutil
 import subprocess
-import sys
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -13,6 +12,7 @@ import pytest
 import tomli_w
 from fix_peers import until
 from folder_scene import names
+from manual_shell import check_pages
 from running_node import PATIENCE_SECONDS, YAKUJO, Daemon, free_ports
 from sftp_server_client import Client
 from sshd import Sshd
@@ -22,7 +22,6 @@ from node.consortium.setup.settings import load_settings
 from node.trials.ports import claim_ports
 
 ROOT = Path(__file__).parents[2]
-pytestmark = pytest.mark.xdist_group("running node")
 SAMPLE = (shared_folder("conf") / "samples" / "allocations.csv").read_bytes()
 
 
@@ -91,12 +90,11 @@ async def test_a_node_that_is_killed_while_files_pass_has_each_trade_once(tmp_pa
     assert [client.link.kind for client in shadowed] == ["copies"] * 3
 
 
+@pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
 @pytest.mark.timeout(600)  # each command is a process of its own
 def test_an_operator_connects_a_client_with_openpgp_by_the_manual(tmp_path: Path):
     if missing := [program for program in ("gpg", "sftp", "ssh-keygen") if shutil.which(program) is None]:
         pytest.skip(f"not installed: {', '.join(missing)}")
     page = (ROOT / "docs" / "operators" / "sftp-openpgp.md").read_text(encoding="utf-8")
     (tmp_path / "page.md").write_text(page.replace("2222", str(claim_ports(1)[0])), encoding="utf-8")
-    script = [sys.executable, "scripts/type_page.py", tmp_path / "page.md"]
-    typed = subprocess.run(script, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert typed.returncode == 0, typed.stdout + typed.stderr
+    check_pages(tmp_path / "page.md")

@@ -22,7 +22,7 @@ from node.consortium.setup.node_folder import write_node
 OTHERS = ("sp1", "sp2")
 TOGETHER = (*OTHERS, "sp4")
 
-pytestmark = [pytest.mark.xdist_group("running node"), pytest.mark.timeout(400)]
+pytestmark = pytest.mark.timeout(400)
 
 
 def test_two_go_on_without_the_third(tmp_path: Path) -> None:

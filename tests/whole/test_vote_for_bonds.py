@@ -3,7 +3,6 @@
 import json
 from pathlib import Path
 
-import pytest
 from released_nodes import RELEASED, unpacked, with_free_ports
 from running_node import Daemon, as_data, until, yakujo
 
@@ -11,7 +10,6 @@ RELEASE, MESSAGES = RELEASED / "7470dd4", RELEASED / "messages"
 BONDS = """isin,name,kind,coupon,frequency,convention,maturity
 JP1103001AA0,JGB 2030,国債,1.35,2,japan,2030/10/10
 """
-pytestmark = pytest.mark.xdist_group("running node")
 
 
 def statuses(trades: list[dict[str, str]]) -> dict[str, str]:

@@ -14,6 +14,7 @@ from email.parser import Parser
 from pathlib import Path
 
 import pytest
+from running_node import free_ports
 
 ROOT = Path(__file__).parent.parent.parent
 VERSION = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
@@ -64,7 +65,6 @@ def test_metadata(wheel: zipfile.ZipFile):
     assert "yakujo = node.__main__:main" in scripts
 
 
-@pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
 @pytest.mark.skipif(os.name != "posix", reason="the installer is a shell script")
 def test_the_lines_of_the_docs_install_it(wheel: zipfile.ZipFile, tmp_path: Path):
     """In a clean prefix with the dependencies of this environment. `make try-installation` does all of it."""
@@ -77,7 +77,7 @@ def test_the_lines_of_the_docs_install_it(wheel: zipfile.ZipFile, tmp_path: Path
     sudo.chmod(0o755)
     dictionaries = f"ln -s {sys.prefix}/share/quickfix /opt/yakujo/share\n"
     server = f"ln -s {sysconfig.get_path('scripts')}/nats-server /opt/yakujo/bin\n"
-    settings = "/opt/yakujo/bin/yakujo init /srv/yakujo\n"
+    settings = f"/opt/yakujo/bin/yakujo init /srv/yakujo --port {free_ports(3)}\n"
     check, _ = start.splitlines(keepends=True)  # systemd is not in a prefix
     unit_files = service.replace("yakujo install", f"yakujo install --root {tmp_path}")
     typed = f"{install}{dictionaries}{server}{unit_files}{settings}{check}"
