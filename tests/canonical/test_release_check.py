@@ -174,6 +174,7 @@ def test_equal_figures_need_no_signed_rules():
     assert replace(agreed, rules=replace(agreed.rules, is_signed=False)).check() == {}
 
 
+@pytest.mark.heavy
 def test_the_matching_scenarios_are_released_unless_the_sides_differ_in_a_date():
     held, count = set(), 0
     for path in FOLDER.glob("*.toml"):

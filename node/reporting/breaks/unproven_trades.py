@@ -36,6 +36,8 @@ def _load_earlier(connection: sqlite3.Connection, result: Result) -> list[Submis
     side = load_side(connection, result.trade)
     other = side.other if side is not None else None
     texts = outcome_table.result_texts_before(connection, result.trade, other, result.position)
-    states = (state for one in map(Result.model_validate_json, texts) for state in (one.block, *one.funds))
-    raws = dict.fromkeys(source.raw for state in states for source in state.sources)
+    raws = dict[str, None]()
+    for earlier in map(Result.model_validate_json, texts):
+        sources = (*earlier.block.sources, *(one for fund in earlier.funds for one in fund.sources))
+        raws |= dict.fromkeys(one.raw for one in sources)
     return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]

@@ -13,7 +13,7 @@ from instructed_trade import consented
 from memory_ledger import MemoryLedger
 from messages import fix, report
 from native_messages import amended, response, split
-from network_setup import BROKER, INVESTOR
+from network_setup import BROKER, INVESTOR, SERVED
 from scene import PACE, Node, Scene, in_folder, running, until
 from standby_hosts import enabled, take_over, two_hosts
 
@@ -68,6 +68,7 @@ def amounts(node: Node) -> list[str]:
     return told(node, "custodian", r":19A::SETT//JPY(\d+)")
 
 
+@pytest.mark.smoke
 async def test_a_hold_outlasts_restart_and_restore_and_ends_with_an_amendment(scene: Scene):
     async with running(scene):
         await agree_unproven(scene)
@@ -83,6 +84,17 @@ async def test_a_hold_outlasts_restart_and_restore_and_ends_with_an_amendment(sc
         await restore(scene, scene.sp2)
         for node in (scene.sp1, scene.sp2):
             assert (amounts(node), node.alarms()) == (["28486300", "56972603"], {})
+
+
+async def test_a_firm_that_instructs_by_other_means_sees_its_counterpartys_hold(tmp_path: Path):
+    served = {**SERVED, "sp2": (*SERVED["sp2"], BROKER)}
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp2": ["broker", "iso"]}, served, compare=UNCOMPARED)
+    scene.sp2.clients += (custodian("custodian", ()),)
+    async with running(scene):
+        await scene.sp2.arrives("broker", report("B-1", commission="90000"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await rest(scene)
+        assert [one.title.en for one in day_of(scene.sp2, BROKER).settlement] == [HELD.partition(". ")[2]]
 
 
 async def test_a_hold_survives_a_host_that_died_before_it_could_record_it(scene: Scene):
