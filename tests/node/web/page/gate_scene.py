@@ -87,7 +87,7 @@ class Firm(NamedTuple):
 async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene]:
     found = in_folder(tmp_path_factory.mktemp("gate"), MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing={"own_figures_first": False})
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     async with running(found):

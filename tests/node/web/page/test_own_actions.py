@@ -326,6 +326,7 @@ async def test_a_rejected_fund_is_worth_its_own_amount(scene: Scene, desks: dict
     assert cause.text.en.endswith("fund F2, worth 28,455,000 yen.")  # 10,000 of 30,000 at 2,845.5
 
 
+@pytest.mark.smoke
 async def test_accept_shows_its_changes_and_waits_as_a_correction(scene: Scene, desks: dict[str, Desk]):
     firm, number = desks[INVESTOR], await trade(scene, investor="50000")
     card = (await firm.open(f"A{number}"))[0].partition("sides changes")[2].partition("</table>")[0]
