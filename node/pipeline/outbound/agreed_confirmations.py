@@ -190,7 +190,7 @@ def _find_stated_lines(agreed: AgreedTrade, messages: Mapping[Source, Message]) 
     for part in agreed.parts:
         if source := next((one for one in reversed(part.sources) if one.kind is Kind.CONFIRMATION), None):
             parts.setdefault(source, []).append(part)
-    found = {}
+    found = dict[str, ConfirmedPart]()
     for source, own in parts.items():
         if isinstance(message := messages.get(source), Confirmation):
             numbers = match_replaced_allocations([one.figures for one in own], message.funds)

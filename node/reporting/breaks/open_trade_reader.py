@@ -19,7 +19,13 @@ from canonical.result import ChangeState, FundState, Partner, Result, Status, Tr
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store import outcome_table
-from node.pipeline.history.trade_results import ResultHeader, find_last, gives_trade_state, iter_results
+from node.pipeline.history.trade_results import (
+    ResultHeader,
+    find_current_result,
+    find_last,
+    gives_trade_state,
+    iter_results,
+)
 from node.reporting.breaks.causes import BreakFinder
 from node.reporting.breaks.corrections import CorrectionFinder, find_own_corrected
 from node.reporting.breaks.counterparty_timing import TimingTracker
@@ -27,7 +33,6 @@ from node.reporting.breaks.duplicates import DuplicateFinder
 from node.reporting.breaks.open_trade import MissingInput, OpenTrade, UnreleasedReason
 from node.reporting.breaks.rejected_funds import read_rejected_quantity
 from node.reporting.breaks.rejections import RejectionFinder
-from node.reporting.inspection.calculation import calculate_trade
 from node.reporting.inspection.entry_times import read_entry_time
 from node.reporting.inspection.security_names import SecurityNames, bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
@@ -228,7 +233,8 @@ def _is_confirmed_by_calculation(view: StoreReader, trade: OpenTrade) -> bool:
         rules = view.register.rules_for(trade.broker, trade.investor, trade.trade_date)
     except RulesUnavailableError:  # this node cannot calculate either
         return False
-    return rules.agreeing.confirm_by_calculation and calculate_trade(view, trade.id) is not None
+    result = find_current_result(view.connection, trade.id) if rules.agreeing.confirm_by_calculation else None
+    return result is not None and not result.problems  # else the broker has to confirm
 
 
 def _names(listed: Iterable[IndexedTrade]) -> frozenset[str]:

@@ -38,7 +38,9 @@ class _Instrument:
 
 
 @dataclass(slots=True)
-class _Terms:
+class OutlineTerms:
+    """The fields of `Terms` that lists need."""
+
     side: Side
     instrument: _Instrument
     trade_date: date
@@ -55,7 +57,7 @@ class HalfOutline:
     broker: str
     investor: str
     opened: int
-    terms: _Terms
+    terms: OutlineTerms
     statements: tuple[_Statement, ...] = ()
     other: str | None = None
     agreed: bool = False

@@ -10,7 +10,7 @@ from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import BondTerms, Terms
 from node.pipeline.history.agreed_trades import load_last_revision
-from node.reporting.inspection.half_outline import HalfOutline
+from node.reporting.inspection.half_outline import HalfOutline, OutlineTerms
 from node.reporting.inspection.trade_summary import StoredTrade, TradeSummary
 
 ARE_AGREED = (TradeStatus.MATCH_AGREED, TradeStatus.CHANGE_REQUESTED)
@@ -44,7 +44,9 @@ def with_own_terms(trade: StoredTrade, reader: Role) -> TradeSummary:
     return _with_terms(trade.summary, own.terms, own.block or other.block, bond)
 
 
-def _with_terms(summary: TradeSummary, terms: Terms, block: Values, bond: BondTerms | None) -> TradeSummary:
+def _with_terms(
+    summary: TradeSummary, terms: Terms | OutlineTerms, block: Values, bond: BondTerms | None
+) -> TradeSummary:
     """Replace all terms but the trade date, because a trade is filed under one day."""
     return replace(
         summary,
