@@ -7,11 +7,12 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-from trades import BROKER, CONTRACT, INVESTOR, MORNING, STRANGER, TOKYO, Replica, message, submission
+from trades import BROKER, INVESTOR, MORNING, STRANGER, TOKYO, Replica, message, submission
 
 from canonical.amounts import plain
 from canonical.answer import answers
 from canonical.calendar import Calendar
+from canonical.contracts import NEWEST
 from canonical.diagnosis.english import in_english
 from canonical.message import Role
 from canonical.result import (
@@ -91,9 +92,15 @@ def calendars_of(path: Path) -> tuple[Calendar, ...]:
     return () if closed is None else (Calendar(name=name, first=first, last=last, closed=tuple(closed)),)
 
 
+def first_version_of(path: Path) -> str:
+    """Return the oldest matching version that must give a scenario's results."""
+    document = tomllib.loads(path.read_text())
+    return document.get("contract", document.get("since", "matching/1"))
+
+
 def replica_of(path: Path, *, stored: bool = False, contract: str | None = None) -> Replica:
     """A replica that has applied nothing of a scenario yet. contract: if not the scenario's own."""
-    contract = contract or tomllib.loads(path.read_text()).get("contract", CONTRACT)
+    contract = contract or tomllib.loads(path.read_text()).get("contract", NEWEST)
     return Replica(stored=stored, contract=contract, rules=rules_of(path), calendars=calendars_of(path))
 
 

@@ -12,6 +12,7 @@ from canonical.contracts.matching.v1.cards import Index, found_by, text_of
 from canonical.contracts.matching.v1.messages import Messages, mentioned, mentions_key
 from canonical.contracts.matching.v1.open_list import OpenBucket
 from canonical.contracts.matching.v1.records import Change, Half, Trade, half_key
+from canonical.contracts.matching.v3.records import Singles
 from canonical.message import Role
 from canonical.result import AnyOutcome
 from canonical.submission import Submission
@@ -138,7 +139,7 @@ def hangs_together(state: dict[str, Any]) -> None:
         said = {statement.source for statement in half.statements}
         assert all(word.answers in said for word in half.words)
     for key, record in state.items():
-        assert is_list(key) is isinstance(record, Index | OpenBucket), key
+        assert is_list(key) is isinstance(record, Index | OpenBucket | Singles), key
         match record:
             case Index():
                 assert set(record.texts) <= set(halves), key

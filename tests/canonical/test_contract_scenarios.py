@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from scenarios import FOLDER, actual, replica_of, steps
+from scenarios import FOLDER, actual, first_version_of, replica_of, steps
 
 from canonical.encoding import canonical_bytes
 from canonical.message import NODE_KINDS
@@ -21,7 +21,11 @@ PATHS = sorted(FOLDER.glob("*.toml"))
 def test_scenario(path: Path):
     """Each side hears what the scenario promises; a node that stores its state as JSON says the same."""
     replica, stored = replica_of(path), replica_of(path, stored=True)
+    oldest = replica_of(path, contract=first_version_of(path))
+    has_older_version = oldest.contract != replica.contract
     for number, step in enumerate(steps(path), start=1):
+        if has_older_version:
+            assert actual(step.apply(oldest)) == step.expected, f"step {number} on {oldest.contract}"
         outcomes = step.apply(replica)
         assert actual(outcomes) == step.expected, f"step {number}"
         assert [canonical_bytes(o) for o in outcomes] == [canonical_bytes(o) for o in step.apply(stored)]

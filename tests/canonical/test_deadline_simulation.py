@@ -7,12 +7,13 @@ from typing import Any
 
 import pytest
 from simulated_market import hangs_together, hear, market
-from trades import CONTRACT, MORNING, Replica, submission
+from trades import MORNING, Replica, submission
 
-from canonical.contracts import REMINDING
-from canonical.contracts.matching.v1 import open_list, reminding
+from canonical.contracts import NEWEST, REMINDING
+from canonical.contracts.matching.v1 import open_list
 from canonical.contracts.matching.v1.open_list import OpenBucket
 from canonical.contracts.matching.v1.records import Half
+from canonical.contracts.matching.v4 import reminding
 from canonical.encoding import canonical_bytes
 from canonical.message import Reminder
 from canonical.result import AnyOutcome, Result, TradeStatus
@@ -28,7 +29,7 @@ def with_deadlines(*, at_once: bool = False) -> Rules:
 
 def due(replica: Replica, now: datetime) -> list[Reminder]:
     """What a node that has this state would say at a time."""
-    known = REMINDING[CONTRACT]
+    known = REMINDING[NEWEST]
     days = [key for key in sorted(replica.state) if known.days_from(date.min) <= key < known.days_end]
     found = [known.due(replica.view, known.day_of_key(key), replica.rules, now) for key in days]
     return [reminder for reminder in found if reminder is not None]

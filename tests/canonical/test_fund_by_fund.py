@@ -27,7 +27,7 @@ def last_result(outcomes):
 
 def joined(figures=""):
     """The manager's block of two funds, against a trade for each fund of the broker's."""
-    replica = Replica(stored=True, contract="matching/5")
+    replica = Replica(stored=True)
     investor(replica, "F1", "A1")
     investor(replica, "F2", "A2")
     broker(replica, "F1", "C1")
@@ -63,7 +63,7 @@ def test_both_sides_amend_a_quantity_after_the_match():
 
 
 def test_a_fund_is_not_guessed_between_two_equal_trades():
-    replica = Replica(contract="matching/5")
+    replica = Replica()
     investor(replica, "F1", "A1")
     investor(replica, "F2", "A2")
     broker(replica, "F1", "C1")

@@ -23,7 +23,7 @@ MINUTE = timedelta(minutes=1)
 
 def replica(*adopted: Market, **changes: Any) -> Replica:
     """A network in Tokyo with these markets, or all."""
-    known = {"contract": "matching/4", "calendars": calendars(), "markets": adopted or markets()}
+    known = {"calendars": calendars(), "markets": adopted or markets()}
     return Replica(**{**known, **changes})
 
 

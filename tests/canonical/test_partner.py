@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.contracts.matching.partner import Alone, corrected, likely_partner
 from canonical.contracts.matching.v1.records import Half, half_key
 from canonical.contracts.state import Working
@@ -34,7 +35,7 @@ BLOCK = {"notice": "N1", "links": {"client_order": "O-1"}}
 OWN = {"calculation": "A1", "funds": FUNDS}
 
 
-@pytest.mark.parametrize("contract", ["matching/1", "matching/3"])
+@pytest.mark.parametrize("contract", ["matching/1", NEWEST])
 @pytest.mark.parametrize(
     ("theirs", "unlike"),
     [
@@ -60,7 +61,7 @@ def test_one_thing_keeps_two_sides_apart(contract: str, theirs: dict[str, Any], 
 
 def test_confirmations_by_fund_have_a_partner_too():
     """A broker that states no block is compared by what its funds come to."""
-    replica = Replica(contract="matching/3")
+    replica = Replica()
     links = {"client_order": "O-1"}
     broker = said(replica, BROKER, confirmation="C1", block=False, funds=FUNDS, links=links)
     investor = said(replica, INVESTOR, **OWN | {"links": {"client_order": "O-7"}})

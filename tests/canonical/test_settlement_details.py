@@ -4,6 +4,7 @@ import pytest
 from detail_markets import LINKS, OF_BLOCK, agreed, fund, market
 from trades import BROKER, INVESTOR, Replica, message, submission
 
+from canonical.contracts import NEWEST
 from canonical.market import DETAILS
 from canonical.result import Rejection, TradeStatus
 
@@ -18,7 +19,7 @@ ALL = {
 
 
 def test_a_whole_trade_hears_of_nothing():
-    result, _ = agreed(Replica(contract="matching/4", markets=(market(*DETAILS),)), ALL, {})
+    result, _ = agreed(Replica(markets=(market(*DETAILS),)), ALL, {})
     assert result.status is TradeStatus.MATCH_AGREED
     assert not result.funds[0].differences
     assert not result.block.differences
@@ -28,7 +29,7 @@ def test_a_whole_trade_hears_of_nothing():
 def test_each_detail_that_is_missing_is_named_to_both(missing: str):
     """Whoever could say it: the trade is agreed all the same."""
     given = {name: value for name, value in ALL.items() if name != missing}
-    replica = Replica(contract="matching/4", stored=True, markets=(market(*DETAILS),))
+    replica = Replica(stored=True, markets=(market(*DETAILS),))
     result, texts = agreed(replica, {}, given)
     assert result.status is TradeStatus.MATCH_AGREED
     assert [one.field for one in result.funds[0].differences] == [missing]
@@ -37,7 +38,7 @@ def test_each_detail_that_is_missing_is_named_to_both(missing: str):
 
 @pytest.mark.parametrize("missing", OF_BLOCK)
 def test_what_the_whole_trade_lacks_is_named(missing: str):
-    replica = Replica(contract="matching/4", markets=(market(*DETAILS),))
+    replica = Replica(markets=(market(*DETAILS),))
     result, _ = agreed(replica, ALL, ALL, **{missing: None})  # type: ignore[arg-type] # None leaves it out
     assert result.status is TradeStatus.MATCH_AGREED
     assert [one.field for one in result.block.differences] == [missing]
@@ -45,14 +46,14 @@ def test_what_the_whole_trade_lacks_is_named(missing: str):
 
 def test_other_markets_ask_for_nothing():
     other = market(*DETAILS, name="Frankfurt", securities=("DE",))
-    result, _ = agreed(Replica(contract="matching/4", markets=(other,)), {}, {})
+    result, _ = agreed(Replica(markets=(other,)), {}, {})
     assert not result.funds[0].differences
 
 
 @pytest.mark.parametrize("name", ["investor_cash_account", "broker_cash_agent", "investor_account_name"])
 def test_unlike_details_part_nobody(name: str):
     """Also where no market is chosen. Earlier versions compare only what they know."""
-    result, texts = agreed(Replica(contract="matching/4"), {name: "one"}, {name: "another"})
+    result, texts = agreed(Replica(), {name: "one"}, {name: "another"})
     [found] = result.funds[0].differences
     assert (found.field, found.broker, found.investor, found.within) == (name, "one", "another", True)
     assert result.status is TradeStatus.MATCH_AGREED
@@ -60,7 +61,7 @@ def test_unlike_details_part_nobody(name: str):
 
 
 def test_what_is_no_purchase_or_sale_is_refused():
-    replica = Replica(contract="matching/4")
+    replica = Replica()
     notice = message({"notice": "B1", "transaction_type": "repurchase"})
     [refused] = replica.apply(submission(BROKER, notice))
     assert isinstance(refused, Rejection)
@@ -72,18 +73,18 @@ def test_details_go_with_their_trade():
     """Once both days are destroyed, nothing of them is left in the state."""
     from canonical.contracts import FORGET, HALVES_OF  # noqa: PLC0415 - here alone
 
-    replica = Replica(contract="matching/4", markets=(market(*DETAILS),))
+    replica = Replica(markets=(market(*DETAILS),))
     agreed(replica, ALL, ALL)
     halves = {key.split("/")[1] for key in replica.state if key.startswith("half/")}
-    assert HALVES_OF["matching/4"]
-    changes = FORGET["matching/4"](replica.view, tuple(sorted(halves)))
+    assert HALVES_OF[NEWEST]
+    changes = FORGET[NEWEST](replica.view, tuple(sorted(halves)))
     left = {key for key in replica.state if changes.get(key, ...) is not None}
     assert not [key for key in left if "/details" in key]
 
 
 def test_a_correction_takes_the_place_of_what_was_said():
     """A wrong detail that is left out the next time is told no more; a cancelled trade leaves nothing."""
-    replica = Replica(contract="matching/4")
+    replica = Replica()
     wrong = message({"instruction": "A1", "links": LINKS, "funds": [fund({"broker_cash_account": "1"})]})
     right = message({"instruction": "A2", "replaces": "A1", "links": LINKS, "funds": [fund({})]})
     for each in (wrong, right):

@@ -52,7 +52,7 @@ def test_what_both_give_and_differs_is_told(
     """It parts the sides where their rules say so, whoever speaks first."""
     rules = Rules.model_validate({"compare": {"settlement": codes}} if codes else {})
     entries = [said(broker, Role.BROKER), said(investor, Role.INVESTOR)]
-    replica = Replica(contract="matching/3", rules=rules)
+    replica = Replica(rules=rules)
     result = result_of(replica, *(reversed(entries) if investor_first else entries))
     unlike = [name for name in SETTLEMENT_FIELDS if name in broker and name in investor]
     unlike = [n for n in unlike if broker[n] != investor[n] and codes.get(n) is not Code.NUFM]
@@ -77,7 +77,7 @@ def test_versions_before_pass_over_them(contract: str):
 def test_each_side_reads_what_to_correct():
     """In both languages, in the text that every format carries."""
     entries = said({"investor_account": "11"}, Role.BROKER), said({"investor_account": "12"}, Role.INVESTOR)
-    result = result_of(Replica(contract="matching/3"), *entries)
+    result = result_of(Replica(), *entries)
     for role in Role:
         [answer] = answers(result, role)
         text = "investor_account: broker 11, investor 12"

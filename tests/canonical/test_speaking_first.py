@@ -1,4 +1,4 @@
-"""Each side speaks before it hears, by matching/4 and the rules: what is known at once, and what waits."""
+"""Each side speaks before it hears, from matching/4 on: what is known at once, and what waits."""
 
 import random
 import re
@@ -11,6 +11,7 @@ import pytest
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.answer import answers
+from canonical.contracts import NEWEST
 from canonical.contracts.matching.v1.lines import account_of, lines_of
 from canonical.contracts.matching.v1.records import Half, lines_key
 from canonical.contracts.matching.v4.records import unheard
@@ -35,7 +36,7 @@ class Market:
     """A contract and what both sides hear by it: answers, and copies as a node sends them."""
 
     rules: Rules = field(default_factory=rules)
-    contract: str = "matching/4"
+    contract: str = NEWEST
     told: dict[Role, list[str]] = field(default_factory=lambda: defaultdict(list))
     copied: dict[Role, list[Message]] = field(default_factory=lambda: defaultdict(list))
 

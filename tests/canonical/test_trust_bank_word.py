@@ -19,7 +19,7 @@ FUNDS = ["F1 20000", "F2 10000"]
 
 def trusted(rules: Rules = RULES, **terms: Any) -> tuple[Replica, Result]:
     """A trade on which both sides agree."""
-    replica = Replica(contract="matching/3", rules=rules, stored=True)
+    replica = Replica(rules=rules, stored=True)
     broker = [{"notice": "B1"}, {"confirmation": "B1", "funds": FUNDS}]
     replica.apply(submission(BROKER, *(message({**said, "links": {"common": "T1"}}) for said in broker)))
     return replica, told(replica, calculation="J1", funds=FUNDS, links={"common": "T1"}, **terms)
@@ -78,7 +78,7 @@ def test_its_refusal_reaches_both_with_the_reason():
 )
 def test_the_matching_model_says_whether_it_has_a_say(broker: str | None, investor: str | None, status: str):
     """Where the rules ask for its word: a trade for one's own account has no trust bank."""
-    replica = Replica(contract="matching/3", rules=RULES)
+    replica = Replica(rules=RULES)
     for sender, kind, model in ((BROKER, "confirmation", broker), (INVESTOR, "calculation", investor)):
         words = {"matching_model": model} if model else {}
         result = told(replica, sender, **{kind: "R1"}, funds=FUNDS, links={"common": "T1"}, **words)
@@ -120,7 +120,7 @@ def test_an_affirmed_trade_that_is_amended_is_affirmed_again():
 def test_it_never_speaks_for_the_investor():
     """Nor does the investor's word count as its own, whoever speaks first."""
     for words in (("affirmation", "trust_bank"), ("trust_bank", "affirmation")):
-        replica = Replica(contract="matching/3", rules=RULES)
+        replica = Replica(rules=RULES)
         told(replica, BROKER, confirmation="B1", funds=FUNDS)
         first, second = (told(replica, **{word: "T1"}, answers="B1", affirmed=True) for word in words)
         assert getattr(first, "status", None) in (None, TradeStatus.PENDING)

@@ -22,6 +22,7 @@ from scene import DAY, PACE, Node, Scene, running, until
 from store_reader import seen
 from virtual_time import VirtualLoop
 
+from canonical.contracts import NEWEST
 from node.consortium.setup.settings import ClientSettings
 from node.reporting.breaks.day_summary import explain_trade, summarize_day
 from node.reporting.breaks.models import Words
@@ -188,7 +189,7 @@ def _founded(rules, withholds):
     securities = [{"isin": isin} | ({"japan_code": code} if code else {}) for isin, code in listed]
     agreed = RULES[rules] | ({} if withholds else {"agreeing": {"own_figures_first": False}})
     plan = {"securities": securities, "replicas": 1}
-    return network_setup.founded(SERVED, "matching/5", ("F3",), plan, **agreed)
+    return network_setup.founded(SERVED, NEWEST, ("F3",), plan, **agreed)
 
 
 @cache

@@ -11,7 +11,7 @@ from stdnum.iso7064 import mod_97_10
 from canonical.amounts import FeeKind, plain
 from canonical.base import Canonical
 from canonical.calendar import Calendar
-from canonical.contracts import CONTRACTS, RECORDS
+from canonical.contracts import CONTRACTS, NEWEST, RECORDS
 from canonical.contracts.state import Decision, Entry
 from canonical.currencies import MINOR_UNITS
 from canonical.market import DETAILS, Market
@@ -20,8 +20,6 @@ from canonical.result import AnyOutcome
 from canonical.rules import Rules
 from canonical.security import SecurityTerms
 from canonical.submission import Submission
-
-CONTRACT = "matching/1"
 
 
 def lei(base: str) -> str:
@@ -237,7 +235,7 @@ class Replica:
     """
 
     stored: bool = False
-    contract: str = CONTRACT
+    contract: str = NEWEST
     rules: Rules = field(default_factory=Rules)
     position: int = 0
     time: datetime = MORNING

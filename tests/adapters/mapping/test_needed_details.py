@@ -75,7 +75,7 @@ def test_each_detail_that_a_message_leaves_out_is_named(name: str):
     needed = [one for one in DETAILS if one not in NO_PLACE[name]]
     for missing in ("", *(one for one in needed if one != _ALWAYS_SAID.get(name))):
         fund, terms = through(name, {one: VALUES[one] for one in needed if one != missing})
-        replica = Replica(contract="matching/4", markets=(market(*needed),))
+        replica = Replica(markets=(market(*needed),))
         result, texts = agreed(replica, fund, {}, **terms)
         named = {one.field for one in (*result.block.differences, *result.funds[0].differences)}
         side, _, detail = missing.partition("_")

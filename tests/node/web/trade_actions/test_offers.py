@@ -7,12 +7,13 @@ from offer_scene import BOTH, OTHER, Talk, differing
 from trades import Replica
 
 from canonical.amounts import plain
+from canonical.contracts import NEWEST
 from canonical.message import Role
 from node.consortium.setup.page_settings import Act
 from node.web.trade_actions.offers import REFERENCE_CHARACTERS
 
 
-@pytest.fixture(params=["matching/1", "matching/2", "matching/3"])
+@pytest.fixture(params=["matching/1", "matching/2", "matching/3", NEWEST])
 def talk(request: pytest.FixtureRequest) -> Talk:
     return Talk(Replica(contract=request.param))
 
