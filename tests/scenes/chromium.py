@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
+import pytest_asyncio
 import virtual_time
 from axe_playwright_python.async_playwright import Axe
 from page_browser import Page
@@ -21,7 +22,7 @@ FOUND = shutil.which("chromium")
 
 @asynccontextmanager
 async def chromium() -> AsyncIterator[Browser]:
-    """One that serves all tests of a file."""
+    """Start a browser."""
     if FOUND is None:
         pytest.skip("there is no chromium: `apt-get install chromium` makes this test run")
     virtual_time.begin()  # first, so that time passes at the real rate for as long as the browser runs
@@ -31,16 +32,23 @@ async def chromium() -> AsyncIterator[Browser]:
         await browser.close()
 
 
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def browser() -> AsyncIterator[Browser]:
+    """One browser for all tests of a file. `signed_in` gives each its own cookies and storage."""
+    async with chromium() as started:
+        yield started
+
+
 @asynccontextmanager
 async def signed_in(browser: Browser, page: Page, name: str, **context: Any) -> AsyncIterator[Tab]:
     """A window of its own, in which somebody has signed in. It must not complain of anything."""
     own = await browser.new_context(base_url=f"http://127.0.0.1:{page.port}", **context)
     tab, complaints = await own.new_page(), list[str]()
     tab.on("pageerror", lambda error: complaints.append(str(error)))
-    await tab.goto(f"/sign-in/{page.sign_ins.create_link(name)}")
-    await tab.wait_for_url("/")
-    yield tab
-    await own.close()
+    async with own:
+        await tab.goto(f"/sign-in/{page.sign_ins.create_link(name)}")
+        await tab.wait_for_url("/")
+        yield tab
     assert not complaints
 
 

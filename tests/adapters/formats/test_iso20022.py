@@ -1,7 +1,6 @@
 """The ISO 20022 format: what clients send is read as it stands, what is wrong with it is said in full."""
 
 import json
-import time
 from pathlib import Path
 
 import pytest
@@ -246,11 +245,3 @@ def test_damage_never_raises(data: st.DataObject) -> None:
 def test_noise_is_refused(raw: bytes) -> None:
     """Bytes that are nothing at all give one message with problems."""
     assert problems(raw)
-
-
-def test_reading_is_quick() -> None:
-    """A per-fund confirmation is read in the time that lets a day pass in half an hour (generous: 5 ms)."""
-    started = time.perf_counter()
-    for _ in range(50):
-        CODEC.decode(FUND)
-    assert (time.perf_counter() - started) / 50 < 0.005

@@ -1,6 +1,6 @@
 """The bytes around ISO 20022 messages: hostile, huge, foreign or damaged files are refused, never obeyed."""
 
-import time
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -132,11 +132,15 @@ def test_what_is_no_message_is_refused(raw: bytes, rule: Rule) -> None:
 def test_huge_file_is_refused_unread() -> None:
     """50 MB cost nothing but a look at their length."""
     raw = FUND.encode().ljust(50_000_000)
-    started = time.perf_counter()
-    problem = refusal(raw)
+    tracemalloc.start()
+    try:
+        problem = refusal(raw)
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
     assert problem.rule == Rule.TOO_LARGE
     assert "50000000 bytes" in problem.text
-    assert time.perf_counter() - started < 0.1
+    assert peak_bytes < 1_000_000, "the file was copied or decoded"
 
 
 HEAD = (

@@ -155,7 +155,8 @@ def test_nothing_else_is_renamed() -> None:
     """Whoever writes a file anew uses `adapters.durable_files`."""
     found = set[str]()
     for file in (path for part in ("adapters", "node") for path in (ROOT / part).rglob("*.py")):
-        for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
+        source = file.read_text(encoding="utf-8")
+        for node in ast.walk(ast.parse(source)) if ".replace(" in source or ".rename(" in source else ():
             match node:
                 case ast.Call(func=ast.Attribute(attr="replace" | "rename"), args=[_], keywords=[]):
                     found.add(str(file.relative_to(ROOT)))

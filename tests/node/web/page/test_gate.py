@@ -48,14 +48,21 @@ WAYS = {
 """Each kind of action, with every way in which it can be sent."""
 
 
+DISTINCT_WAYS = (BUTTONS[0], FIGURES[0], SHEETS[0], NAMING_SHEETS[0])
+"""Every other way sends the same messages as one of these, and the gate judges only the messages."""
+
+
 def cases() -> Iterator[tuple[str, str, str, str, bool]]:
+    """Yield a held case for each action and way, and every amount where the messages differ."""
     for kind, ways in WAYS.items():
+        large = [(SMALL, LARGE)] if kind != "cancel" else []  # a cancellation has no amount after
+        if kind not in ("affirm", "confirm", "new"):  # these have no amount before
+            large.append((LARGE, SMALL))
         for way in ways:
-            yield kind, way, SMALL, OTHER_SMALL, False
-            if kind not in ("affirm", "confirm", "new"):  # these have no amount before
-                yield kind, way, LARGE, SMALL, True
-            if kind != "cancel":  # nor this one after
-                yield kind, way, SMALL, LARGE, True
+            for before, after in large if way in DISTINCT_WAYS else large[-1:]:
+                yield kind, way, before, after, True
+            if way in DISTINCT_WAYS or kind == "accept":  # an acceptance can be sent in every way
+                yield kind, way, SMALL, OTHER_SMALL, False
 
 
 @pytest.mark.parametrize(("kind", "way", "before", "after", "waits"), list(cases()))

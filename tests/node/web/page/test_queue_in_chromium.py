@@ -6,11 +6,14 @@ from pathlib import Path
 
 import pytest
 from acting_pages import acting_page
-from chromium import barriers, chromium, signed_in
+from chromium import barriers, signed_in
+from chromium import browser as browser  # noqa: PLC0414 - a fixture
 from network_setup import INVESTOR
+from playwright.async_api import Browser, expect
 from playwright.async_api import Page as Tab
-from playwright.async_api import expect
 from random_days import SETTLES, PlannedTrade, Story, plan_days, send_days
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
 
 SOON = 20_000
 ROWS = ".queue tbody tr:not(.done)"
@@ -46,9 +49,9 @@ async def return_to_queue(tab: Tab) -> None:
     await expect(tab.locator("#filters")).to_be_visible()
 
 
-async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path):
+async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path, browser: Browser):
     trades = three_days(*[Story.PRICE] * 3, *[Story.COMMISSION] * 3, Story.BROKER_ONLY, Story.REJECTED)
-    async with chromium() as browser, acting_page(tmp_path) as (scene, page):
+    async with acting_page(tmp_path) as (scene, page):
         await send_days(scene, trades)
         async with signed_in(browser, page, "tanaka") as tab:
             await expect(tab.locator("h1")).to_have_text("8 items need you. 5 are overdue.")
@@ -84,9 +87,9 @@ async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path):
         assert scene.sp1.rows(agreed) == [(7,)]
 
 
-async def test_a_clerk_rejects_and_cancels_by_keyboard_alone(tmp_path: Path):
+async def test_a_clerk_rejects_and_cancels_by_keyboard_alone(tmp_path: Path, browser: Browser):
     trades = three_days(Story.BROKER_ONLY, Story.BROKER_ONLY, Story.PRICE)
-    async with chromium() as browser, acting_page(tmp_path) as (scene, page):
+    async with acting_page(tmp_path) as (scene, page):
         await send_days(scene, trades)
         async with signed_in(browser, page, "tanaka") as tab:
             await expect(tab.locator(ROWS)).to_have_count(3)
@@ -111,11 +114,11 @@ async def test_a_clerk_rejects_and_cancels_by_keyboard_alone(tmp_path: Path):
         assert all(re.search(rb"=B10%d\x01[^\n]*?no such order" % number, told) for number in (0, 1))
 
 
-async def test_25_items_fit_a_laptop_and_everybody_can_use_them(tmp_path: Path):
+async def test_25_items_fit_a_laptop_and_everybody_can_use_them(tmp_path: Path, browser: Browser):
     trades = three_days(
         *[Story.PRICE, Story.COMMISSION, Story.BROKER_ONLY, Story.PRICE, Story.PRICE] * 5, Story.REJECTED
     )
-    async with chromium() as browser, acting_page(tmp_path) as (scene, page):
+    async with acting_page(tmp_path) as (scene, page):
         await send_days(scene, trades)
         async with signed_in(browser, page, "tanaka") as tab:
             for language, scheme in (("ja", "dark"), ("en", "light")):
