@@ -51,7 +51,7 @@ async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene
     """
     found = in_folder(tmp_path_factory.mktemp("acts"), MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED, also=("F3",))
+        node.network = founded(SERVED, also=("F3",), agreeing={"own_figures_first": False})
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     found.sp2.clients = tuple(
