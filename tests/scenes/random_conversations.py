@@ -142,7 +142,9 @@ class Conversation:
                 return [{"cancellation": name, "cancels": about}]
             case "consent" | "refuse":
                 return [{"change_response": name, "answers": about, "agreed": step.kind == "consent"}]
-        gross = "" if step.kind == "single" else " gross=none"  # as in FIX 4.4
+        more = "" if step.kind == "single" else " gross=none"  # as in FIX 4.4
+        if step.party == BROKER:  # a manager that only affirms has no message for its SSI
+            more += " investor_agent=CUSTJPJT"
         head = {
             "links": {"common": f"T{self.number}"},
             "settlement_date": step.day,
@@ -150,7 +152,7 @@ class Conversation:
             "price": str(self.price),
             "block": step.kind != "single",
             "funds": [
-                f"{p.fund} {p.quantity} price={p.price} commission={p.commission}{gross}" for p in step.parts
+                f"{p.fund} {p.quantity} price={p.price} commission={p.commission}{more}" for p in step.parts
             ],
             "replaces": about,
         }
@@ -238,6 +240,9 @@ class Conversation:
         blocks = {one.day for one in self.steps if one.kind in ("report", "notice")}
         days = ({one.day for one in (*ours.values(), *theirs.values())} | blocks) - {None}
         self.doubts = {"dates"} if len(days) > 1 else set()
+        for party in OTHER:
+            if {one.kind for one in self.steps if one.party == party} - {"affirm"} == {"adopt"}:
+                self.doubts.add("cancelled")  # only its adoption is left of what it stated
         agreed = []
         for key, own in ours.items():
             other = theirs[key]

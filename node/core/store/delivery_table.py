@@ -106,12 +106,6 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
     connection.execute(query, (after,))
 
 
-def delete_replayed(connection: sqlite3.Connection, reference: str) -> None:
-    """Delete the deliveries of a message to a custodian that a replay made and marked as done."""
-    query = "DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.' AND delivered = queued"
-    connection.execute(query, (reference,))
-
-
 def delete_never_sent(connection: sqlite3.Connection, reference: str) -> None:
     """Delete the deliveries that a replay has made of a message to a custodian that never left."""
     query = """DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.'

@@ -202,6 +202,12 @@ def released_mismatches(connection: sqlite3.Connection, trades: list[str]) -> It
     return _results(connection, query, json.dumps(trades))
 
 
+def list_cancellations(connection: sqlite3.Connection, trade: str) -> list[int]:
+    """List the positions at which one side alone has cancelled its messages about a trade."""
+    query = "SELECT position FROM outcome WHERE trade = ? AND status = 'CANC'"
+    return [position for (position,) in fetch_all(connection, query, trade)]
+
+
 def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
     """Return the trades that are gone from the matching state and were last cancelled at a position."""
     query = """SELECT DISTINCT trade FROM outcome AS told WHERE position = ? AND status IN ('CANC', 'CANA')

@@ -12,7 +12,7 @@ from canonical.agreed.record import AgreedTrade
 from canonical.encoding import digest
 from canonical.message import Cancellation, Confirmation, Kind, Message
 from canonical.result import Result, Source
-from node.core.store import decrypted_table
+from node.core.store import decrypted_table, outcome_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope
 from node.pipeline.history.agreed_trades import load_last_revision
@@ -34,9 +34,13 @@ def load_plan(connection: sqlite3.Connection, hears: DropCopyScope, result: Resu
         revisions.append(agreed)
         position = agreed.position - 1
     plan = ConfirmationPlan(hears.funds)
-    for agreed in reversed(revisions):
+    cancellations = [] if hears.results else outcome_table.list_cancellations(connection, result.trade)
+    ends = [result.position, *(one.position for one in revisions)]
+    for agreed, end in reversed(list(zip(revisions, ends, strict=False))):
         messages = load_sources(connection, (source for part in agreed.parts for source in part.sources))
         plan.revise(agreed, messages, as_stated=hears.at_once or agreed.is_reconstructed)
+        if any(agreed.position < one < end for one in cancellations):  # its confirmations were cancelled
+            plan.held = {}
     if revisions and revisions[0].position != result.position:
         plan.sent, plan.cancelled = [], []
     return plan

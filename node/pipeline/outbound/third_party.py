@@ -69,7 +69,8 @@ def build_drop_copies(
         for message in iter_other_copies(connection, hears, known, client.select_for_copy):
             name = f"{digest(message)[:32]}-copy"
             yield ThirdPartyCopy(name, message.kind.value, partial(client.copy, message))
-    if result.status is TradeStatus.CANCEL_AGREED and not hears.results:  # nothing else would report it
+    is_cancelled = result.status in (TradeStatus.CANCEL_AGREED, TradeStatus.CANCELLED)
+    if is_cancelled and not hears.results:  # nothing else would report it
         plan.cancelled = list(plan.held.values())
     if not hears.at_once and (plan.sent or plan.cancelled):
         yield from build_confirmation_copies(client, plan, result)

@@ -14,11 +14,12 @@ from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.next_step import Standing, list_changes
 from canonical.trade_ids import plain_id
 from node.consortium.network.network_file import Network
-from node.core.store import delivery_table, instruction_table
+from node.core.store import instruction_table
 from node.core.store.alarms import sync_alarms
 from node.core.store.decrypted_table import last_provider
 from node.core.store.store import fetch_all
 from node.pipeline.publishing.outbox import queue_custodian
+from node.pipeline.publishing.standby_updates import discard_replayed
 from node.pipeline.settlement.holds import clear_hold
 from node.pipeline.settlement.inherited import find_inherited, list_differing, mark_inherited, take_unreviewed
 from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
@@ -110,8 +111,8 @@ def _discard_derived(
         or sent.standing is Standing.INCOMPLETE
         or list_changes(record.instruction, sent.instruction)
     ):
-        delivery_table.delete_replayed(connection, reference)
+        discard_replayed(connection, reference)
         clear_hold(connection, reference)
     if sent is None or sent.latest == sent.position:
-        delivery_table.delete_replayed(connection, cancellation_reference(reference))
+        discard_replayed(connection, cancellation_reference(reference))
     instruction_table.delete(connection, reference)

@@ -1,5 +1,7 @@
 """Instructions follow the stored record, which changes only by consent."""
 
+import re
+import sqlite3
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -10,6 +12,8 @@ from random_conversations import TARIFF
 from scene import Scene, running
 
 from canonical.agreed.record import AgreedTrade, Basis
+from node.core.store import outcome_table
+from node.core.store.store import STORE_FILE
 from node.pipeline.history.agreed_trades import list_revisions
 
 TRADE = {"links": {"common": "T"}, "quantity": "1000", "price": "1000"}
@@ -43,6 +47,7 @@ def read_revisions(scene: Scene) -> list[AgreedTrade]:
         return list_revisions(connection, trade)
 
 
+@pytest.mark.smoke
 async def test_a_part_that_is_confirmed_twice_settles_once(tmp_path: Path):
     parts = ("A 600 price=996 commission=0", "A 400 price=1006 commission=0")
     async with running(build_scene(tmp_path, "A")) as scene:
@@ -105,3 +110,37 @@ async def test_an_amount_within_tolerance_changes_only_by_consent(
         first = [min(one.parts, key=lambda part: part.id) for one in read_revisions(scene)]
         assert [one.figures.net.amount for one in first] == [amount] * 2
         assert first[0].basis is basis
+
+
+@pytest.mark.parametrize("first", ["manager", "broker"])
+async def test_a_trust_bank_holds_one_confirmation_after_a_cancellation_by_one_side(
+    tmp_path: Path, first: str
+):
+    """The trade is agreed again under its old id or a new one, depending on who spoke first."""
+    split = {**TRADE, "instruction": "J2", "funds": ["A 1000"], "replaces": "J"}
+    opening = {
+        "manager": figures("J", "A 1000"),
+        "broker": [{**TRADE, "confirmation": "S", "funds": ["A 1000"]}],
+    }
+    async with running(build_scene(tmp_path, "A")) as scene:
+        for party in sorted(opening, key=lambda one: one != first):
+            await say(scene, party, *opening[party])
+        await say(scene, "manager", split)
+        await say(scene, "broker", {"change_response": "Y", "answers": "J2", "agreed": True})
+        await say(scene, "manager", {"cancellation": "X", "cancels": "J2"})
+        await say(scene, "manager", *figures("J3", "A 1000"))
+        copies = scene.sp1.rows("SELECT bytes FROM delivery WHERE client = 'fix' ORDER BY number")
+        assert re.findall(rb"\x01666=(\d)", b"".join(raw for (raw,) in copies)) == [b"0", b"2", b"0"]
+
+
+async def test_a_record_is_erased_with_any_message_that_it_rests_on(tmp_path: Path):
+    async with running(build_scene(tmp_path, "AB")) as scene:
+        await say(scene, "manager", *figures("J", "A 600", "B 400"))
+        await confirm_singly(scene)
+    with closing(sqlite3.connect(scene.sp1.folder / STORE_FILE)) as connection, connection:
+        query = "SELECT COUNT(*) FROM outcome WHERE instr(agreed, '600660')"
+        assert connection.execute(query).fetchall() == [(1,)]
+        connection.execute("CREATE TEMP TABLE gone AS SELECT position, source FROM said ORDER BY 1 LIMIT 1")
+        outcome_table.delete_destroyed(connection)
+        assert connection.execute(query).fetchall() == [(0,)]
+    assert read_revisions(scene) == []
