@@ -208,6 +208,14 @@ def list_cancellations(connection: sqlite3.Connection, trade: str) -> list[int]:
     return [position for (position,) in fetch_all(connection, query, trade)]
 
 
+def list_cancellations_naming(connection: sqlite3.Connection, source: str, before: int) -> list[Result]:
+    """List the cancellations by one side, before a position, of trades that had a client's message."""
+    query = """SELECT outcome FROM outcome WHERE status IN ('CANC', 'CANA') AND status <> 'CANA'
+        AND +position > (SELECT MIN(position) FROM said WHERE source = ?1) AND +position < ?2
+        AND instr(outcome, ?1)"""  # the first condition is that of a small partial index
+    return list(_results(connection, query, source, before))
+
+
 def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
     """Return the trades that are gone from the matching state and were last cancelled at a position."""
     query = """SELECT DISTINCT trade FROM outcome AS told WHERE position = ? AND status IN ('CANC', 'CANA')

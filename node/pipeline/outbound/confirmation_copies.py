@@ -33,7 +33,7 @@ def load_plan(connection: sqlite3.Connection, hears: DropCopyScope, result: Resu
     while (agreed := load_last_revision(connection, result.trade, position)) is not None:
         revisions.append(agreed)
         position = agreed.position - 1
-    plan = ConfirmationPlan(hears.funds)
+    plan = _start_plan(connection, hears, revisions[-1]) if revisions else ConfirmationPlan(hears.funds)
     cancellations = [] if hears.results else outcome_table.list_cancellations(connection, result.trade)
     ends = [result.position, *(one.position for one in revisions)]
     for agreed, end in reversed(list(zip(revisions, ends, strict=False))):
@@ -44,6 +44,18 @@ def load_plan(connection: sqlite3.Connection, hears: DropCopyScope, result: Resu
     if revisions and revisions[0].position != result.position:
         plan.sent, plan.cancelled = [], []
     return plan
+
+
+def _start_plan(connection: sqlite3.Connection, hears: DropCopyScope, first: AgreedTrade) -> ConfirmationPlan:
+    """Continue the references of a cancelled trade whose confirmations this one reuses under another id."""
+    sources = (one for part in first.parts for one in part.sources if one.kind is Kind.CONFIRMATION)
+    for raw in () if hears.results else dict.fromkeys(one.raw for one in sources):
+        found = outcome_table.list_cancellations_naming(connection, raw, first.position)
+        for cancelled in sorted(found, key=lambda one: -one.position):
+            if (plan := load_plan(connection, hears, cancelled)).held:
+                plan.held = {}
+                return plan
+    return ConfirmationPlan(hears.funds)
 
 
 def load_sources(connection: sqlite3.Connection, sources: Iterable[Source]) -> dict[Source, Message]:
