@@ -45,6 +45,7 @@ from node.pipeline.clients.security_kind import KIND, detect_security_kind
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.clients.stored_upload import digest_upload_source
 from node.pipeline.clients.trade_reader import read_trade
+from node.pipeline.clients.trade_rules import select_trade_rules
 from node.pipeline.clients.trust_bank import apply_sender_role
 from node.pipeline.publishing.outbox import serialize_submission
 
@@ -176,8 +177,8 @@ class MessageParser:
 
     def has_calculation(self, message: Message) -> bool:
         """Return whether the rules for a message's trade can supply its figures."""
-        rules = self._directory.find_rules(message.model_dump(exclude_none=True))
-        return rules is not None and bool(rules.agreeing.confirm_by_calculation or rules.commission.tariffs)
+        rules = select_trade_rules(self._directory, message.model_dump(exclude_none=True)).rules
+        return bool(rules.agreeing.confirm_by_calculation or (rules.commission and rules.commission.tariffs))
 
     def items(self, client: Client, digest: str, raw: bytes) -> list[Item]:
         """Parse `raw` into submissions, replies and unresolved messages, in order. digest: its SHA-256."""
