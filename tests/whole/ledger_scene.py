@@ -89,7 +89,7 @@ async def raw_client(server: EmbeddedServer) -> AsyncIterator[Client]:
 
 async def api(client: Client, subject: str, body: dict[str, Any]) -> dict[str, Any]:
     """An answer of the JetStream API, which must not be an error."""
-    message = await client.request(f"$JS.API.{subject}", json.dumps(body).encode(), timeout=5)
+    message = await client.request(f"$JS.API.{subject}", json.dumps(body).encode(), timeout=PATIENCE_SECONDS)
     answer: dict[str, Any] = json.loads(message.data)
     assert "error" not in answer, answer
     return answer

@@ -4,6 +4,8 @@ import json
 import threading
 import time
 from collections.abc import Iterator
+from contextlib import closing
+from http.client import HTTPConnection
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -96,7 +98,6 @@ def test_a_restart_loses_no_answer_and_ends_who_waits(tmp_path: Path):
     Who follows live goes on by itself, and hears each answer once.
     """
     node = api_node(tmp_path / "node")
-    asked: list[Any] = []
     followed: list[Any] = []
 
     def follow() -> None:
@@ -112,15 +113,13 @@ def test_a_restart_loses_no_answer_and_ends_who_waits(tmp_path: Path):
         until(lambda: node.manager.get("/v1/answers").json["answers"])
         last = node.manager.get("/v1/answers").json["answers"][-1]["id"]
         path = f"/v1/answers?wait=60&after={last}"
-        waiting = threading.Thread(target=lambda: asked.append(node.manager.get(path)))
-        waiting.start()
-        time.sleep(0.5)
-        began = time.monotonic()
-        daemon.process.terminate()
-        assert daemon.process.wait(PATIENCE_SECONDS) == 0
-        assert time.monotonic() - began < PATIENCE_SECONDS / 2
-        waiting.join(PATIENCE_SECONDS)
-        assert (asked[0].status, asked[0].json) == (200, {"answers": []})
+        with closing(HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_SECONDS)) as waiting:
+            waiting.request("GET", path, headers={"Authorization": f"Bearer {node.manager.token}"})
+            until(lambda: not node.manager.get("/v1/answers").json["answers"])  # the long poll has taken them
+            daemon.process.terminate()
+            assert daemon.process.wait(30) == 0, "before the long poll's own end"
+            reply = waiting.getresponse()
+            assert (reply.status, json.load(reply)) == (200, {"answers": []})
     with node.daemon():
         assert node.broker.get("/v1/answers").json == before
         assert node.manager.get("/v1/answers").json == {"answers": []}

@@ -22,7 +22,7 @@ MOMENTS = ("ALTER TABLE raw", "UPDATE raw SET length = LENGTH(bytes) WHERE id % 
 
 def test_a_kill_at_any_moment_leaves_the_old_store_and_the_next_start_goes_on(tmp_path: Path):
     """The real process, on a released node. The release before can open the store until all is done."""
-    release = sorted(RELEASED.glob("*/node.tar.xz"))[-1]
+    release = RELEASED / "ba73132" / "node.tar.xz"
     folder = unpacked(release, tmp_path) / "node"
     with_free_ports([folder])
     store = folder / "data" / STORE_FILE

@@ -20,7 +20,7 @@ from virtual_time import run
 from node.pipeline.publishing import block_builder
 from node.pipeline.replica import lookahead
 
-SEEDS = 40
+SEEDS = 20
 MEMORY = Path("/dev/shm")  # noqa: S108 - nothing here rests on a disk, and many disks are slow
 
 

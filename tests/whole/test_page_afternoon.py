@@ -17,7 +17,7 @@ pytestmark = [
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]
 MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
-SOON = 15_000  # milliseconds: beside other tests
+SOON = 60_000  # milliseconds: the page has a low priority, beside other tests
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ pytestmark = [
 ]
 MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
 TEAM_LEAD = "Ken Sato"  # who approves changes of the broker's figures
-SOON = 30_000  # milliseconds: beside other tests
+SOON = 60_000  # milliseconds: the page has a low priority, beside other tests
 QUESTION, ANSWER = "Whose fee is this? 先週の手数料率のままでした", "Ours was right; please take it over"
 DONE = re.compile(r"^All \d+ trades are agreed\.")
 

@@ -26,11 +26,11 @@ from node.web.page.child import PageSupervisor
 from node.web.users.sessions import PageSessions
 
 
-@pytest.mark.asyncio
+@pytest.mark.real_time
 async def test_the_pages_own_process_has_the_node_do_it(tmp_path: Path):
     found = in_folder(tmp_path / "nodes", MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED, "matching/3")
+        node.network = founded(SERVED)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     node, port = found.sp2, free_ports(1)

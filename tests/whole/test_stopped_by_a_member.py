@@ -66,7 +66,8 @@ async def delete_stream(folder: Path) -> None:
                 continue
             finally:
                 await client.close()
-            assert json.loads(answer.data)["success"]
+            reply = json.loads(answer.data)  # an earlier request may have succeeded after its timeout
+            assert reply.get("success") or reply["error"]["description"] == "stream not found"
             return
 
 

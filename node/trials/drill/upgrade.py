@@ -118,6 +118,10 @@ async def _play(stage: DrillNetwork, phases: DrillPhases, seconds: float, enough
     phases.begin(HALTED)
     stage.account.check("the node that lacks it says which one it needs", await _unsaid(stage))
     await asyncio.sleep(seconds)
+    await stage.wait_for(
+        lambda: query_store(stage.providers[BEHIND], "SELECT 1 FROM deferred LIMIT 1"),
+        f"a submission waits at {BEHIND}",
+    )
     stage.account.check("it decides nothing from there on, and keeps all", _decided(stage, since))
     phases.begin(LEADS)
     await _lead(stage)
