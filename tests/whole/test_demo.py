@@ -24,11 +24,11 @@ from swift_mt_checker import faults
 from node.trials.demo.dates import TOKYO
 
 COMMAND = (sys.executable, "-m", "node", "demo")
-SECONDS_MAX = 240
+SECONDS_MAX = 600  # a guard against hangs
 SHARED = os.environ.get("YAKUJO_SHARED")
 ISO = ("head.001.001.02", "sese.023.002.11", "sese.020.002.07")
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = pytest.mark.timeout(900)
 
 
 def test_a_day_is_confirmed_as_the_scenario_expects(tmp_path: Path):

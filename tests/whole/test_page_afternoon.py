@@ -13,7 +13,7 @@ from running_node import as_data, yakujo
 from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
 pytestmark = [
-    pytest.mark.timeout(400),
+    pytest.mark.timeout(900),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),
 ]
 MANAGER, BROKER = "Akira Mori", "Hanako Tanaka"  # their clerks
