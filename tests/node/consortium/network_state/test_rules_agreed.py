@@ -7,10 +7,12 @@ from collections import Counter
 from datetime import date
 from pathlib import Path
 
+import one_fund_trade
 import pytest
 from access_grants import grants, secrets
 from audits import own
 from forged_blocks import delegate, say
+from inline_workers import judged_by
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, keys_of, network
@@ -24,6 +26,7 @@ from node.consortium.encryption.document import encrypt_document
 from node.consortium.network_state.rules_history import rules_alarm_key
 from node.core.keys.grantee import create_grantee
 from node.core.store.store import STORE_FILE
+from node.pipeline.inbound import parse_worker_proxy
 from node.reporting.audit.audit import audit
 from node.reporting.audit.keys import AuditKeys, load_audit_keys
 
@@ -74,6 +77,29 @@ async def test_earlier_trades_stay_under_the_rules_of_their_date(scene: Scene):
         await traded(scene, 1)
         assert kinds(scene.sp1, "broker") == ["receipt", "other"]
         assert finality(scene.sp1) == ["final"] * 2
+
+
+@pytest.mark.parametrize("in_worker", [False, True])
+async def test_an_omitted_tax_follows_the_new_rules(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, in_worker: bool
+):
+    """Ten percent of 1,005 yen is 101 when rounded half up, and 100 by the founding rules."""
+    monkeypatch.setattr(parse_worker_proxy, "WORTH_ASKING", 1)
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
+    for node in scene.nodes.values():
+        node.clock = lambda: LONG_AGO
+    scene.sp1.make_workers = judged_by(0, reads=in_worker)
+    async with running(scene):
+        await agree(
+            scene, scene.sp1, Rules.model_validate({"consumption_tax": {"rounding": "half_up"}}), TRADE_DATE
+        )
+        await scene.sp1.arrives("broker", one_fund_trade.report("6=5", "12=1005|13=3"))
+        await scene.settled()
+        await scene.sp2.arrives(
+            "fix", one_fund_trade.allocation("6=5", "12=1005|13=3|136=1|137=101|139=9|154=5001106")
+        )
+        await scene.settled()
+        assert kinds(scene.sp1, "broker") == ["receipt", "agreed"]
 
 
 async def test_nobody_else_can_read_them(scene: Scene):
