@@ -24,6 +24,7 @@ from canonical.settlement.annotations import (
     Annotation,
     AnnotationKind,
     annotate,
+    list_own_details,
     list_parts,
 )
 from canonical.settlement.participants import is_among, list_details
@@ -41,7 +42,7 @@ _OF_SECURITIES: Final = (Position.AGENT, Position.INTERMEDIARY, Position.CUSTODI
 
 
 def annotate_settlement(
-    mapping: MappingFile,
+    mapping: MappingFile | None,
     parts: Sequence[NativeMessage],
     messages: Sequence[Message],
     is_firm: IsFirm,
@@ -50,8 +51,8 @@ def annotate_settlement(
 ) -> tuple[Message, ...]:
     """Annotate the messages that were read from `parts`. keeps_details: the matching version holds them."""
     stating = [one for one in messages if isinstance(one, Stating)]
-    if mapping.format not in PARTY_READERS or not stating:
-        return tuple(messages)
+    if mapping is None or mapping.format not in PARTY_READERS or not stating:  # no field is left unread
+        return tuple(one if keeps_details else annotate(one, list_own_details(one)) for one in messages)
     rules: _MappingRules | None = mapping.material_checks.get("settlement")
     if rules is None:
         rules = mapping.material_checks["settlement"] = _MappingRules(mapping)

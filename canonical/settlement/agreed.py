@@ -23,6 +23,7 @@ from canonical.result import Result, Source
 from canonical.settlement.annotations import (
     StatedAnnotation,
     find_annotations,
+    list_own_details,
     read_notice_ssi,
     with_custodians,
 )
@@ -146,7 +147,8 @@ def _with_details(
     if statements[Role.BROKER] == Settlement() and not any(isinstance(one, Confirmation) for one in resting):
         statements[Role.BROKER] = _from_notice((*before, *notices), statements[Role.INVESTOR].place, currency)
     return AgreedFund(
-        annotations=find_annotations(before, (*notices, *resting), account),
+        annotations=find_annotations(before, (*notices, *resting), account)
+        + _list_part_details(fund, resting),
         account=account,
         terms=fund.terms,
         quantity=fund.quantity,
@@ -174,6 +176,14 @@ def _with_details(
             for link in message.links
             if link.kind is LinkKind.COMMON
         ),
+    )
+
+
+def _list_part_details(fund: record.AgreedFund, resting: Sequence[Message]) -> tuple[StatedAnnotation, ...]:
+    """List the agent and account of each of several parts: the fund's one instruction must suit them all."""
+    details = (one for message in resting if len(fund.parts) > 1 for one in list_own_details(message))
+    return tuple(
+        StatedAnnotation(one.side, one) for one in details if one.side and fund.account.code in one.funds
     )
 
 

@@ -157,3 +157,14 @@ def read_notice_ssi(messages: Iterable[Message]) -> Settlement | None:
             side = SettlementSide(**{name: ssi.get(name) for name in SettlementSide.model_fields})
             return Settlement(place=ssi.get("place"), broker=side)
     return None
+
+
+def list_own_details(message: Message) -> Iterator[Annotation]:
+    """Yield the agent and account that a message states for its author, as annotations."""
+    for part in list_parts(message):
+        own = getattr(
+            with_custodians(part.settlement or Settlement(), message, part.account), message.author or ""
+        )
+        for name in ("agent", "account"):
+            if value := getattr(own, name, None):
+                yield Annotation(AnnotationKind.DETAIL, name, value, message.author, (part.account.code,))

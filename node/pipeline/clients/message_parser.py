@@ -298,8 +298,8 @@ class MessageParser:
             every = (*said.problems, *(problem for problem in unknown if problem.field not in fields))
             return (), every[:PROBLEMS_PER_MESSAGE_MAX]
         messages, problems = self._resolved(said)
-        if not problems and (mapping := find_mapping(client, name)) is not None:
-            keeps = self.all_fields_known
+        if not problems:
+            mapping, keeps = find_mapping(client, name), self.all_fields_known
             messages = annotate_settlement(mapping, parts, messages, self._is_firm, keeps_details=keeps)
         if not problems:
             messages, problems = apply_sender_role(client, messages, is_known=self.all_fields_known)

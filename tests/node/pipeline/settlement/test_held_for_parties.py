@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from custodians import custodian_settings
 from instructed_custodians import settled, told
 from memory_ledger import MemoryLedger
@@ -51,6 +52,7 @@ async def approve(scene: Scene, account: str):
     await scene.settled()
 
 
+@pytest.mark.smoke
 async def test_a_fund_waits_for_its_ssi_and_a_later_change_is_listed(tmp_path: Path):
     async with running(scene := build_scene(tmp_path)):
         await send(scene, "sp2", allocation("6=2", NET))
@@ -93,3 +95,15 @@ async def test_the_brokers_ssi_goes_with_its_notice(tmp_path: Path):
         await send(scene, "sp2", allocation("6=2", CHAIN, head="70=J1|71=0|626=2"))
         await send(scene, "sp1", fix(*fields_of(report("6=2"))[:-3]))
         assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "67890", "AGNTJPJT"]
+
+
+@pytest.mark.parametrize(("second", "sent"), [("A1", ["NEWM"]), ("A2", [])])
+async def test_the_parts_of_a_fund_must_name_one_account(tmp_path: Path, second: str, sent: list[str]):
+    def in_two_parts(write, one: str, other: str) -> bytes:
+        raw = write("6=2", f"366=1|154=500000|{one}|79=F1|366=3|80=500000|154=1500000|{other}")
+        return fix(*((tag, {"78": "2", "80": "500000"}.get(tag, value)) for tag, value in fields_of(raw)))
+
+    async with running(scene := build_scene(tmp_path)):
+        await send(scene, "sp2", in_two_parts(allocation, CHAIN, CHAIN.replace("A1", second)))
+        await send(scene, "sp1", in_two_parts(report, BROKERS, BROKERS))
+        assert told(scene.sp2, "custodian") == sent

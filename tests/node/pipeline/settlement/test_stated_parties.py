@@ -6,6 +6,7 @@ from mapping_scene import TESTS, said
 from network_setup import client, network
 from one_fund_trade import allocation
 
+from canonical.settlement.annotations import read_annotations
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.message_parser import MessageParser
@@ -49,3 +50,13 @@ def test_what_is_no_trade_is_rejected_in_a_network_that_cannot_carry_its_type(ki
     parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/3")
     [reply] = parser.read(sender, "allocations", sender.decode(raw), "a" * 64, None)
     assert [one.field for one in reply.answer.problems] == ["取引種別"]
+
+
+def test_details_that_an_early_version_cannot_hold_stay_for_the_release_check():
+    path = TESTS / "golden/mapping/read/delimited/allocations/settlement-details/message.csv"
+    sender = Client(client("investor"), network(), None)
+    parts = sender.decode(path.read_bytes().replace(b",12410,,", b",,BRKAJPJT,"))
+    parser = MessageParser(MasterDataIndex(network()), contract=lambda: "matching/2")
+    [item] = parser.read(sender, "allocations", parts, "a" * 64, None)
+    found = [(one.value, one.funds) for one in read_annotations(item.submission.messages[0])]
+    assert found == [("MHCBJPJT", ("F1",)), ("1234567", ("F1",))]
