@@ -94,7 +94,7 @@ def _read_fix_party(party: Tree, side: Role, *, is_cash: bool) -> Iterator[State
     position, field = _FIX_POSITIONS.get(role, Position.OTHER), f"784={role}"
     if position is Position.PLACE:
         if not is_cash:
-            yield StatedParty(None, position, field, _FIX_PLACES.get(name, name))
+            yield StatedParty(None, position, field, _FIX_PLACES.get(name) or name)
         return
     if is_cash:
         position = Position.CASH_AGENT if role in ("28", "30") else Position.OTHER

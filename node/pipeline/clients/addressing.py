@@ -28,7 +28,7 @@ def address_instruction(instruction: SettlementInstruction, recipient: Recipient
 def describe_recipient(settings: ClientSettings, mappings: Sequence[MappingFile]) -> Recipient:
     """Describe a custodian's file for the release check."""
     needs_bic, knows_account = any(map(takes_receiver, mappings)), any(map(sets_account, mappings))
-    fixed = (one.value for mapping in mappings for one in mapping.constant if one.at in _RECEIVER)
+    fixed = (str(one.value) for mapping in mappings for one in mapping.constant if one.at in _RECEIVER)
     return Recipient(
         settings.name, settings.bic, needs_bic, knows_account, is_among(settings.bic or "", fixed)
     )

@@ -75,15 +75,13 @@ async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene:
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
         await scene.settled()
         query = "SELECT bytes FROM delivery WHERE client = 'custodian' ORDER BY number"
-        first, second = (raw.decode() for (raw,) in scene.sp2.rows(query))
-        print(first, second)
+        [first] = (raw.decode() for (raw,) in scene.sp2.rows(query))  # F2 has no approved SSI, and is held
         assert "{2:I541CUSTJPJTXXXXN}" in first
         assert ":97A::SAFE//12345" in first
-        for text in (first, second):
-            assert ":95P::PSET//JJSDJPJT" in text
-            assert ":95P::DEAG//AGNTJPJT" in text
-            assert ":95P::SELL//BRKAJPJT\r\n:97A::SAFE//67890" in text
-        assert "EVILJPJT" not in second
+        assert ":95P::PSET//JJSDJPJT" in first
+        assert ":95P::DEAG//AGNTJPJT" in first
+        assert ":95P::SELL//BRKAJPJT\r\n:97A::SAFE//67890" in first
+        assert "EVILJPJT" not in str(scene.sp2.rows("SELECT instruction FROM instruction"))
 
         keys = AuditKeys("of sp2", "sp2", KeyRing(keys_of("sp2", WITH_BACKUP["sp2"])), is_own=True)
         found = await audit(scene.sp2.folder / STORE_FILE, scene.sp2.network, keys)
@@ -180,7 +178,7 @@ async def test_an_instruction_that_was_held_back_leaves_once_the_book_has_what_i
         query = "SELECT bytes FROM delivery WHERE client = 'custodian' ORDER BY number"
         assert scene.sp2.rows(query) == []
         for place in ("JJSDJPJT", "OTHRJPJT"):
-            change = await proposed(scene.sp2, TANAKA, account="F1", place=place)
+            change = await proposed(scene.sp2, TANAKA, account="F1", place=place, own={"agent": "CUSTJPJT"})
             assert (
                 await asked(scene.sp2, SUZUKI, "answer details", change=change, approves="Y")
                 is ActionStatus.DONE
