@@ -12,7 +12,7 @@ from typing import Any
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import Tree
-from adapters.mapping.unstated import states_tax
+from adapters.mapping.tax_default import states_tax
 from canonical.amounts import plain, total
 from canonical.calculation.arithmetic import EXACT, rounded
 from canonical.currencies import MINOR_UNITS

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from adapters.mapping.machine_values import hundredth_of_price
 from adapters.mapping.paths import Tree
-from adapters.mapping.unstated import TAX, states_tax
+from adapters.mapping.tax_default import TAX, states_tax
 from adapters.messages import CodedText
 from canonical.amounts import plain, total
 from canonical.calculation.arithmetic import EXACT, gross_of, net_of, rounded
