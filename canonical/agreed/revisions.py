@@ -12,7 +12,7 @@ from canonical.contracts.matching.v1.lines import account_key
 from canonical.contracts.matching.v1.records import Change, Half, change_key, half_key
 from canonical.contracts.matching.v5.fund_by_fund import accounts_in
 from canonical.contracts.state import View
-from canonical.message import CalculationRequest, ExecutionNotice, Message
+from canonical.message import AllocationInstruction, CalculationRequest, ExecutionNotice, Message
 from canonical.result import Source
 
 
@@ -46,7 +46,8 @@ def keep_unamended_funds(
         is_about_block and (revised.block, revised.terms) != (previous.block, previous.terms)
     ):
         return revised
-    named = accounts_in(tuple(amendment))
+    # An allocation has no amounts, and a node may restate one along with a consent.
+    named = accounts_in(tuple(one for one in amendment if not isinstance(one, AllocationInstruction)))
     unnamed = {one.account: one for one in previous.funds if account_key(one.account) not in named}
 
     def choose(fund: AgreedFund) -> AgreedFund:

@@ -112,6 +112,16 @@ async def test_an_amount_within_tolerance_changes_only_by_consent(
         assert first[0].basis is basis
 
 
+async def test_consent_without_a_notice_leaves_the_other_funds_amount(tmp_path: Path):
+    async with running(build_scene(tmp_path, "AB", compare=within(2))) as scene:
+        await say(scene, "manager", *figures("J", "A 600 commission=601", "B 400"))
+        for one in (single("KA", "A 600"), single("KB", "B 400"), single("K2", "B 400 tax=0", replaces="KB")):
+            await say(scene, "broker", one)
+        await say(scene, "manager", {"change_response": "Y", "answers": "K2", "agreed": True})
+        await (books := CustodianBooks(scene)).receive()
+        assert (books.list_live("A"), books.list_live("B")) == ([(600, 600_661)] * 2, [(400, 400_400)] * 2)
+
+
 @pytest.mark.parametrize("first", ["manager", "broker"])
 async def test_a_trust_bank_holds_one_confirmation_after_a_cancellation_by_one_side(
     tmp_path: Path, first: str
