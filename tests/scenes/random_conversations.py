@@ -241,7 +241,7 @@ class Conversation:
         days = ({one.day for one in (*ours.values(), *theirs.values())} | blocks) - {None}
         self.doubts = {"dates"} if len(days) > 1 else set()
         for party in OTHER:
-            if {one.kind for one in self.steps if one.party == party} - {"affirm"} == {"adopt"}:
+            if {one.kind for one in self.steps if one.party == party} - {"affirm", "single"} == {"adopt"}:
                 self.doubts.add("cancelled")  # only its adoption is left of what it stated
         agreed = []
         for key, own in ours.items():
