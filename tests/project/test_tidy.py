@@ -30,6 +30,8 @@ from tidy import (
     words,
 )
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.mark.parametrize("rule", PACKAGE_RULES + RULES, ids=lambda rule: rule.__name__)
 def test_sources(rule: Rule):
