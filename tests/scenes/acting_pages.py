@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from memory_ledger import MemoryLedger
-from network_setup import INVESTOR, RIVAL, SERVED, founded
+from network_setup import INVESTOR, OPEN_FIGURES, RIVAL, SERVED, founded
 from page_browser import Page, served_page
 from page_users import let_in, person
 from page_views import sources_of
@@ -31,7 +31,7 @@ async def acting_page(folder: Path, **rules) -> AsyncIterator[tuple[Scene, Page]
     """The scene, and the page of `scene.sp2`, which follows its store. rules: of all relationships."""
     scene = in_folder(folder, MemoryLedger())
     for node in scene.nodes.values():
-        node.network = founded(SERVED, **rules)
+        node.network = founded(SERVED, **{"agreeing": OPEN_FIGURES, **rules})
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     staff = {"staff": {Kind.INVESTOR_CALCULATION: "allocations"}}

@@ -455,7 +455,7 @@ async def test_a_node_that_held_a_relationship_ends_as_one_that_did_not(
 async def test_an_error_of_the_store_stops_the_node(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, place: tuple[type, str]
 ):
-    def damaged(*_: object) -> None:
+    def damaged(*_: object, **__: object) -> None:
         raise sqlite3.DatabaseError("database disk image is malformed")
 
     async with running(scene):

@@ -21,7 +21,7 @@ from chromium import barriers, chromium, signed_in
 from gate_scene import Firm, finish, prepare, send
 from memory_ledger import MemoryLedger
 from messages import block, file
-from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, SERVED, founded
 from page_browser import Page, served_page
 from page_forms import asking_of
 from page_tables import audit, changes, plain
@@ -136,7 +136,7 @@ async def day(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Day]:
 async def worked_day(folder: Path) -> AsyncIterator[Day]:
     scene = in_folder(folder, MemoryLedger())
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     node, archiver = scene.sp2, Archiver(scene.sp2)

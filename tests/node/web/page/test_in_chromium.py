@@ -14,7 +14,7 @@ from chromium import browser as browser  # noqa: PLC0414 - a fixture
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
-from network_setup import INVESTOR
+from network_setup import INVESTOR, OPEN_FIGURES
 from page_browser import Page, served_page
 from page_users import let_in, person
 from page_views import sources_of
@@ -41,7 +41,7 @@ class Shown:
 @pytest_asyncio.fixture(loop_scope="module")
 async def shown(tmp_path: Path, browser: Browser) -> AsyncIterator[Shown]:
     """Of T1 and T2 the commission differs, T3 has one side. Each test changes trades, so each has its own."""
-    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+    async with running(in_folder(tmp_path, MemoryLedger(), agreeing=OPEN_FIGURES)) as scene:
         for name in ("1", "2", "3"):
             await scene.sp1.arrives("broker", report(f"B{name}", order=f"T{name}"))
         blocks = [block(f"A{name}", order=f"T{name}", commission="50000") for name in ("1", "2")]
