@@ -102,6 +102,7 @@ gc.disable()  # what is collected stays to the end: looking through it takes lon
 def pytest_collection_finish() -> None:
     """From here on there is garbage; what all tests share is none."""
     gc.freeze()
+    gc.set_threshold(20_000)
     gc.enable()
 
 

@@ -14,10 +14,11 @@ import pytest_asyncio
 import virtual_time
 from axe_playwright_python.async_playwright import Axe
 from page_browser import Page
-from playwright.async_api import Browser, async_playwright
+from playwright.async_api import Browser, async_playwright, expect
 from playwright.async_api import Page as Tab
 
 FOUND = shutil.which("chromium")
+expect.set_options(timeout=30_000)  # a guard against hangs: a busy machine needs more than the default 5 s
 
 
 @asynccontextmanager

@@ -20,6 +20,7 @@ KINDS = (
     "custodian answer",
     "custodian missing",
     "instruction differs",
+    "release check",
     "kind of security",
     "swift",
     "member silent",

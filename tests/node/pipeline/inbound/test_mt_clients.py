@@ -8,7 +8,7 @@ from memory_ledger import MemoryLedger
 from messages import report
 from mt_messages import affirmation, allocation, cancelled, confirmation, execution, status, told
 from native_messages import heard, response, split, statuses
-from network_setup import INVESTOR, SERVED, founded
+from network_setup import INVESTOR, OPEN_FIGURES, SERVED, founded
 from scene import Scene, in_folder, running
 from store_reader import seen
 
@@ -25,7 +25,7 @@ UUID = "0d5bd6c5-4f0c-4f4a-9b5e-5d1c2f3a4b6c"
 def scene(tmp_path: Path) -> Scene:
     scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "mt-broker"], "sp2": ["mt", "iso"]})
     for node in scene.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, agreeing=OPEN_FIGURES)
     return scene
 
 

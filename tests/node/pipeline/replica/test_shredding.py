@@ -7,18 +7,19 @@ from datetime import date, timedelta
 from pathlib import Path
 
 import pytest
-from forged_blocks import act, applied, entries, forged, public_state, queue, say
+from forged_blocks import act, applied, entries, forged, found_on, public_state, queue, say
 from iso_messages import fund, head
 from ledger_connection import LedgerConnection
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
-from network_setup import BROKER, INVESTOR, RIVAL, client, identity_of, keys_of
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, client, identity_of, keys_of
 from releases import finality, kinds
 from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running, until
 from shredded_days import OLD, restarted, shred, traded
 from store_reader import seen
 
+from canonical.contracts import NEWEST
 from node.consortium.encryption.cipher import encrypt_secret, new_secret
 from node.consortium.network.act import DestroyDay
 from node.consortium.network_state.state import NetworkState
@@ -294,8 +295,12 @@ async def test_statistics_count_a_change_request_whose_trade_was_agreed_on_a_des
     assert (total.cancellations_asked, total.change_waiting) == (1, 1)
 
 
-async def test_what_leans_on_a_destroyed_day_stands_at_a_restored_node_as_before(scene: Scene):
-    """Its status, and all that comes later."""
+@pytest.mark.parametrize(("rules", "lost"), [({"agreeing": OPEN_FIGURES}, ""), ({}, "Heard")])
+async def test_what_leans_on_a_destroyed_day_stands_at_a_restored_node_as_before(
+    scene: Scene, monkeypatch, rules, lost
+):
+    """Its status, and all that comes later. The ledger does not say which figures that day had disclosed."""
+    found_on(NEWEST, scene, monkeypatch, **rules)
     async with running(scene):
         await over_midnight(scene)
         await say(scene, scene.sp2, shred(INVESTOR))
@@ -304,8 +309,8 @@ async def test_what_leans_on_a_destroyed_day_stands_at_a_restored_node_as_before
         await scene.sp1.arrives("broker", report("A-4"))
         await scene.sp2.arrives("investor", amended("A-5", "取消", "A-1"))
         await scene.settled()
-        state = "SELECT * FROM state ORDER BY key"
-        assert scene.sp1.rows(state) == scene.sp2.rows(state)
+        state = "SELECT * FROM state WHERE class != ? ORDER BY key"
+        assert scene.sp1.rows(state, lost) == scene.sp2.rows(state, lost)
         assert shown(scene.sp2) == shown(scene.sp1)
         assert shown(scene.sp2)["A-4"] == "MAGR"
         assert scene.sp1.alarms() == scene.sp2.alarms() == {}

@@ -281,7 +281,7 @@ async def test_cash_says_that_the_amount_of_a_lone_purchase_is_not_known(
 ):
     browser = await signed_in(pages["sp2"], "tanaka")
     rows = b"Code,Side,Trade Date,Settle Date,Fund,Quantity,Price,Ccy\n"
-    rows += b"7203,Buy,2026-11-20,2026-11-27,F1,10,17.25,EUR\n"
+    rows += b"JP3633400001,Buy,2026-11-20,2026-11-27,F1,10,17.25,EUR\n"
     await pressed(browser, await confirmed(browser, (await browser.drop("/send", "eur.csv", rows)).to))
     await scene.settled()
     await pages["sp2"].look()
