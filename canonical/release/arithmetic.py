@@ -15,6 +15,8 @@ CONTEXT: Final = Context(prec=96, rounding=ROUND_HALF_UP)
 _ROUNDED_UNITS: Final = 2  # minor units, for rounding the gross amount and the sum
 _CONVERTED_UNITS: Final = 5  # minor units, where each charge is converted and rounded separately
 _RATE_DIGITS: Final = 6
+_SMALL_RATE_DIGITS: Final = 4  # what six decimals leave of a rate such as 0.006656
+_DISTINCT_UNITS: Final = 100  # minor units: a smaller charge may equal a rounding difference by chance
 _BOND_PRICE_DECIMALS: Final = 6  # four of a price in percent
 
 
@@ -35,6 +37,7 @@ def find_amount_error(
 
     Quantity x factor x price may be off by `price_step` for each unit, plus two minor units. A stated gross
     amount must give the net amount exactly. A price in another currency than the amounts is not checked.
+    A difference that equals a charge, or twice a charge, does not count as rounding.
     price_decimals: to how many decimals the signed rules round an average price.
     """
     with localcontext(CONTEXT):
@@ -57,9 +60,9 @@ def price_step(price: Price, terms: Terms, price_decimals: int | None = None) ->
 
 def _check_net(fund: FundFigures, terms: Terms, price_decimals: int | None) -> AmountError | None:
     currency = fund.net.currency
-    charges = sum((fee.charge.amount for fee in fund.fees), fund.commission.amount)
-    charges += fund.consumption_tax.amount
-    added = (charges if terms.side is Side.BUY else -charges) + (fund.accrued.amount if fund.accrued else 0)
+    stated = (fund.commission, fund.consumption_tax, *(fee.charge for fee in fund.fees))
+    charges = [one.amount if terms.side is Side.BUY else -one.amount for one in stated]
+    added = sum(charges, fund.accrued.amount if fund.accrued else Decimal(0))
     if fund.gross is not None and fund.net.amount != fund.gross.amount + added:
         return AmountError("net", fund.net.amount, fund.gross.amount + added, Decimal(0), currency)
     if fund.price.currency != currency:
@@ -68,22 +71,33 @@ def _check_net(fund: FundFigures, terms: Terms, price_decimals: int | None) -> A
     units = fund.quantity * ((terms.bond.factor if terms.bond else None) or 1)
     value = (units * fund.price.value).quantize(unit)
     bound = (units * price_step(fund.price, terms, price_decimals) + _ROUNDED_UNITS * unit).quantize(unit)
-    if abs(fund.net.amount - added - value) <= bound:
+    missing = value + added - fund.net.amount
+    if fund.gross is None and _is_misapplied_charge(missing, charges, unit):
+        bound = _ROUNDED_UNITS * unit
+    if abs(missing) <= bound:
         return None
     if fund.gross is not None:
         return AmountError("gross", fund.gross.amount, value, bound, currency)
     return AmountError("net", fund.net.amount, value + added, bound, currency)
 
 
+def _is_misapplied_charge(missing: Decimal, charges: list[Decimal], unit: Decimal) -> bool:
+    """Return whether a net amount has exactly one or all signed charges doubled, omitted or reversed."""
+    return abs(missing) >= _DISTINCT_UNITS * unit and any(
+        abs(missing - times * one) <= unit for one in (*charges, sum(charges)) for times in (-1, 1, 2)
+    )
+
+
 def _check_conversion(fund: FundFigures) -> AmountError | None:
-    """Check the amount in a second currency against a stated rate, which may be rounded to six digits."""
+    """Check the amount in a second currency against a stated rate, rounded to six digits or decimals."""
     if fund.settlement_amount is None or fund.settlement_amount.rate is None:
         return None
     paid, rate, net = fund.settlement_amount.net, fund.settlement_amount.rate, fund.net
     unit = _unit(MINOR_UNITS[paid.currency])
     multiplier = rate.value if rate.unit_currency == net.currency else 1 / rate.value
     expected = (net.amount * multiplier).quantize(unit)
-    step = _unit(max(_count_decimals(rate.value), _RATE_DIGITS - 1 - rate.value.adjusted()))
+    zeros = -1 - rate.value.adjusted()  # after the decimal point; negative for a rate of 1 or more
+    step = _unit(max(_count_decimals(rate.value), _RATE_DIGITS + min(zeros, 0), _SMALL_RATE_DIGITS + zeros))
     rounding = _CONVERTED_UNITS * unit + multiplier * _unit(MINOR_UNITS[net.currency])
     bound = (abs(expected) * step / rate.value + rounding).quantize(unit)
     if abs(paid.amount - expected) <= bound:

@@ -249,6 +249,12 @@ def test_an_error_in_the_builder_is_held(error: str, monkeypatch: pytest.MonkeyP
         ("F1 10000 net=28486403", {}, "net"),
         ("F1 10000 net=28423700", {"side": "sell"}, None),
         ("F1 10000 net=28486300", {"side": "sell"}, "net"),
+        ("F1 1000000 commission=4000 tax=400 net=150004400", {"price": "150", "side": "sell"}, "net"),
+        ("F1 1000000 commission=4000 tax=400 net=150004000", {"price": "150"}, "net"),
+        ("F1 1000000 commission=4000 tax=400 gross=149999600", {"price": "150"}, None),
+        ("F1 1000000 commission=4000 tax=400 net=150003900", {"price": "150"}, None),
+        ("F1 1000 commission=0 settles=USD:18938.44 rate=JPY/USD:0.006656", {}, None),  # 1 / 150.25
+        ("F1 1000 commission=0 settles=USD:18935 rate=JPY/USD:0.006656", {}, "settlement_amount"),
         ("F1 3000000 gross=301000000", {"price": "100.3333"}, None),
         ("F1 3000000 gross=301001000", {"price": "100.3333"}, "gross"),
         ("F1 1000000 commission=0 accrued=-100 net=596900", {"price": "0.995", "factor": "0.6"}, None),
