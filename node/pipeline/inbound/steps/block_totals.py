@@ -10,10 +10,12 @@ from collections.abc import Iterator
 from decimal import Decimal
 from typing import NamedTuple
 
-from canonical.amounts import plain, total
+from canonical.amounts import Price, plain, total
+from canonical.calculation.arithmetic import average_price
 from canonical.contracts.facade import Half, account_key, relationship
 from canonical.identifiers import Link, LinkKind
 from canonical.message import Cancellation, Confirmation, ExecutionNotice, Message
+from canonical.rules.rounding import PriceRounding
 from canonical.submission import Submission
 from canonical.trade import BlockFigures
 from node.pipeline.clients.known_fields import supports_bonds
@@ -22,13 +24,16 @@ from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.history.sides import iter_fund_lines
 from node.pipeline.inbound.steps.block_names import find_sides_by_block
 
+_SMALL_PRICE = 2
+
 
 class ConfirmedFund(NamedTuple):
-    """A fund's confirmed quantity and gross amount; None if not given or in another currency."""
+    """The confirmed figures of a fund. gross: None if not given or in another currency."""
 
     reference: str
     account: str
     quantity: Decimal
+    price: Decimal
     gross: Decimal | None
 
 
@@ -48,9 +53,8 @@ def with_summed_block(
         if has_funds(messages, submission.messages):
             return submission.model_copy(update={"messages": messages})
     halves = _sides_of_trade(connection, notice, block, notice.replaces)
-    known = [
-        fund for half in halves for fund in _on_ledger(connection, half) if fund.reference != notice.replaces
-    ]
+    before = [fund for half in halves for fund in _on_ledger(connection, half)]
+    known = [fund for fund in before if fund.reference != notice.replaces]
     own = list(_confirmed(submission.messages))
     links = notice.links
     if {fund.account for fund in own}.isdisjoint(fund.account for fund in known):
@@ -64,6 +68,10 @@ def with_summed_block(
     else:  # the ledger reports it as a duplicate
         known = []
     whole = _sum(notice.block, [*known, *own])
+    if (
+        notice.replaces and len({fund.price for fund in before}) == 1
+    ):  # a common price is amended fund by fund
+        whole = whole.model_copy(update={"price": notice.block.price})
     told: list[Message] = [notice.model_copy(update={"block": whole, "links": links})]
     # Drop the block: affirming a confirmation that has one would affirm all of the block's funds.
     told += [message.model_copy(update={"block": None, "links": links}) for message in others]
@@ -115,7 +123,17 @@ def _sum(block: BlockFigures, funds: list[ConfirmedFund]) -> BlockFigures:
         is_given = len(amounts) == len(funds)
         gross = gross.model_copy(update={"amount": _total(amounts)}) if is_given else None
     quantity = _total([fund.quantity for fund in funds])
-    return block.model_copy(update={"quantity": quantity, "gross": gross})
+    return block.model_copy(
+        update={"quantity": quantity, "price": _average(block.price, funds), "gross": gross}
+    )
+
+
+def _average(template: Price, funds: list[ConfirmedFund]) -> Price:
+    """Average the funds' prices, to four decimals (six below 2, as for bonds) or as many as they have."""
+    usual = 4 if funds[0].price >= _SMALL_PRICE else 6
+    decimals = max(usual, *(len(plain(fund.price).partition(".")[2]) for fund in funds))
+    value = average_price([(fund.quantity, fund.price) for fund in funds], PriceRounding(decimals=decimals))
+    return template if value == template.value else Price(value=value, currency=template.currency)
 
 
 def _total(values: list[Decimal]) -> Decimal:
@@ -126,7 +144,9 @@ def _confirmed(messages: tuple[Message, ...]) -> Iterator[ConfirmedFund]:
     for message in messages:
         for fund in message.funds if isinstance(message, Confirmation) else ():
             gross = fund.gross.amount if fund.gross is not None else None
-            yield ConfirmedFund(message.reference, account_key(fund.account), fund.quantity, gross)
+            yield ConfirmedFund(
+                message.reference, account_key(fund.account), fund.quantity, fund.price.value, gross
+            )
 
 
 def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[ConfirmedFund]:
@@ -135,9 +155,8 @@ def _on_ledger(connection: sqlite3.Connection, half: Half) -> Iterator[Confirmed
         for line in iter_fund_lines(connection, half, statement.source):
             gross = line.figures.values.get("gross", "")
             amount = Decimal(gross) if gross and " " not in gross else None
-            yield ConfirmedFund(
-                statement.source.reference, line.account, Decimal(line.figures.quantity), amount
-            )
+            quantity, price = Decimal(line.figures.quantity), Decimal(line.figures.values["price"])
+            yield ConfirmedFund(statement.source.reference, line.account, quantity, price, amount)
 
 
 def _with_those_on_the_way(
@@ -154,5 +173,6 @@ def _with_those_on_the_way(
             if isinstance(said, Cancellation):
                 known = [fund for fund in known if fund.reference != said.cancels]
             elif block in said.links:
+                known = [fund for fund in known if fund.reference != getattr(said, "replaces", None)]
                 known += _confirmed((said,))
-    return known
+    return [fund for fund in known if fund.reference != notice.replaces]

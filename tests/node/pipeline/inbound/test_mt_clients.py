@@ -142,6 +142,17 @@ async def test_a_broker_without_a_notice_needs_no_common_name(scene: Scene, *, b
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
 
 
+async def test_the_block_of_single_funds_has_their_average_price(scene: Scene):
+    """20,000 at 2,845.5 and 10,000 at 2,846.5 average 2,845.8333."""
+    dearer = confirmation("C-2", "F2", "B9", price="2846,5", net="28496300").replace(b"28455000", b"28465000")
+    async with running(scene):
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        for message in (confirmation("C-1", "F1", "B9"), dearer):
+            await scene.sp1.arrives("mt-broker", message)
+            await scene.settled()
+        assert "2845.8333" in heard(scene.sp2, "iso")[-1]
+
+
 async def test_the_sum_of_single_funds_is_no_message(scene: Scene):
     """The asset manager hears of each fund, and the broker hears one status of what it takes back."""
     async with running(scene):
