@@ -62,6 +62,7 @@ class DefaultsFiller:
         add_order_links(document)
         security = self._directory.find_security_terms(document)
         problems = complete_bond(document, evidence, security.kind if security is not None else None)
+        _price_repeated_accounts(document)
         if "price" not in document.get("block", {"price": None}):
             _presume_price(document)
         factor = read_factor(document)
@@ -82,15 +83,19 @@ class DefaultsFiller:
             return check_block_net_scale(document, whole) if whole and is_sound else ()
         covering = select_trade_rules(self._directory, document)
         problems = [] if "settlement_date" in terms else [*self._derive_settlement_date(terms, covering)]
-        open_funds = [{**fund} for fund in funds if "net" not in fund] if whole else []
-        deriver = AmountDeriver(terms, covering, read_factor(document), flags, evidence.minor_unit)
+        open_funds = [{**fund} for fund in funds if "net" not in fund]
+        block = {} if whole and len(funds) == 1 else document.get("block", {})  # its net amount is stated
+        deriver = AmountDeriver(terms, covering, read_factor(document), flags, evidence.minor_unit, block)
+        doubt = deriver.check_block_gross(funds) if open_funds and is_sound else ""
         for number, fund in enumerate(funds):
+            if doubt and "net" not in fund and "gross" not in fund:
+                problems.append(_require_net(number, doubt))
             is_covered = whole and "net" not in fund  # by the block's stated net amount
             if (cause := self._complete_fund(fund, document, deriver)) and is_sound and not is_covered:
-                problems.append(_problem(f"funds/{number}/net", f"funds.{number}.net", cause, Rule.REQUIRED))
+                problems.append(_require_net(number, cause))
         if whole and is_sound and not problems:
             problems += check_block_net_scale(document, whole)
-        if open_funds and is_sound and not problems:
+        if whole and open_funds and is_sound and not problems:
             problems += apply_block_net(document, whole, open_funds, covering)
         return problems
 
@@ -128,6 +133,20 @@ class DefaultsFiller:
                 yield _problem(
                     place, path, "no calendar is known by which this code gives a date: send the date"
                 )
+
+
+def _require_net(number: int, cause: str) -> Problem:
+    return _problem(f"funds/{number}/net", f"funds.{number}.net", cause, Rule.REQUIRED)
+
+
+def _price_repeated_accounts(document: Tree) -> None:
+    """Give allocations the prices of their figures if an account repeats, so that its parts differ."""
+    allocations, funds = (document.get(name, ()) for name in _SPLITS)
+    codes = {one.get("account", {}).get("code") for one in allocations}
+    if len(codes) < len(allocations) == len(funds):
+        for allocation, fund in zip(allocations, funds, strict=True):
+            if "price" in fund:
+                allocation.setdefault("price", {**fund["price"]})
 
 
 def _presume_price(document: Tree) -> None:

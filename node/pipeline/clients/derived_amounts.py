@@ -3,6 +3,7 @@
 A net amount is derived only if the message's figures and the rules that cover the trade determine it.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
@@ -39,13 +40,17 @@ class _Charge(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class AmountDeriver:
-    """Completes the funds of one document. minor_unit: of its prices, such as GBX."""
+    """Completes the funds of one document. minor_unit: of its prices, such as GBX.
+
+    block: the block's figures, if any. Its only fund takes its gross amount, if that rounds to the price.
+    """
 
     terms: Tree
     covering: TradeRules
     factor: Decimal
     flags: AmountFlags
     minor_unit: str
+    block: Tree
 
     def complete(self, fund: Tree) -> str:
         """Fill in a fund's amounts; return the cause of any doubt. A stated net amount gets no tax."""
@@ -69,6 +74,25 @@ class AmountDeriver:
         fund["net"] = {"amount": self._add_up(fund, charges, gross), "currency": currency}
         return self.covering.unusable or cause
 
+    def check_block_gross(self, funds: Sequence[Tree]) -> str:
+        """Return the cause if the funds miss the block's gross amount by more than the agreed rounding."""
+        if not all(self._has_inputs(one) and self._get_block_gross(one) is not None for one in funds):
+            return ""
+        decimals = self.covering.rules.average_price.decimals + (2 if "bond" in self.terms else 0)
+        quantity = total([one["quantity"] for one in funds])
+        bound = quantity.scaleb(-decimals) + Decimal(len(funds)).scaleb(-_decimals(funds[0]))
+        derived = total([self._gross(one, one["price"]["value"]) for one in funds])
+        stated = self.block["gross"]["amount"]
+        if quantity != self.block.get("quantity") or abs(stated - derived) <= bound:
+            return ""
+        if not derived / 2 < stated < derived * 2:
+            return ""  # left to the checks of price and amount units
+        return CodedText("derive_block_gross", stated=plain(stated), derived=plain(derived))
+
+    def _get_block_gross(self, fund: Tree) -> Decimal | None:
+        gross = self.block.get("gross", {})
+        return gross.get("amount") if gross.get("currency") == fund["price"]["currency"] else None
+
     def _has_inputs(self, fund: Tree) -> bool:
         return (
             isinstance(fund.get("quantity"), Decimal)
@@ -82,6 +106,12 @@ class AmountDeriver:
         if stated is not None:
             return stated
         units = EXACT.multiply(fund["quantity"], self.factor)
+        whole = self._get_block_gross(fund) if fund["quantity"] == self.block.get("quantity") else None
+        step = Decimal(1).scaleb(min(-4 if "bond" in self.terms else -2, int(price.as_tuple().exponent)))
+        if whole is not None and abs(whole - units * price) <= units * step + Decimal(1).scaleb(
+            -_decimals(fund)
+        ):
+            return whole
         return gross_of(units, price, _decimals(fund), self.covering.rules.gross)
 
     def _add_up(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> Decimal:
