@@ -210,7 +210,7 @@ def _with_owners(
 ) -> Iterator[StatedParty]:
     """Drop the name where a party behind the agent is the firm or its fund: instructions name the firm."""
     for one in parties:
-        is_client = one.position in (Position.OWNER, Position.OTHER)
+        is_client = one.position in (Position.OWNER, Position.CASH_OWNER, Position.OTHER)
         is_fund = one.side is Role.INVESTOR and fund is not None and one.name == fund.account.code
         is_known = is_client and one.side is not None and (is_fund or is_firm(message, one.side, one.name))
         yield one._replace(name="") if is_known else one
@@ -249,7 +249,8 @@ class _Chain:
         if side == SettlementSide():
             return details
         if side.cash_account is None:
-            cash = (one.account for one in self._at(Position.CASH_AGENT) if not one.name)
+            holders = (*self._at(Position.CASH_OWNER), *self._at(Position.CASH_AGENT))
+            cash = (one.account for one in holders if not one.name)
             side = side.model_copy(update={"cash_account": next(filter(None, cash), None)})
         place = details.place or _first_bic(
             [one for one in every if one.position is Position.PLACE and one.field == "784=10"]

@@ -22,6 +22,7 @@ class Position(Enum):
     CUSTODIAN = auto()
     OWNER = auto()
     CASH_AGENT = auto()
+    CASH_OWNER = auto()  # the debtor or the creditor
     OTHER = auto()  # a further cash party, or one whose position the message does not give
 
 
@@ -51,6 +52,7 @@ _FIX_POSITIONS: Final = {
     "28": Position.CUSTODIAN,
     "27": Position.OWNER,
 }
+_FIX_CASH_POSITIONS: Final = {"30": Position.CASH_AGENT, "28": Position.CASH_AGENT, "27": Position.CASH_OWNER}
 _FIX_PLACES: Final = {"CED": "CEDELULL", "DTC": "DTCYUS33", "EUR": "MGTCBEBE", "FED": "FRNYUS33"}
 _FIX_TRADE_PARTIES: Final = (("453", "448", "447", "452"), ("539", "524", "525", "538"))
 _MT_CHAIN: Final = (
@@ -60,7 +62,7 @@ _MT_CHAIN: Final = (
     ("95RECU", "95DECU", Position.CUSTODIAN),
     ("95BUYR", "95SELL", Position.OWNER),
     ("95PAYE", "95ACCW", Position.CASH_AGENT),
-    ("95DEBT", "95BENM", Position.OTHER),
+    ("95DEBT", "95BENM", Position.CASH_OWNER),
 )
 """The buyer's qualifier and the seller's for each position."""
 
@@ -97,7 +99,7 @@ def _read_fix_party(party: Tree, side: Role, *, is_cash: bool) -> Iterator[State
             yield StatedParty(None, position, field, _FIX_PLACES.get(name) or name)
         return
     if is_cash:
-        position = Position.CASH_AGENT if role in ("28", "30") else Position.OTHER
+        position = _FIX_CASH_POSITIONS.get(role, Position.OTHER)
     yield StatedParty(side, position, field, name)
     for one in _entries(party, "801"):
         if one.get("786") == ("15" if is_cash else "10"):
@@ -117,15 +119,27 @@ def _read_mt(level: Tree, sides: Sides) -> Iterator[StatedParty]:
                 names = (_text(entry, field, part) for part in ("bic", "party", "name", "code"))
                 name = next(filter(None, names), _text(entry, field))
                 yield StatedParty(*positions.get(field, (None, Position.OTHER)), field, name, account)
+    for trade in _entries(level, "CONFDET"):
+        for entry in (one for one in _entries(trade, "CONFPRTY") if "95INVE" in one):
+            yield from _read_fund_cash("97CASH", _text(entry, "97CASH", "account"), sides)
+
+
+def _read_fund_cash(field: str, account: str, sides: Sides) -> Iterator[StatedParty]:
+    """Yield the cash account beside a fund's code. In a broker's message it may be one in its own books."""
+    if account and sides.author is Role.INVESTOR:
+        yield StatedParty(Role.INVESTOR, Position.CASH_OWNER, field, "", account)
 
 
 def _read_iso(level: Tree, sides: Sides) -> Iterator[StatedParty]:
+    for others in _entries(level, "OthrBizPties"):
+        for investor in _entries(others, "Invstr"):
+            yield from _read_fund_cash("CshAcct", _text(investor, "CshAcct"), sides)
     for side, chain, payer in ((sides.buyer, "Rcvg", "Dbtr"), (sides.seller, "Dlvrg", "Cdtr")):
         yield from _read_iso_chain(level, f"{chain}SttlmPties", side)
         for standing in _entries(level, "StgSttlmInstr"):
             yield from _read_iso_chain(standing, f"Othr{chain}SttlmPties", side)
         for cash in _entries(level, "CshPties"):
-            yield from _read_iso_party(cash, payer, side, Position.OTHER)
+            yield from _read_iso_party(cash, payer, side, Position.CASH_OWNER)
             yield from _read_iso_party(cash, f"{payer}Agt", side, Position.CASH_AGENT)
     for cash in _entries(level, "CshPties"):
         yield from _read_iso_party(cash, "Intrmy", None, Position.OTHER)

@@ -52,6 +52,7 @@ class AgreedFund:
     last stated by the other, even in a message corrected since. settlement_currency: where a side states
     another than the trade's. settlement_amount: None unless all of the fund's parts have one in it.
     terms: the trade's, completed from the fund's messages. annotations: further parties, and conditions.
+    stated_in: the source of the latest message in which each side states its own details.
     """
 
     account: FundAccount
@@ -72,6 +73,7 @@ class AgreedFund:
     settlement_amount: SettlementAmount | None = None
     terms: Terms | None = None
     annotations: tuple[StatedAnnotation, ...] = ()
+    stated_in: dict[Role, str] = field(default_factory=dict)
 
     @property
     def paid(self) -> Money:
@@ -120,9 +122,21 @@ def add_settlement_details(
     states, found = group_agreed_parts(result), []
     for fund in funds:
         sources = [source for state in states[account_key(fund.account)] for source in state.sources]
-        resting = [message for raw, message in messages if _is_meant(raw, message, sources)]
-        found.append(_with_details(fund, resting, before, notices))
+        resting = [(raw, message) for raw, message in messages if _is_meant(raw, message, sources)]
+        detailed = _with_details(fund, [message for _, message in resting], before, notices)
+        found.append(replace(detailed, stated_in=_find_detail_sources((*past, *resting), fund.account)))
     return tuple(found)
+
+
+def _find_detail_sources(messages: Sequence[tuple[str, Message]], account: FundAccount) -> dict[Role, str]:
+    """Find the latest source of each side's own details. A notice counts only if no other message has any."""
+    of_notices = {one.author: raw for raw, one in messages if one.author and read_notice_ssi((one,))}
+    return of_notices | {
+        message.author: raw
+        for raw, message in messages
+        for part in _parts(message, account)
+        if message.author is not None and getattr(part.settlement, message.author.value, None)
+    }
 
 
 def agreed_funds(

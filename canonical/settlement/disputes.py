@@ -41,6 +41,8 @@ def find_disputes(instruction: SettlementInstruction) -> tuple[Dispute, ...]:
 def _is_same(name: str, ours: str, theirs: str, place: str | None) -> bool:
     if name == "participant":
         one, other = parse_participant(ours, place), parse_participant(theirs, place)
+        if one and other and one.scheme == other.scheme == "DTCYID":  # written with four digits or eight
+            return one.number.lstrip("0") == other.number.lstrip("0")
         if one and other:
             return one == other
         return (one.number if one else ours) == (other.number if other else theirs)

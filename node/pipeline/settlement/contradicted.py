@@ -1,4 +1,4 @@
-"""Sent instructions that a later SSI or message contradicts. A person decides whether to replace them."""
+"""Instructions that a later SSI or message contradicts. A person decides whether to replace them."""
 
 import sqlite3
 from collections.abc import Sequence
@@ -9,10 +9,10 @@ from canonical.base import Term
 from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.standing_details import StandingDetail
-from node.core.store import instruction_table
+from node.core.store import decrypted_table, instruction_table
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.ssi import list_ssis
+from node.pipeline.settlement.ssi import find_former_ssis, find_ssis, list_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
 
 
@@ -51,6 +51,17 @@ def review_ssi_change(
                 connection, reference, Contradiction.SSI, applies=_differs(record.instruction, ssi)
             )
     return list(unsent)
+
+
+def has_outdated_ssi(connection: sqlite3.Connection, instruction: SettlementInstruction, source: str) -> bool:
+    """Return whether an instruction follows an SSI that has changed since the message `source` took it."""
+    lei = instruction.owner.lei or ""
+    book = find_ssis(connection, lei, instruction.account.code)
+    if not book or not _differs(instruction, choose_ssi(book, instruction)):
+        return False
+    rows = decrypted_table.rows_for_message(connection, source)
+    former = find_former_ssis(connection, lei, rows[0].position) if rows else ()
+    return not _differs(instruction, choose_ssi(former, instruction))
 
 
 def _differs(instruction: SettlementInstruction, ssi: StandingDetail | None) -> bool:

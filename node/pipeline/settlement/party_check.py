@@ -3,24 +3,26 @@
 import sqlite3
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from typing import Final
 
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import FundAccount
-from canonical.release.finding import Finding
+from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.release.parties import check_annotations, check_receiver, find_stated_custodian
 from canonical.result import Result
 from canonical.settlement.agreed import AgreedFund
-from canonical.settlement.annotations import StatedAnnotation
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing, list_changes
 from node.core.store import instruction_table
 from node.pipeline.clients.client import Client
-from node.pipeline.settlement.contradicted import Contradiction, mark_contradicted, was_sent
+from node.pipeline.settlement.contradicted import Contradiction, has_outdated_ssi, mark_contradicted, was_sent
 from node.pipeline.settlement.holds import awaits_release
 from node.pipeline.settlement.inherited import find_inherited
 from node.pipeline.settlement.records import InstructionRecord
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
+
+_OUTDATED_SSI: Final = "outdated_ssi"
 
 
 class PartyCheck:
@@ -31,12 +33,12 @@ class PartyCheck:
     ) -> None:
         self._load_funds = load_funds
         self._result = ""
-        self._annotations: dict[FundAccount, Sequence[StatedAnnotation]] = {}
+        self._funds: dict[FundAccount, AgreedFund] = {}
 
     def load_funds(self, connection: sqlite3.Connection, result: Result) -> Sequence[AgreedFund] | None:
-        """Load a result's funds, and keep their annotations for the checks that follow."""
+        """Load a result's funds, and keep them for the checks that follow."""
         funds = self._load_funds(connection, result)
-        self._result, self._annotations = result.id, {one.account: one.annotations for one in funds or ()}
+        self._result, self._funds = result.id, {one.account: one for one in funds or ()}
         return funds
 
     def check(
@@ -49,7 +51,11 @@ class PartyCheck:
         """List the stated parties and conditions that an instruction lacks, and the faults of its address."""
         if result.id != self._result:
             self.load_funds(connection, result)
-        findings = list(check_annotations(instruction, self._annotations.get(instruction.account, ())))
+        fund = self._funds.get(instruction.account)
+        findings = list(check_annotations(instruction, fund.annotations if fund else ()))
+        source = fund.stated_in.get(instruction.role) if fund else None
+        if source is not None and has_outdated_ssi(connection, instruction, source):
+            findings.append(build_finding(_OUTDATED_SSI, Supplier(instruction.role.value)))
         keeps_ssis = instruction.own is None and has_ssis(connection, instruction.owner.lei or "")
         for one in custodians:
             findings += check_receiver(instruction, one.recipient, has_ssis=keeps_ssis)
@@ -71,7 +77,7 @@ class PartyCheck:
         recorded, reference = last.instruction, last.instruction.reference
         if last.standing is not Standing.INSTRUCTED:
             return last
-        is_lacking = bool(self.check(connection, result, recorded))
+        is_lacking = any(one.code != _OUTDATED_SSI for one in self.check(connection, result, recorded))
         if was_sent(connection, last):
             mark_contradicted(connection, reference, Contradiction.MESSAGE, applies=is_lacking)
             return last

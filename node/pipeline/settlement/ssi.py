@@ -6,7 +6,7 @@ knew, so all providers derive the same SSIs in whatever order they read.
 """
 
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
 from typing import Annotated, Literal, NamedTuple
 
@@ -99,7 +99,20 @@ def build_ssi_entry(
 
 def list_ssi_changes(connection: sqlite3.Connection, institution: str) -> tuple[SsiChange, ...]:
     """Return all SSI changes of an institution in order of decision, undecided ones last."""
-    said = dict(_read_proposals(connection, institution))
+    return _pair_decisions(dict(_read_proposals(connection, institution)))
+
+
+def find_former_ssis(connection: sqlite3.Connection, institution: str, position: int) -> list[StandingDetail]:
+    """Return an institution's SSIs at a ledger position; none if they have not changed since."""
+    query = "SELECT id FROM standing_change WHERE institution = ? AND position > ?"
+    later = {name.hex() for (name,) in fetch_all(connection, query, institution, position)}
+    if not later:
+        return []
+    earlier = {name: one for name, one in _read_proposals(connection, institution) if name not in later}
+    return [one.detail for one in list_approved_ssis(_pair_decisions(earlier))]
+
+
+def _pair_decisions(said: Mapping[str, SsiProposal | SsiDecision]) -> tuple[SsiChange, ...]:
     answers = sorted(
         ((one.number, name, one) for name, one in said.items() if isinstance(one, SsiDecision)),
         key=lambda found: found[:2],

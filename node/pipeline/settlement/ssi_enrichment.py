@@ -47,7 +47,7 @@ def enrich_instruction(
     found = replace(
         due,
         place=due.place or place or claim.place,
-        own=_with_accounts(due.own, own) if due.own else own,
+        own=with_accounts(due.own, own) if due.own else own,
         # The SSI's place is already in the owner's message, if that had none. If the SSI has no place, each
         # side instructs its own, and the trade's result reports the difference to both.
         claim=claim if place else replace(claim, place=None),
@@ -62,7 +62,7 @@ def _keep_recorded_details(due: SettlementInstruction, told: SettlementInstructi
     """
     is_claimed = due.claim is not None and told.place is not None and due.claim.place == told.place
     place = told.place if is_claimed else due.place or told.place
-    own = told.own if due.own is None or _with_accounts(due.own, told.own) == told.own else due.own
+    own = told.own if due.own is None or with_accounts(due.own, told.own) == told.own else due.own
     return replace(due, place=place, own=own, other=due.other or told.other, claim=told.claim)
 
 
@@ -83,7 +83,7 @@ def choose_ssi(
         return None  # ambiguous: keep what the messages state
 
 
-def _with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
+def with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
     """Add the known accounts that are left out by details with the same agent, and no other account."""
     if known is not None and stated.agent is None and _lacks_only_bic(stated, known):
         stated = replace(stated, agent=known.agent)

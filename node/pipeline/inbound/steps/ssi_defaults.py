@@ -28,6 +28,7 @@ from canonical.settlement.standing_details import StandingDetail, Traded, TwoFit
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Settlement, Terms
 from node.pipeline.settlement.ssi import find_ssis, has_fund_ssis
+from node.pipeline.settlement.ssi_enrichment import with_accounts
 
 _Choose = Callable[[Traded], StandingDetail | None]
 _Part = TypeVar("_Part", Allocation, FundFigures)
@@ -94,14 +95,21 @@ def _with_details(message: Message, role: Role, choose: _Choose) -> Message:
 
 
 def _filled(part: _Part, currency: str, terms: Terms, role: Role, choose: _Choose) -> _Part:
-    """Add the sender's SSI to a fund, unless it already has details or an SSI reference."""
+    """Add the sender's SSI to a fund, unless it already names the sender's agent."""
     said = part.settlement or Settlement()
-    if getattr(said, role.value) is not None or said.standing is not None:
+    own = getattr(said, role.value)
+    if own is not None and (own.agent or own.participant):
         return part
     isin, settles = terms.instrument.isin, terms.settlement_date
     traded = Traded(part.account.code, currency, isin, said.place, settles, other_currency(part))
     found = choose(traded)
     if found is None or (said.place and found.place and not is_same_place(said.place, found.place)):
         return part
-    details = {"place": said.place or found.place, role.value: found.own}
+    completed = found.own
+    if own is not None:
+        completed = with_accounts(own, found.own)
+        if found.own is None or completed.agent is None:  # another account than the SSI's
+            return part
+        completed = completed.model_copy(update={"participant": found.own.participant})
+    details = {"place": said.place or found.place, role.value: completed}
     return part.model_copy(update={"settlement": said.model_copy(update=details)})

@@ -107,3 +107,35 @@ async def test_the_parts_of_a_fund_must_name_one_account(tmp_path: Path, second:
         await send(scene, "sp2", in_two_parts(allocation, CHAIN, CHAIN.replace("A1", second)))
         await send(scene, "sp1", in_two_parts(report, BROKERS, BROKERS))
         assert told(scene.sp2, "custodian") == sent
+
+
+@pytest.mark.parametrize(("stated", "account"), [("", "A2"), (CHAIN, "A1")])
+async def test_an_ssi_that_changes_before_the_agreement_holds(tmp_path: Path, stated: str, account: str):
+    async with running(scene := build_scene(tmp_path)):
+        await scene.settled()
+        await approve(scene, "A1")
+        await send(scene, "sp2", allocation("6=2", NET))
+        await approve(scene, "A2")
+        await send(scene, "sp1", report("6=2", f"{NET}|{BROKERS}"))
+        assert told(scene.sp2, "custodian") == []
+        assert "SSI has changed" in settled(scene.sp2)[0].why[0][0]
+        await send(scene, "sp2", allocation("6=2", f"{NET}|{stated}", head="70=J2|71=1|72=J1|796=1|626=1"))
+        await send(scene, "sp1", fix(("35", "P"), ("70", "J2"), ("60", "20261120-06:31:00"), ("87", "0")))
+        assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", account, "AGNTJPJT"]
+
+
+@pytest.mark.parametrize(
+    ("stated", "is_completed"),
+    [
+        ("780=3|169=2|171=ACCESS1", True),
+        ("85=1|165=2|787=S|781=1|782=ASMGJPJT|783=B|784=27|801=1|785=A1|786=10", True),
+        ("85=1|165=2|787=S|781=1|782=ASMGJPJT|783=B|784=27|801=1|785=OTHER|786=10", False),
+    ],
+)
+async def test_the_counterparty_learns_the_agent_from_the_ssi(tmp_path: Path, stated: str, is_completed):
+    async with running(scene := build_scene(tmp_path)):
+        await scene.settled()
+        await approve(scene, "A1")
+        await send(scene, "sp2", allocation("6=2", f"{NET}|{stated}"))
+        [(received,)] = scene.sp1.rows("SELECT submission FROM said")
+        assert ("CUSTJPJT" in received) == is_completed

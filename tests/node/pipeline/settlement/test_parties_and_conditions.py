@@ -25,7 +25,8 @@ from canonical.settlement.annotations import (
     list_parts,
     with_custodians,
 )
-from canonical.settlement.instruction import Movement, QuantityType
+from canonical.settlement.disputes import find_disputes
+from canonical.settlement.instruction import CounterpartyClaim, Movement, QuantityType
 from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.read_back import ReadBackError
@@ -109,6 +110,28 @@ def test_a_chain_gives_the_custodian_and_the_owners_account(write, parties, of_c
 def test_details_from_the_investor_are_read_like_those_from_the_institution():
     parties = "10 JJSDJPJT", "28 CUSTJPJT A1"
     assert fix(*parties, source=3) == fix(*parties)
+
+
+@pytest.mark.parametrize("is_debtor", [True, False])
+def test_the_firms_own_cash_account_is_read(*, is_debtor: bool):
+    cash = "<CshAcct><IBAN>DE89370400440532013000</IBAN></CshAcct>"
+    chain = "<RcvgSttlmPties><Pty1><Id><AnyBIC>CUSTJPJT</AnyBIC></Id></Pty1></RcvgSttlmPties>"
+    debtor = f"<CshPties><Dbtr><Id><AnyBIC>ASMGJPJT</AnyBIC></Id>{cash}</Dbtr></CshPties>"
+    beside_fund = text_of(settlement=chain).replace("</Invstr>", f"{cash}</Invstr>")
+    text = text_of(settlement=chain + debtor) if is_debtor else beside_fund
+    message = read("iso", text.encode()).submission.messages[-1]
+    assert details(message).investor.cash_account == "DE89370400440532013000"
+    assert holds(message) == ("", "")
+
+
+@pytest.mark.parametrize(("claimed", "disputes"), [("00000901", 0), ("DTCYID/901", 0), ("9010", 1)])
+def test_leading_zeros_of_a_dtc_number_are_no_dispute(claimed: str, disputes: int):
+    claim, own = (
+        CounterpartyClaim(side=SettlementSide(participant=claimed)),
+        SettlementSide(participant="0901"),
+    )
+    due = replace(instruction(Movement.RECEIVE), place="DTCYUS33", own=own, claim=claim)
+    assert len(find_disputes(due)) == disputes
 
 
 def test_an_omnibus_account_is_never_the_owners():
