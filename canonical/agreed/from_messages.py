@@ -35,7 +35,9 @@ def rebuild_trade(result: Result, submissions: Sequence[Submission]) -> AgreedTr
     messages = _index(submissions)
     stating = (messages.get(source) for source in result.block.sources)
     block = next((one.block for one in stating if isinstance(one, Stating) and one.block), None)
-    return block and assemble_trade(result, block_values(block), recover_lines(result, submissions))
+    if block is None:
+        return None
+    return assemble_trade(result, block_values(block), recover_lines(result, submissions))
 
 
 def recover_lines(result: Result, submissions: Sequence[Submission]) -> dict[str, list[LinePair]]:

@@ -81,9 +81,8 @@ def _reconstruct(connection: sqlite3.Connection, result: Result) -> AgreedTrade 
     ]
     if any(one.position > result.position and _states_trade(one) for one in results):
         past = (one for one in reversed(results) if one.position <= result.position)
-        raws = dict.fromkeys(
-            s.raw for one in past for state in (one.block, *one.funds) for s in state.sources
-        )
+        sources = (each for one in past for each in (one.block.sources, *(f.sources for f in one.funds)))
+        raws = dict.fromkeys(source.raw for each in sources for source in each)
         submissions = [
             one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)
         ]
