@@ -56,7 +56,8 @@ class ReleaseCheck:
     @cached_property
     def _block_finding(self) -> Finding | None:
         stated = (one.block for role in Role for one in self._evidence.list_statements(role))
-        blocks = [one for one in stated if one is not None] or [self._record.block]
+        summed = map(self._evidence.sum_single_funds, Role)
+        blocks = [one for one in chain(stated, summed) if one is not None] or [self._record.block]
         parts = [part.figures for part in self._record.parts]
         quantity = total(one.quantity for one in parts)
         if all(quantity != one.quantity for one in blocks):
@@ -89,6 +90,8 @@ class ReleaseCheck:
                 yield _describe(deviation, role if deviation.code == "unstated" else None, part, role)
         if not self._has_origin(part):
             yield build_finding("record", Supplier.BOTH)
+        if (quoted := part.figures.price.currency) != (currency := part.figures.net.currency):
+            yield build_finding("price_currency", Supplier.BOTH, stated=quoted, currency=currency)
 
     def _find_deviation(self, part: AgreedPart, role: Role) -> Deviation | None:
         """Return None if anything binds a side to a part; otherwise the deviation of what comes nearest."""

@@ -1,8 +1,10 @@
 """Read what each side of a trade stated or accepted from its original messages."""
 
 from collections.abc import Iterable, Iterator
+from decimal import Decimal
 from typing import NamedTuple, TypeAlias
 
+from canonical.amounts import Price, total
 from canonical.identifiers import FundAccount
 from canonical.message import (
     Affirmation,
@@ -21,7 +23,7 @@ from canonical.message import (
 )
 from canonical.result import Result, Source
 from canonical.submission import Submission
-from canonical.trade import Allocation, FundFigures, Terms
+from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 
 Statement: TypeAlias = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
 _Response: TypeAlias = Affirmation | AllocationResponse | BlockResponse | ChangeResponse
@@ -124,6 +126,26 @@ class Evidence:
             if found := [m for key, m in messages.items() if key[0] is role and isinstance(m, Statement)]:
                 return found
         return []
+
+    def sum_single_funds(self, role: Role) -> BlockFigures | None:
+        """Return the block of a side that sends one message for each fund; None for any other side."""
+        in_force = (item for messages in (self._block, *self._funds.values()) for item in messages.items())
+        own = {key: one for key, one in in_force if key[0] is role and isinstance(one, Statement)}.values()
+        prices = {one.reference: one.block.price for one in own if one.block is not None}
+        singles: dict[tuple[str, Price], tuple[Decimal, Price]] = {}
+        for one in own:
+            if isinstance(one, ExecutionNotice):
+                continue
+            parts = one.allocations if isinstance(one, AllocationInstruction) else one.funds
+            if len(parts) > 1 or (price := prices.get(one.reference)) is None:
+                return None
+            singles[parts[0].account.code, parts[0].price or price] = parts[0].quantity, price
+        if not singles:
+            return None
+        quantity = total(units for units, _ in singles.values())
+        average = total(units * stated.value for units, stated in singles.values()) / quantity
+        price = next(iter(prices.values())).model_copy(update={"value": average})
+        return BlockFigures(quantity=quantity, price=price)  # the average is not rounded
 
     def list_allocations(self, account: FundAccount) -> list[Allocation | FundFigures]:
         """List the parts of a fund in either side's messages, with or without amounts."""

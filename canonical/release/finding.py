@@ -4,7 +4,15 @@ from typing import Final
 
 from canonical.base import Canonical, Term
 
-_MANUAL: Final = ("overdue", "own_condition", "condition", "chain", "unread_party", "unread_details")
+_MANUAL: Final = (
+    "overdue",
+    "price_currency",
+    "own_condition",
+    "condition",
+    "chain",
+    "unread_party",
+    "unread_details",
+)
 
 
 class Supplier(Term):

@@ -169,6 +169,25 @@ def test_rules_prove_an_amount_only_if_both_firms_signed_them(name: str):
     assert replace(agreed, rules=replace(agreed.rules, is_signed=False)).check()["F1"].code == "unsigned"
 
 
+def test_one_message_for_each_fund_adds_up_to_the_block():
+    funds = {"F1": "20000", "F2": "10000"}
+    singles = [
+        send(INVESTOR, "instruction", f"J{one}", f"{one} {units}", quantity=units)
+        for one, units in funds.items()
+    ]
+    agreed = agree("", *singles, confirm("F1 20000"), confirm("F2 10000", "L"), affirm("K"), affirm("L"))
+    assert (len(agreed.record.funds), agreed.check()) == (2, {})
+    incomplete = replace(agreed.record, funds=agreed.record.funds[:1] * 2)
+    assert replace(agreed, record=incomplete).check()["F1"].code == "sum"
+
+
+@pytest.mark.parametrize("version", CONTRACTS)
+def test_a_price_in_another_currency_proves_no_amount(version: str):
+    agreed = agree("", report(f"{WHOLE} currency=USD"), affirm("S"), version=version)
+    (english, _), _ = describe_finding(agreed.check()["F1"])
+    assert english.startswith("The price is in JPY and the amounts are in USD")
+
+
 def test_equal_figures_need_no_signed_rules():
     agreed = agree(TARIFF + AUTOMATIC, report(WHOLE), calculate(WHOLE))
     assert replace(agreed, rules=replace(agreed.rules, is_signed=False)).check() == {}
