@@ -40,6 +40,7 @@ from node.pipeline.contracts.likely_corrections import find_agreed_duplicates
 from node.pipeline.history.own_references import find_own_references
 from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import find_current_result, find_last, has_results
+from node.reporting.inspection.own_terms import find_record, with_agreed_terms
 from node.reporting.inspection.security_names import bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import StoredTrade, is_lost, read_trade
@@ -262,7 +263,8 @@ def build_trade_row(
     view: StoreReader, trade: StoredTrade, block: BlockState, last: Result | None, standing: Result | None
 ) -> TradeRow:
     """Build a trade's list row. last: its last result. standing: the last that compares the sides."""
-    summary = trade.summary
+    agreed = find_record(view.connection, trade.summary)
+    summary = with_agreed_terms(trade.summary, agreed) if agreed is not None else trade.summary
     if not trade.halves and last is not None:
         block, standing = BlockState(status=last.block.status), None
 
