@@ -41,7 +41,11 @@ def retry(
     only_list: Annotated[bool, typer.Option("--list", help="List what is set aside; retry nothing.")] = False,
     dismiss: Annotated[
         str,
-        typer.Option(metavar="ID", help="Never retry this item, because it was resolved another way."),
+        typer.Option(
+            metavar="ID",
+            help="Never retry this item, because it was resolved another way. With the reference from an "
+            "`instruction differs` alarm: keep that instruction as it was sent.",
+        ),
     ] = "",
     as_json: AsJson = False,
 ) -> None:

@@ -106,6 +106,13 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
     connection.execute(query, (after,))
 
 
+def skip_repetition(connection: sqlite3.Connection, reference: str) -> None:
+    """Count a replayed message to a custodian as delivered by the former host."""
+    query = """UPDATE delivery SET delivered = queued WHERE id > ?1 || '-' AND id < ?1 || '.'
+        AND delivered IS NULL"""
+    connection.execute(query, (reference,))
+
+
 def delete_never_sent(connection: sqlite3.Connection, reference: str) -> None:
     """Delete the deliveries that a replay has made of a message to a custodian that never left."""
     query = """DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.'

@@ -6,8 +6,9 @@ node's last block of an earlier day.
 
 import sqlite3
 
+from node.core.ledger.host_epoch import EPOCH_SPAN
 from node.core.store import delivery_table
-from node.core.store.store import drop_setting, read_setting, save_setting
+from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.history.client_starts import drop_earlier_copies
 
 _TOLD = "told before"  # setting: the last delivery known to be made before the restore
@@ -29,10 +30,21 @@ def read_last_delivered(connection: sqlite3.Connection) -> int:
     return int(read_setting(connection, _TOLD) or 0)
 
 
+def find_last_activity(connection: sqlite3.Connection, sp: str) -> int:
+    """Return the ledger position after the former host's last block. A takeover's block is not its own."""
+    query = """SELECT first + entries FROM archive WHERE sp = ?1 AND (seq < ?2 OR seq % ?2 <> 1)
+        AND fault IS NULL ORDER BY seq DESC LIMIT 1"""
+    return next((position for (position,) in fetch_all(connection, query, sp, EPOCH_SPAN)), 0)
+
+
 def release_unconfirmed_deliveries(connection: sqlite3.Connection) -> None:
     """Queue the replayed deliveries that clients may not have received before the restore."""
     after = read_last_delivered(connection)
     drop_earlier_copies(connection, after)
     delivery_table.release_restored(connection, after)
     drop_setting(connection, _TOLD)
+
+
+def mark_repeated_so_far(connection: sqlite3.Connection) -> None:
+    """Record that all deliveries so far are possible duplicates."""
     save_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))

@@ -26,7 +26,11 @@ from node.core.base.exit_codes import STOPPED
 from node.core.ledger.block import Block, head_digest
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.store import Store, drop_setting, read_setting
-from node.pipeline.history.after_restore import mark_delivered_so_far, release_unconfirmed_deliveries
+from node.pipeline.history.after_restore import (
+    mark_delivered_so_far,
+    mark_repeated_so_far,
+    release_unconfirmed_deliveries,
+)
 from node.pipeline.history.message_state import list_unpublished, mark_ordered, requeue_lost_messages
 from node.pipeline.publishing.block_builder import BlockBuilder, UnconfirmedBlock, is_second_block_worthwhile
 from node.pipeline.publishing.host_state import RESTORING as RESTORING  # noqa: PLC0414 - also imported from here
@@ -100,6 +104,7 @@ class OwnBlockTracker:
         self.before_takeover = 0
         self._readers: tuple[Callable[[sqlite3.Connection, Block], None], ...] = ()
         self._is_restoring = False
+        self.after_restore: Callable[[sqlite3.Connection, str], None] = lambda _, __: None
         self._landed: int | None = None
         self._next: MakeFlight | None = None
         self._origins: OriginRecorder | None = None
@@ -142,7 +147,9 @@ class OwnBlockTracker:
             release_unconfirmed_deliveries(connection)
             drop_stale_blocks(connection, int(read_setting(connection, f"seq/{self._sp}") or 0))
             drop_setting(connection, RESTORING)
-        self._is_restoring = False
+            self._is_restoring = False
+            self.after_restore(connection, self._sp)
+            mark_repeated_so_far(connection)
 
     def confirm(self, connection: sqlite3.Connection, block: Block, raw: bytes) -> None:
         """Remove an own block's rows from the outbox. Raises ForeignBlockError if it was not built here."""

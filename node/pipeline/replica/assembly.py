@@ -97,6 +97,7 @@ async def build_replica(
     boxes = SelfCipher(register.id, settings.sp, ring)
     replica.own.read_origins(OriginRecorder(boxes), to_microseconds(midnight))
     replica.own.read_records(handlers.instructing.replay_holds, HostRecords(boxes, records).restore_from)
+    replica.own.after_restore = handlers.instructing.check_restored
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica

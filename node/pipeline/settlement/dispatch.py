@@ -3,6 +3,7 @@
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final, TypeAlias
 
 from canonical.encoding import canonical_bytes
@@ -13,7 +14,8 @@ from canonical.settlement.instruction import Function, QuantityType, SettlementI
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
-from node.core.store import instruction_table
+from node.core.store import delivery_table, instruction_table
+from node.core.store.store import fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.standby_updates import discard_replayed
@@ -26,6 +28,7 @@ from node.pipeline.settlement.holds import (
     record_hold,
     withdraw_unsent,
 )
+from node.pipeline.settlement.inherited import find_inherited, mark_inherited
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
@@ -33,6 +36,8 @@ from node.pipeline.settlement.release_gate import ReleaseGate
 FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
 """Finds the evidence for the kind of security in a trade's messages, for one institution."""
 
+_QUEUED: Final = """SELECT DISTINCT substr(id, 1, instr(id, '-') - 1), outcome FROM delivery
+    WHERE delivered IS NULL AND status = ?"""
 _PLACE: Final = "JJSDJPJT"
 _WRITABLE: Final = {
     "agent": "AAAAJPJT",
@@ -116,6 +121,62 @@ class InstructionDispatcher:
             self.release(connection, record, reference)
         clear_hold(connection, reference)
 
+    def stop_unproven(self, connection: sqlite3.Connection, outage: int) -> list[InstructionRecord]:
+        """Check the queued instructions, which a replay may have let pass; return those that are stopped.
+
+        outage: the ledger position from which the former host was silent.
+        """
+        stopped = list[InstructionRecord]()
+
+        def check(record: InstructionRecord, text: str, *, may_be_live: bool) -> None:
+            stop = self._skip_disputed if may_be_live else self._hold_unsent
+            if stop(connection, Result.model_validate_json(text), record):
+                stopped.append(record)
+
+        for reference, outcome in fetch_all(connection, _QUEUED, f"{Function.NEW.value} instruction"):
+            found = fetch_all(connection, "SELECT position, outcome FROM outcome WHERE id = ?", outcome)
+            if not found or (record := find_instruction(connection, reference)) is None:
+                continue
+            [(position, text)], lei = found, record.institution
+            may_be_live = position < outage or bool(record.answers)
+            attempt = partial(check, record, text, may_be_live=may_be_live)
+            if attempt_message(connection, self._deliveries, (lei, record.trade, reference), attempt):
+                continue
+            if not may_be_live:
+                self._hold_queued(connection, record, InstructionHold(HoldReason.UNWRITABLE))
+        return stopped
+
+    def _skip_disputed(
+        self, connection: sqlite3.Connection, result: Result, record: InstructionRecord
+    ) -> bool:
+        """Leave unproven figures that may be live to a person: a hold would end without a cancellation."""
+        reference = record.instruction.reference
+        if not self._gate.disputes(connection, result, record.instruction):
+            return False
+        delivery_table.skip_repetition(connection, reference)
+        if record.is_cancellation_answered:
+            delivery_table.skip_repetition(connection, taking_back(record.instruction).reference)
+        if find_inherited(connection, reference) is None:
+            mark_inherited(connection, reference, result.position)
+        return True
+
+    def _hold_unsent(self, connection: sqlite3.Connection, result: Result, record: InstructionRecord) -> bool:
+        """Hold an instruction that has never left, if it has findings."""
+        if findings := self._check(connection, result, record.instruction):
+            self._hold_queued(connection, record, InstructionHold(HoldReason.UNPROVEN, findings=findings))
+        return bool(findings)
+
+    def _hold_queued(
+        self, connection: sqlite3.Connection, record: InstructionRecord, hold: InstructionHold
+    ) -> None:
+        reference = record.instruction.reference
+        for unsent in (reference, taking_back(record.instruction).reference):
+            discard_replayed(connection, unsent)
+        if record.standing is Standing.CANCELLING:
+            self.withdraw(connection, record)
+        else:
+            record_hold(connection, record.institution, reference, hold)
+
     def _queue(
         self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction
     ) -> InstructionHold | None:
@@ -145,7 +206,7 @@ class InstructionDispatcher:
     def _check(
         self, connection: sqlite3.Connection, result: Result, instruction: SettlementInstruction
     ) -> tuple[Finding, ...]:
-        """Run the release check. A replay reports only the findings that the former host had too."""
+        """Run the release check. A replay leaves what the former host did not check to `stop_unproven`."""
         former = compare_former_host(connection, self._deliveries, instruction.owner.lei or "")
         if former is FormerHost.UNCHECKED:
             return ()

@@ -1,4 +1,4 @@
-"""Instructions inherited from a release before 0.5.0, which may differ from the agreed record.
+"""Instructions inherited from a release before 0.5.0, which may be unlike the agreed record, or unproven.
 
 An upgrade never replaces a live one: it is listed until a person has the custodian cancel it, or keeps it.
 This module alone writes the table `inherited_instruction`.
@@ -16,8 +16,11 @@ from node.core.store.store import fetch_all
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.settlement.holds import HoldReason
 from node.pipeline.settlement.records import InstructionRecord
+from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import may_be_settled_manually
 
+UNPROVEN: Final = "unproven"
+"""Listed in place of fields: the instruction equals the record, but fails the release check."""
 _LISTED: Final = "changes <> '' AND NOT kept"
 IS_LISTED: Final = f"instruction.reference IN (SELECT reference FROM inherited_instruction WHERE {_LISTED})"  # noqa: S608 - a constant
 """SQL condition: a row of `instruction` differs from the record, and awaits a person's decision."""
@@ -41,6 +44,8 @@ def withhold_replacement(
     due: SettlementInstruction | None,
     last: InstructionRecord,
     time_zone: str,
+    *,
+    gate: ReleaseGate,
 ) -> bool:
     """Return whether only the upgrade would replace a fund's last instruction, and list it if it is live."""
     reference = last.instruction.reference
@@ -51,7 +56,10 @@ def withhold_replacement(
         last.hold and last.hold.reason is HoldReason.DISMISSED
     )
     is_live = not (is_unsent or last.progress.is_dead or last.progress.state is State.SETTLED)
-    if (listed := changes if is_live else ()) != known.changes:
+    listed = changes if is_live else ()
+    if is_live and _is_unchanged(due, last) and gate.disputes(connection, result, last.instruction):
+        listed = (UNPROVEN,)
+    if listed != known.changes:
         query = "UPDATE inherited_instruction SET changes = ? WHERE reference = ?"
         connection.execute(query, (" ".join(listed), reference))
         touch_instructions(connection, (reference,))
@@ -61,6 +69,10 @@ def withhold_replacement(
         return may_be_settled_manually(connection, last.instructed, time_zone)
     # One that was dead before the upgrade may have been settled manually.
     return is_live or not (known.changes or last.is_cancellation_answered)
+
+
+def _is_unchanged(due: SettlementInstruction | None, last: InstructionRecord) -> bool:
+    return due is not None and not last.is_taken_back and not list_changes(due, last.instruction)
 
 
 def _list_unrequested_changes(
@@ -119,7 +131,7 @@ def take_unreviewed(connection: sqlite3.Connection, limit: int) -> list[str]:
 
 
 def mark_inherited(connection: sqlite3.Connection, reference: str, upto: int) -> None:
-    """Record an inherited instruction that the ledger names."""
+    """Record an inherited instruction that a replay has found."""
     query = """INSERT INTO inherited_instruction (reference, upto, reviewed) VALUES (?, ?, 1)
         ON CONFLICT (reference) DO UPDATE SET upto = excluded.upto, reviewed = 1"""
     connection.execute(query, (reference, upto))

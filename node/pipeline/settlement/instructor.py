@@ -36,6 +36,7 @@ from node.core.store.set_aside import WorkItem
 from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.clients.served_clients import ServedClients
+from node.pipeline.history.after_restore import find_last_activity
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -162,7 +163,9 @@ class SettlementInstructor:
         if last is not None:
             known[-1] = self._follow_earlier_release(connection, told, last)
         agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
-        if last and withhold_replacement(connection, told, agreed, last, self._register.now.time_zone):
+        if last and withhold_replacement(
+            connection, told, agreed, last, self._register.now.time_zone, gate=self._gate
+        ):
             return
         if (instruction := next_instruction(agreed, known)) is not None:
             self._issue(connection, told, key, _with_free_reference(connection, told, instruction), last)
@@ -339,6 +342,12 @@ class SettlementInstructor:
         """Apply the holds that a block of this member's former host starts or ends."""
         for change in self._journal.read_changes(connection, block) if self._journal is not None else ():
             self._dispatcher.replay_change(connection, change)
+
+    def check_restored(self, connection: sqlite3.Connection, sp: str) -> None:
+        """Run the release check on the instructions that the end of a restore or takeover has queued."""
+        self._gate.reset()
+        for record in self._dispatcher.stop_unproven(connection, find_last_activity(connection, sp)):
+            self.advance(connection, record.institution, record.trade)
 
     def _release(self, connection: sqlite3.Connection, reference: str) -> None:
         """Send a held message, unless it is not wanted any more."""

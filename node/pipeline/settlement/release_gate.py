@@ -51,6 +51,10 @@ class ReleaseGate:
                 break
         return [finding] if finding is not None else []
 
+    def disputes(self, connection: sqlite3.Connection, result: Result, sent: SettlementInstruction) -> bool:
+        """Return whether a sent instruction's figures need a review. Unsigned rules have their own report."""
+        return any(one.code != "unsigned" for one in self.check(connection, result, sent))
+
     def check_funds(self, connection: sqlite3.Connection, result: Result) -> list[tuple[str, Finding]]:
         """List account and finding of each fund that would be held, for a firm that has no instructions."""
         if (record := load_agreed(connection, result)) is None:

@@ -15,6 +15,7 @@ from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
 from node.pipeline.settlement.fund_status import FundSettlementStatus
 from node.pipeline.settlement.holds import HoldReason
+from node.pipeline.settlement.inherited import UNPROVEN
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail
 from node.reporting.breaks.models import Acts
@@ -34,11 +35,7 @@ def list_exceptions(
     """Yield a fund's differing confirmations, contradicting answers, the network's refusals and its hold."""
     yield from map(_differing, fund.discrepancies)
     if fund.differs_in:
-        names = [words(f"inherited_{field}") for field in fund.differs_in]
-        fields = ", ".join(one.en for one in names), "、".join(one.ja for one in names)
-        yield SettlementException(
-            None, Acts.YOU, describe_fail("fail_inherited", reference=fund.reference, fields=fields)
-        )
+        yield SettlementException(None, Acts.YOU, _describe_inherited(fund))
     texts = (describe_fail(f"fail_contradicted_{source}") for source in fund.contradicted_by)
     yield from (SettlementException(None, Acts.YOU, one) for one in texts)
     if fund.state is State.REVERSED:
@@ -58,6 +55,14 @@ def list_exceptions(
         yield from (_unwritable(field, reader, counterparty) for field in fund.hold.details)
     elif fund.hold.reason is HoldReason.UNWRITABLE:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_unwritten"))
+
+
+def _describe_inherited(fund: FundSettlementStatus) -> FailText:
+    if UNPROVEN in fund.differs_in:
+        return describe_fail("fail_unproven", reference=fund.reference)
+    names = [words(f"inherited_{field}") for field in fund.differs_in]
+    fields = ", ".join(one.en for one in names), "、".join(one.ja for one in names)
+    return describe_fail("fail_inherited", reference=fund.reference, fields=fields)
 
 
 def _differing(one: Discrepancy) -> SettlementException:

@@ -2,26 +2,40 @@
 
 import asyncio
 import shutil
+from datetime import date
 from pathlib import Path
 from unittest.mock import patch
 
+import forged_blocks
 import pytest
-from break_views import day_of
+import rule_agreements
+from break_views import AT, day_of, viewed
 from custodians import custodian_settings
+from forged_blocks import act, delegate, say
+from inherited_store import state
 from instructed_custodians import agreed, custodian, settled, told, with_custodians
 from instructed_trade import consented
+from instructing_node import FIRMS, CustodianBooks, build_scene, send, within
 from memory_ledger import MemoryLedger
 from messages import fix, report
 from native_messages import amended, response, split
-from network_setup import BROKER, INVESTOR, SERVED
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, identity_of, keys_of, lei
+from rule_agreements import agreement, document, sealed
 from scene import PACE, Node, Scene, in_folder, running, until
 from standby_hosts import enabled, take_over, two_hosts
 
+from canonical.message import Role
+from canonical.rules import Rules
+from node.consortium.network.act import AdmitInstitution
+from node.consortium.network.network_file import Institution, Relationship
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.host_state import RESTORING
 from node.pipeline.settlement.hold_journal import HoldJournal
 from node.pipeline.settlement.release_gate import ReleaseGate
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
 
+NEW = lei("TESTNEWBROKER")
 UNCOMPARED = {"fund": {"commission": "NUFM", "net": "NUFM"}}
 HELD = (
     "Your custodian was not instructed. "
@@ -62,6 +76,10 @@ async def restore(scene: Scene, node: Node) -> None:
 
 def held(node: Node) -> list[str]:
     return [one.account for one in settled(node) if one.hold is not None]
+
+
+def count_sent(node: Node, amount: str) -> int:
+    return sum(one.client == "custodian" and amount.encode() in one.raw for one in node.link.sent)
 
 
 def amounts(node: Node) -> list[str]:
@@ -113,8 +131,109 @@ async def test_a_replay_does_not_hold_what_a_release_without_the_check_sent(scen
     async with running(scene):
         await restore(scene, scene.sp2)
         assert held(scene.sp2) == []
+        assert count_sent(scene.sp2, "57005691") == 1, "it is not repeated"
+        assert [key.partition("/")[0] for key in scene.sp2.alarms()] == ["instruction differs"]
         await consented(scene, amended("B-2", "B-1"), "B-2")
         assert told(scene.sp2, "custodian")[-1] == "CANC"
+
+
+async def test_an_upgrade_lists_a_live_instruction_that_fails_the_check(scene: Scene):
+    async with running(scene):
+        with patch.object(ReleaseGate, "check", return_value=[]):
+            await agree_unproven(scene)
+        scene.sp2.change(
+            "INSERT INTO inherited_instruction (reference, upto) SELECT reference, latest FROM instruction"
+        )
+        await rest(scene)
+        [wrong] = [one.reference for one in settled(scene.sp2) if one.account == "F1"]
+        assert list(scene.sp2.alarms()) == [f"instruction differs/{wrong}"]
+        [item] = day_of(scene.sp2, INVESTOR).settlement
+        assert "not what both sides stated" in item.title.en
+        assert told(scene.sp2, "custodian") == ["NEWM", "NEWM"]
+        await consented(scene, amended("B-2", "B-1"), "B-2")
+        await rest(scene)
+        assert (told(scene.sp2, "custodian")[2:], scene.sp2.alarms()) == (["CANC"], {})
+
+
+async def agree_during_outage(scene: Scene, confirmation: bytes) -> None:
+    await scene.sp2.arrives("iso", split("block-and-two-funds"))
+    await rest(scene)
+    await scene.sp2.stop()
+    await scene.sp1.arrives("broker", confirmation)
+    await rest(scene)
+
+
+async def test_a_trade_agreed_after_a_host_without_the_check_died_is_checked(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch
+):
+    write_changes = HoldJournal.write_changes
+    monkeypatch.setattr(HoldJournal, "write_changes", lambda *_: None)
+    async with running(scene):
+        await agree_during_outage(scene, report("B-1", commission="90000"))
+        monkeypatch.setattr(HoldJournal, "write_changes", write_changes)
+        for _ in range(2):
+            await restore(scene, scene.sp2)
+            assert (held(scene.sp2), amounts(scene.sp2)) == (["F1"], ["28486300"])
+        await consented(scene, amended("B-2", "B-1"), "B-2")
+        await rest(scene)
+        assert (amounts(scene.sp2), count_sent(scene.sp2, "57005691")) == (["28486300", "56972603"], 0)
+
+
+async def test_a_restore_with_other_settings_checks_the_receiver_of_new_instructions(scene: Scene):
+    async with running(scene):
+        await agree_during_outage(scene, report("B-1"))
+        manager, bank = scene.sp2.clients
+        scene.sp2.clients = (manager, bank.model_copy(update={"bic": "ASMGJPJT"}))
+        await restore(scene, scene.sp2)
+        assert (held(scene.sp2), amounts(scene.sp2)) == (["F1", "F2"], [])
+
+
+async def test_a_hold_is_in_the_work_queue_of_the_api(scene: Scene):
+    async with running(scene):
+        await agree_unproven(scene)
+        with viewed(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
+            [item] = WorkQueueReader(INVESTOR).read(view, index, AT, seconds_max=60).items
+        assert item.title.en == HELD
+        assert item.step.en.startswith("One side amends the trade with the right net amount")
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+async def test_signed_rules_end_a_hold_until_the_settlement_date(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, is_late: bool
+):
+    rules = Rules.model_validate({"compare": within(5, "broker")})
+    firm = Institution(
+        lei=NEW, name="New", bic="NEWBJPJT", role=Role.BROKER, identity_key=identity_of(NEW).public_text
+    )
+    related = Relationship(broker=NEW, investor=INVESTOR, rules=rules)
+    scene = build_scene(tmp_path, ())
+    node, now = scene.sp1, int(AT.timestamp()) * 1_000_000
+    node.keys, node.clock = keys_of("sp1", (BROKER, INVESTOR, RIVAL, NEW)), lambda: now
+    node.clients, scene.has_ssis = (node.clients[1],), False
+    monkeypatch.setattr(forged_blocks, "network", lambda: node.network)
+    monkeypatch.setattr(rule_agreements, "network", lambda: node.network)
+    monkeypatch.setattr(rule_agreements, "BROKER", NEW)
+    monkeypatch.setitem(FIRMS, "broker", NEW)
+    async with running(scene):
+        await say(scene, node, act(AdmitInstitution(institution=firm, relationships=(related,))))
+        await say(scene, node, delegate(NEW, "sp1", 1))
+        await node.stop()
+        await node.start()
+        await send(scene, "manager", state("calculation", "J1", "F1 1000 commission=1001", broker=NEW))
+        await send(scene, "broker", state("confirmation", "S1", "F1 1000", broker=NEW))
+        await rest(scene)
+        now += is_late * 7 * 86_400_000_000
+        named = document(rules, date(2026, 12, 1))
+        await say(scene, node, sealed(named, ("sp1", NEW), ("sp1", INVESTOR)))
+        books = CustodianBooks(scene)
+        for signer, number in ((NEW, 2), (INVESTOR, 1)):
+            assert [one.hold.findings[0].code for one in settled(node)] == ["unsigned"]
+            assert await books.receive() == []
+            await say(scene, node, agreement(signer, named, date(2026, 12, 1), number))
+        await rest(scene)
+        assert [one.amount for one in await books.receive()] == ([] if is_late else [1_001_100])
+        titles = [one.title.en for one in day_of(node, INVESTOR).settlement]
+        assert any("still held after its settlement date" in one for one in titles) is is_late
 
 
 @pytest.mark.parametrize("funds", [["F1"], ["F1", "F3"], ["F1", "F2"]])
