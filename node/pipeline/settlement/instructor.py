@@ -264,13 +264,19 @@ class SettlementInstructor:
         return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]
 
     def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
+        """List the sources of a trade's earlier results, except those of refused amendments."""
         half, raws = self._deliveries.find_record(connection, half_key(result.trade)), dict[str, None]()
         other = half.other if isinstance(half, Half) else None
+        pending = dict[str, None]()
         for outcome in outcome_table.result_texts_before(connection, result.trade, other, result.position):
             told = from_json(outcome)
             resting = [told["block"], *told["funds"]]
-            raws |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
-        return raws
+            pending |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
+            if (told.get("change") or {}).get("refused"):
+                pending = {}
+            elif told["status"] != TradeStatus.CHANGE_REQUESTED.value:
+                raws, pending = raws | pending, {}
+        return raws | pending
 
     def _due(
         self, lei: str, agreed: Result, funds: Sequence[AgreedFund]
