@@ -205,6 +205,7 @@ def draw_bond(random: Random):
     return terms, bond, UK.adjust(settles), first_period if settles < first else "regular"
 
 
+@pytest.mark.heavy
 def test_random_bonds_agree_with_quantlib():
     """Apart from Japan's 183 days, which it lacks. It uses floats, so amounts are compared unrounded."""
     first, last = ql.Date(1, 1, 2026), ql.Date(31, 12, 2034)

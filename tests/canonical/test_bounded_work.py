@@ -69,6 +69,7 @@ def crowded() -> tuple[Counting, list[tuple[int, int, int]]]:
     return replica, costs
 
 
+@pytest.mark.heavy
 def test_a_block_among_very_many_equal_ones(crowded: tuple[Counting, list[tuple[int, int, int]]]):
     _, costs = crowded
     some, many = costs[100:200], costs[-100:]
@@ -99,6 +100,7 @@ def linked(number: int, draw: Random) -> Submission:
     return submission(INVESTOR, instruction.model_copy(update={"links": links}))
 
 
+@pytest.mark.heavy
 def test_a_message_that_names_very_many_things(monkeypatch: pytest.MonkeyPatch):
     """However many blocks share some link with each other: each is compared with so many of them at most."""
     compared = 0
@@ -117,6 +119,7 @@ def test_a_message_that_names_very_many_things(monkeypatch: pytest.MonkeyPatch):
     assert 500 < most <= NEAR_MAX**2
 
 
+@pytest.mark.heavy
 def test_confirmations_of_single_funds(monkeypatch: pytest.MonkeyPatch):
     """What is stated already is not compared with all else that is, once more with each that comes."""
     compared, equal = 0, Source.__eq__

@@ -5,6 +5,7 @@ from decimal import Decimal, localcontext
 from fractions import Fraction
 from typing import Any
 
+import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from pydantic import TypeAdapter
@@ -107,6 +108,7 @@ def calculated(deal: Deal, rules: Rules, remainder: Remainder = Remainder.LARGER
     return found
 
 
+@pytest.mark.heavy
 @given(deals(), agreed(), REMAINDERS)
 def test_parts_are_the_whole(deal: Deal, rules: Rules, remainder: Remainder):
     """What is computed on the block is what the funds pay together, to the smallest unit."""
@@ -129,6 +131,7 @@ def test_parts_are_the_whole(deal: Deal, rules: Rules, remainder: Remainder):
         }
 
 
+@pytest.mark.heavy
 @given(deals(), agreed())
 def test_net_is_gross_and_charges(deal: Deal, rules: Rules):
     """A buy pays gross and charges, a sale brings gross without them; the totals are the funds' sums."""
@@ -142,6 +145,7 @@ def test_net_is_gross_and_charges(deal: Deal, rules: Rules):
     assert found.totals.net.amount == found.totals.gross.amount + sign * charges
 
 
+@pytest.mark.heavy
 @given(deals(), agreed())
 def test_no_amount_is_finer_than_the_currency(deal: Deal, rules: Rules):
     found = calculated(deal, rules)
@@ -149,6 +153,7 @@ def test_no_amount_is_finer_than_the_currency(deal: Deal, rules: Rules):
     assert all(step.rounded % unit == 0 for step in found.working)
 
 
+@pytest.mark.heavy
 @given(deals(), agreed(), st.randoms(use_true_random=False))
 def test_order_of_funds_does_not_matter(deal: Deal, rules: Rules, random: Any):
     """Unless what is left goes out in that order: as all orders differ, there are no other ties."""
@@ -162,6 +167,7 @@ def test_order_of_funds_does_not_matter(deal: Deal, rules: Rules, random: Any):
     assert all(there[fund.account.code] == fund for fund in calculated(deal, rules).funds)
 
 
+@pytest.mark.heavy
 @given(deals(), agreed())
 def test_a_calculation_has_one_byte_form(deal: Deal, rules: Rules):
     """It can travel: what is read back is the same, whatever the caller's own decimal context."""
@@ -186,6 +192,7 @@ GREEDY = Rules.model_validate(
 )
 
 
+@pytest.mark.heavy
 @given(HUGE | st.just(MOST), st.lists(HUGE, min_size=1, max_size=4), agreed() | st.just(GREEDY), REMAINDERS)
 def test_nothing_that_a_message_holds_breaks_it(
     price: Decimal, quantities: list[Decimal], rules: Rules, remainder: Remainder

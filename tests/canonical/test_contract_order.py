@@ -55,6 +55,7 @@ def final(entries: list[Submission]) -> Counter[Any]:
     )
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     "links",
     [{"client_order": "O1"}, {"common": "T1", "execution": "E1"}],

@@ -44,6 +44,7 @@ def pair_of(seed: int) -> MismatchedPair:
     return (draw_convention_pair if seed % 2 else draw_error_pair)(Random(seed))
 
 
+@pytest.mark.heavy
 @given(SEEDS)
 @settings(max_examples=60, deadline=None)
 def test_exchanged_sides_give_the_mirrored_diagnosis(seed: int):
@@ -116,6 +117,7 @@ def test_the_same_on_every_node():
     assert len(set(told)) == 1
 
 
+@pytest.mark.heavy
 def test_planted_conventions_are_found():
     """Of some hundred pairs that part in one convention, nearly all are explained by it or by an equal one.
 
@@ -131,6 +133,7 @@ def test_planted_conventions_are_found():
     assert len(missed) <= SAMPLE / 100, missed
 
 
+@pytest.mark.heavy
 def test_errors_are_no_conventions():
     """An amount that is off by more than the smallest unit is hardly ever taken for a convention."""
     random = Random(20261120)

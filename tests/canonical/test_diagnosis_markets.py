@@ -44,6 +44,7 @@ def test_each_planted_convention_is_named(family: str):
     assert sum(score_market_diagnosis(pair, diagnose(pair.sides)).found for pair in pairs) >= 0.99 * SAMPLE
 
 
+@pytest.mark.heavy
 def test_mistyped_accrued_interest_is_rarely_taken_for_a_convention():
     random, believed = Random(20261226), 0
     for _ in range(200):
@@ -61,6 +62,7 @@ def distorted(random: Random, values: dict[str, str]):
     return kept | {name: value for name, value in OTHER_VALUES.items() if random.random() < 0.06}
 
 
+@pytest.mark.heavy
 def test_whatever_is_stated_has_a_mirrored_diagnosis_in_both_languages():
     random, fields = Random(20261226), set()
     for _ in range(600):

@@ -35,6 +35,7 @@ def simply(value: Any) -> bytes:
     return json.dumps(tree, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
 
 
+@pytest.mark.heavy
 @settings(max_examples=150)
 @given(documents())
 def test_every_message_comes_back(document: dict[str, Any]):
@@ -120,6 +121,7 @@ def test_other_bytes_are_refused(find: bytes, put: bytes):
             read(raw.replace(find, put, 1))
 
 
+@pytest.mark.heavy
 @settings(max_examples=50)
 @given(st.lists(documents(), min_size=1, max_size=MESSAGES_MAX))
 def test_a_submission_is_read_with_the_digests_of_its_messages(told: list[dict[str, Any]]):

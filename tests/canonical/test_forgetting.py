@@ -138,6 +138,7 @@ def test_whatever_is_forgotten_the_rest_goes_on(
         assert_sound(replica, gone)
 
 
+@pytest.mark.heavy
 def test_every_scenario_can_be_forgotten():
     """When all that was said is destroyed, nothing at all is left of it."""
     for path in PATHS:

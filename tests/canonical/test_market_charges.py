@@ -274,6 +274,7 @@ def test_earlier_documents_keep_their_fields_and_need_no_new_version():
     assert newer < set(list_matching5_settings(EXAMPLE))
 
 
+@pytest.mark.heavy
 def test_the_diagnosis_takes_the_calculated_fees_for_the_agreed_ones():
     """The two have separate code for thresholds, units and exemptions."""
     random = Random(20261226)

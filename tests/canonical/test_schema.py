@@ -33,6 +33,7 @@ def faults(schema: dict[str, Any], value: Any) -> list[str]:
     return json_schema.faults(SCHEMA["$defs"], schema, value)
 
 
+@pytest.mark.heavy
 @settings(max_examples=50)
 @given(documents())
 def test_schema_takes_every_message(document: dict[str, Any]):

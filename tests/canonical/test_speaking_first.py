@@ -248,6 +248,7 @@ def known_to_both(market: Market) -> Iterator[tuple[str, str, str]]:
                     yield source.kind, source.reference, account_of(line.account).code
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("seed", range(12))
 def test_no_side_hears_a_figure_that_it_has_not_stated(seed: int):
     """Whatever both say, in whatever order: no answer and no copy has the other's money before one's own."""

@@ -123,6 +123,7 @@ def test_rules_that_make_no_sense_are_refused(fund: dict[str, Any]):
         Rules.model_validate({"compare": {"fund": fund}})
 
 
+@pytest.mark.heavy
 @given(st.integers(-150, 150), st.booleans())
 def test_the_order_of_arrival_does_not_matter(apart: int, investor_first: bool):  # noqa: FBT001 - drawn
     """A fund's net amounts so many yen apart, 100 being allowed."""

@@ -59,6 +59,7 @@ DOCUMENTS = [
 RULES = st.sampled_from([Rules.model_validate(document) for document in DOCUMENTS])
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("contract", CONTRACTS)
 @given(conversations(), RULES, st.lists(st.sampled_from(CALENDARS), max_size=1))
 @settings(max_examples=200, deadline=None)
@@ -99,6 +100,7 @@ BOND_RULES = RULES | st.sampled_from(
 )
 
 
+@pytest.mark.heavy
 @given(
     conversations(bonds=True),
     BOND_RULES,

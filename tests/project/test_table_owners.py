@@ -136,6 +136,7 @@ def test_each_table_has_one_owner():
     assert sorted(" ".join(OWNERS.values()).split()) == sorted(TABLES)
 
 
+@pytest.mark.heavy
 def test_only_its_owner_writes_a_table():
     found = {}
     for source in modules():

@@ -191,6 +191,7 @@ def test_sender_and_source_are_not_given():
     assert found == {"/sender": Rule.UNKNOWN_FIELD, "/source": Rule.UNKNOWN_FIELD}
 
 
+@pytest.mark.heavy
 def test_many_faults_are_told_up_to_a_limit():
     wrong = body({"kind": "cancellation", **{f"x{number}": 0 for number in range(50_000)}})
     assert len(problems_of(wrong)) == PROBLEMS_PER_MESSAGE_MAX

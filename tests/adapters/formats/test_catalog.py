@@ -129,6 +129,7 @@ def test_whatever_bytes_come_nothing_raises(case: Path) -> None:
         judge(codec.decode(raw))
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("kind", FORMATS)
 def test_large_input_takes_bounded_memory(kind: str) -> None:
     """Endless repetition, nesting and text are refused or read, at a price that is known."""

@@ -168,6 +168,7 @@ CELLS = {
 CELLS["utf-8-sig"] = CELLS["utf-8"] | st.just("\ufeff")
 
 
+@pytest.mark.heavy
 @settings(deadline=None)  # other tests share the cores, so that time tells nothing
 @given(st.data())
 def test_what_is_written_is_read_back(data: st.DataObject) -> None:
@@ -192,6 +193,7 @@ def test_what_is_written_is_read_back(data: st.DataObject) -> None:
     assert not any(message.problems for message in read)
 
 
+@pytest.mark.heavy
 @settings(deadline=None)
 @given(st.dictionaries(st.text("BR-12", min_size=1), st.lists(CELLS["utf-8"], min_size=1), min_size=1))
 def test_groups_that_are_written_are_read_back(groups: dict[str, list[str]]) -> None:

@@ -21,6 +21,7 @@ def test_endless_cells_and_rows_are_too_large(defect: bytes) -> None:
     assert [problem.rule for problem in refused.problems] == [Rule.TOO_LARGE]
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     ("raw", "said"),
     [(bytes(50_000_000), "the limit is 20,000,000"), (b"ref,qty\n" + b"R1,1\n" * 1_000_000, "100,000 rows")],

@@ -49,6 +49,7 @@ def cost() -> dict[str, tuple[int, str]]:
     return told
 
 
+@pytest.mark.heavy
 def test_hostile_files_take_bounded_memory() -> None:
     """No client can fill the memory of its service provider."""
     with ProcessPoolExecutor(1, get_context("spawn")) as pool:
@@ -64,6 +65,7 @@ def spoilt(count: int, faults: int) -> Iterator[bytes]:
     yield b"</Messages>"
 
 
+@pytest.mark.heavy
 def test_files_of_nothing_but_faults_are_given_up() -> None:
     """Every message gets its answer, and what stands behind many thousand faults is not looked at."""
     each = PROBLEMS_PER_MESSAGE_MAX + 1

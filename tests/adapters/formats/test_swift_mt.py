@@ -358,6 +358,7 @@ def confirmation(reference: str, price: Decimal, net: int, text: str, name: str)
     }
 
 
+@pytest.mark.heavy
 @settings(max_examples=150, deadline=None)
 @given(REFERENCES, NUMBERS, st.integers(0, 10**13), TEXTS, TEXTS)
 @example("0", Decimal("0.00"), 0, "0", " /")

@@ -100,6 +100,7 @@ def key_pair(folder: Path, name: str, **more: Any) -> dict[str, Path]:
     return {"certificate_file": made.certificate_file, "key_file": made.key_file}
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("login", ["password", "certificate", "both"])
 async def test_messages_pass_over_tls(broker: RabbitMq, tmp_path: Path, login: str):
     own = key_pair(tmp_path, "yakujo", authority=broker.authority) if login != "password" else {}
@@ -142,6 +143,7 @@ def wrong_settings(broker: RabbitMq, folder: Path) -> dict[str, tuple[dict[str, 
     }
 
 
+@pytest.mark.process
 async def test_check_and_alarm_name_the_wrong_setting(broker: RabbitMq, tmp_path: Path):
     """No message is taken meanwhile, and the alarm has a Japanese text."""
     right, wrong = broker.link(), wrong_settings(broker, tmp_path)
@@ -163,6 +165,7 @@ async def test_check_and_alarm_name_the_wrong_setting(broker: RabbitMq, tmp_path
     assert [bytes(one.body) for one in take(right, "in_queue")] == [b"waits"]
 
 
+@pytest.mark.process
 async def test_check_takes_and_leaves_nothing(broker: RabbitMq, tmp_path: Path):
     own = key_pair(tmp_path, "yakujo", authority=broker.authority, days=5)
     link = broker.link(**with_tls(broker, **own))
@@ -175,6 +178,7 @@ async def test_check_takes_and_leaves_nothing(broker: RabbitMq, tmp_path: Path):
     assert not (tmp_path / "state").exists()
 
 
+@pytest.mark.process
 async def test_a_corrected_password_is_used_without_a_restart(broker: RabbitMq, tmp_path: Path):
     file = tmp_path / "password"
     async with running(tmp_path, a=broker.link(password_file=file)) as node:
@@ -185,12 +189,14 @@ async def test_a_corrected_password_is_used_without_a_restart(broker: RabbitMq, 
         assert node.fault == ""
 
 
+@pytest.mark.process
 async def test_a_missing_library_is_named(broker: RabbitMq, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setitem(sys.modules, "proton", None)
     [finding] = await LinkUnderTest(tmp_path, a=broker.link()).link.check_peer("a")
     assert (finding.verdict, "install yakujo[amqp]" in finding.text) == ("error", True)
 
 
+@pytest.mark.process
 async def test_virtual_host_and_queue_names_with_special_characters(broker: RabbitMq, tmp_path: Path):
     link = broker.link(virtual_host=OTHER_HOST, in_queue=ODD_QUEUES[0], out_queue=ODD_QUEUES[1])
     put(link, message(b"order"))
@@ -200,6 +206,7 @@ async def test_virtual_host_and_queue_names_with_special_characters(broker: Rabb
     assert [answer.id for answer in take(link)] == ["one"]
 
 
+@pytest.mark.process
 async def test_every_kind_of_body_is_read_or_rejected_with_the_cause(broker: RabbitMq, tmp_path: Path):
     link, cp932, large = broker.link(charset="cp932"), b"\x96\xf1\x92\xe8", bytes(range(256)) * 7_000
     cases = [
@@ -232,6 +239,7 @@ async def test_every_kind_of_body_is_read_or_rejected_with_the_cause(broker: Rab
             )
 
 
+@pytest.mark.process
 async def test_oversized_messages_are_rejected_once_and_block_nothing(broker: RabbitMq, tmp_path: Path):
     link = broker.link("quorum", bytes_max=1_000)
     put(link, message(b"x" * 3_000_000, id="huge"))
@@ -246,6 +254,7 @@ async def test_oversized_messages_are_rejected_once_and_block_nothing(broker: Ra
     assert [len(arrival.raw) for arrival in node.arrivals] == [1_000]
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
 async def test_redeliveries_keep_their_origins_and_equal_messages_stay_apart(
     broker: RabbitMq, tmp_path: Path, kind: str
@@ -266,6 +275,7 @@ async def test_redeliveries_keep_their_origins_and_equal_messages_stay_apart(
     assert len({arrival.origin for arrival in second.arrivals + third.arrivals}) == 2 * len(sent)
 
 
+@pytest.mark.process
 async def test_an_equal_message_without_id_is_not_taken_for_the_one_before(broker: RabbitMq, tmp_path: Path):
     """The second is marked as redelivered, although the node has never passed it on."""
     link = broker.link()
@@ -281,6 +291,7 @@ async def test_an_equal_message_without_id_is_not_taken_for_the_one_before(broke
     assert len({arrival.origin for arrival in node.arrivals}) == 2
 
 
+@pytest.mark.process
 async def test_answers_are_durable_and_carry_the_id_of_the_request(broker: RabbitMq, tmp_path: Path):
     link, ids = broker.link(content_type="text/csv"), ["約定?1", b"\0\xff", UUID(int=7), 0]
     put(link, *(message(repr(one), id=one) for one in ids), message(b"order", id="no", correlation_id="yes"))
@@ -295,6 +306,7 @@ async def test_answers_are_durable_and_carry_the_id_of_the_request(broker: Rabbi
     assert (first.content_type, first.properties) == ("text/csv", {"id": "d0", "kind": "result"})
 
 
+@pytest.mark.process
 async def test_answers_as_text(broker: RabbitMq, tmp_path: Path):
     link = broker.link(answer_body="text", charset="shift_jis")
     async with running(tmp_path, a=link) as node:
@@ -302,6 +314,7 @@ async def test_answers_as_text(broker: RabbitMq, tmp_path: Path):
     assert [answer.body for answer in take(link)] == ["約定㈱"]
 
 
+@pytest.mark.process
 async def test_answers_wait_in_order_while_their_queue_is_full(broker: RabbitMq, tmp_path: Path):
     link = broker.link("full")
     async with running(tmp_path, a=link) as node:
@@ -318,6 +331,7 @@ async def test_answers_wait_in_order_while_their_queue_is_full(broker: RabbitMq,
     assert [answer.id for answer in answers + take(link)] == ["1", "2", "3"]
 
 
+@pytest.mark.process
 async def test_an_answer_over_the_brokers_limit_leaves_the_connection_up(broker: RabbitMq, tmp_path: Path):
     async with running(tmp_path, a=broker.link()) as node:
         await node.deliver("1", bytes(ANSWER_BYTES_MAX - 1_000))
@@ -326,6 +340,7 @@ async def test_an_answer_over_the_brokers_limit_leaves_the_connection_up(broker:
         assert node.link.status()[0].connected
 
 
+@pytest.mark.process
 async def test_a_late_confirmation_causes_no_second_answer(
     broker: RabbitMq, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -341,6 +356,7 @@ async def test_a_late_confirmation_causes_no_second_answer(
     assert [answer.id for answer in take(link)] == ["one"]
 
 
+@pytest.mark.process
 async def test_heartbeats_go_out_and_a_silent_broker_is_noticed(
     broker: RabbitMq, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -360,6 +376,7 @@ async def test_heartbeats_go_out_and_a_silent_broker_is_noticed(
         await node.deliver("two")
 
 
+@pytest.mark.process
 async def test_a_hanging_broker_does_not_delay_other_clients(broker: RabbitMq, tmp_path: Path):
     """One hangs at the login and one at an answer, for as long as the third client works."""
     well = broker.link()
@@ -379,6 +396,7 @@ async def test_a_hanging_broker_does_not_delay_other_clients(broker: RabbitMq, t
     assert [arrival.raw for arrival in node.arrivals] == [b"%d" % number for number in range(120)]
 
 
+@pytest.mark.process
 async def test_a_broker_that_is_away_for_ten_minutes(
     broker: RabbitMq, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

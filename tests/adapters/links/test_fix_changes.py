@@ -21,6 +21,7 @@ from fix_peers import (
 pytest.importorskip("quickfix")
 
 
+@pytest.mark.process
 async def test_sessions_come_change_and_go_while_others_speak(tmp_path: Path) -> None:
     """One client is added at a new port, one moves there, one goes: the fourth hears and says all."""
     old, new = free_port(), free_port()

@@ -244,6 +244,7 @@ async def test_allowed_addresses() -> None:
     assert b"49=BRK" not in engine.heard
 
 
+@pytest.mark.heavy
 async def test_sessions_come_and_go() -> None:
     """Who is connected notices nothing of it, unless it is their own session."""
     port, other = free_port(), free_port()
@@ -300,6 +301,7 @@ async def test_where_we_connect(tmp_path: Path) -> None:
     assert heard.heard.count(b"35=A") == 1
 
 
+@pytest.mark.process
 async def test_before_a_real_engine(tmp_path: Path) -> None:
     """Messages pass through TLS both ways. What the engine itself refuses has its cause, too."""
     pytest.importorskip("quickfix")

@@ -45,6 +45,7 @@ async def says_goodbye(client: BareClient) -> None:
     await until(lambda: client.closed)
 
 
+@pytest.mark.process
 async def test_numbers_restart_when_it_opens_and_nobody_logs_on_while_it_is_closed(tmp_path: Path) -> None:
     """The client's engine begins with number 1 at each opening."""
     pytest.importorskip("quickfix")

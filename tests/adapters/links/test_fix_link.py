@@ -36,6 +36,7 @@ EACH_WAY = 200
 VERSIONS = {"OLD": "FIX.4.2", "BRK": "FIX.4.4", "NEW": "FIXT.1.1"}
 
 
+@pytest.mark.process
 async def test_both_ways(tmp_path: Path) -> None:
     """Engines of each version exchange messages: each arrives once, in order, with its fields as written."""
     port, ours, theirs = free_port(), Inbox(), Inbox()
@@ -74,6 +75,7 @@ async def test_both_ways(tmp_path: Path) -> None:
             assert sp.status()[number].received == sp.status()[number].sent == EACH_WAY
 
 
+@pytest.mark.process
 async def test_repeated_delivery_is_sent_once(tmp_path: Path) -> None:
     """A delivery queue that repeats an id, in this run or the next, does the client no harm."""
     port, theirs = free_port(), Inbox()
@@ -87,6 +89,7 @@ async def test_repeated_delivery_is_sent_once(tmp_path: Path) -> None:
         assert theirs.references().count("ONCE") == 1
 
 
+@pytest.mark.process
 async def test_a_link_that_was_ended_can_begin_again(tmp_path: Path) -> None:
     """A node lets its clients out and in again where the ledger was away at its start."""
     port = free_port()
@@ -100,6 +103,7 @@ async def test_a_link_that_was_ended_can_begin_again(tmp_path: Path) -> None:
             assert not link.connected("BRK")
 
 
+@pytest.mark.process
 async def test_child_killed_while_messages_flow(tmp_path: Path) -> None:
     """kill -9 of the engine: all that is sent arrives, once towards the client, at least once towards us."""
     port, ours, theirs = free_port(), Inbox(), Inbox()
@@ -124,6 +128,7 @@ async def test_child_killed_while_messages_flow(tmp_path: Path) -> None:
         assert len(set(origins.values())) == EACH_WAY
 
 
+@pytest.mark.process
 async def test_initiator_child_killed_while_messages_flow(tmp_path: Path) -> None:
     """The same where we are the side that connects."""
     port, ours, theirs = free_port(), Inbox(), Inbox()
@@ -162,6 +167,7 @@ async def test_told_to_end_while_the_child_ends(turns: int) -> None:
     assert stopping.cancelled() is is_told
 
 
+@pytest.mark.process
 async def test_power_cut(tmp_path: Path) -> None:
     """After the host went down our numbers go on ahead of what the client has seen, and the session lives."""
     port, theirs = free_port(), Inbox()
@@ -175,6 +181,7 @@ async def test_power_cut(tmp_path: Path) -> None:
     assert int(value(theirs.arrivals[1].raw, 34)) > 1000
 
 
+@pytest.mark.process
 async def test_what_a_client_may_know_is_marked_so(tmp_path: Path) -> None:
     """Its node's store was lost, and nobody knows what the client has had."""
     port, theirs = free_port(), Inbox()
@@ -198,6 +205,7 @@ async def test_away(tmp_path: Path) -> None:
             await sp.send(Delivery("d1", "BRK", "result", report("R")))
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("raw", [fix_text((35, "0")), b"nonsense", fix_text((35, "AS"), (58, "a\0b"))])
 async def test_unsendable(tmp_path: Path, raw: bytes) -> None:
     """What is no business message in FIX is refused, and the session lives on."""
@@ -228,6 +236,7 @@ asyncio.run(main(int(sys.argv[1]), sys.argv[2]))
 """
 
 
+@pytest.mark.process
 async def test_nothing_of_a_lot_overtakes_what_was_not_sent(tmp_path: Path) -> None:
     """Many deliveries are handed over at once; where one cannot be sent, those behind it wait with it."""
     port, theirs = free_port(), Inbox()

@@ -168,6 +168,7 @@ async def test_early_messages_keep_their_bytes(tmp_path: Path) -> None:
         assert [arrival.raw for arrival in inbox.arrivals] == sent
 
 
+@pytest.mark.process
 async def test_own_ways_of_writing_survive_a_killed_engine(tmp_path: Path) -> None:
     """Own tags in accounts, an odd first tag, a wrong count: all arrive as sent, also what came early."""
     names = ("own tags in each account", "entries that start with another tag", "group count too high")
@@ -225,6 +226,7 @@ async def test_reset_makes_new_origins(tmp_path: Path) -> None:
     assert len({arrival.origin for arrival in inbox.arrivals}) == 2
 
 
+@pytest.mark.process
 async def test_ten_megabytes(tmp_path: Path) -> None:
     """A very long message arrives whole, where the settings let it."""
     inbox = Inbox()

@@ -88,6 +88,7 @@ async def let_in(link: FixLink, port: int, raw: bytes) -> str:
     return " and ".join(found) or link.refused_logons()[0].reason
 
 
+@pytest.mark.process
 async def test_a_logon_lets_in_whom_the_engine_takes_it_for(
     tmp_path: Path, passwords: dict[str, Path]
 ) -> None:
@@ -101,6 +102,7 @@ async def test_a_logon_lets_in_whom_the_engine_takes_it_for(
     assert wrong == []
 
 
+@pytest.mark.process
 async def test_nobody_comes_to_the_engine_but_by_the_front(tmp_path: Path) -> None:
     """Not from this machine either. Who tries changes nothing: the client goes on, without a pause."""
     port, inbox, client = free_port(), Inbox(), BareClient("BRK")
@@ -132,6 +134,7 @@ async def answered_directly(link: FixLink, raw: bytes) -> bytes:
     return answer
 
 
+@pytest.mark.process
 async def test_a_session_speaks_for_one_client(tmp_path: Path) -> None:
     """Who has logged on says nothing in another's name: the message is rejected, and the session ends."""
     port, inbox, client = free_port(), Inbox(), BareClient("BRK")

@@ -83,6 +83,7 @@ def changed(raw: bytes, fields: dict[int, bytes]) -> bytes:
     return whole + b"10=%03d\x01" % (sum(whole) % 256)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("tag", "field", "cause"),
     [
@@ -106,6 +107,7 @@ async def test_a_logon_that_the_engine_cannot_read(
     assert cause in refused.reason
 
 
+@pytest.mark.process
 async def test_a_number_too_high_at_logon(client: Client) -> None:
     """The client is let in, and asked for what is missing; a gap fill is enough."""
     for _ in range(4):
@@ -117,6 +119,7 @@ async def test_a_number_too_high_at_logon(client: Client) -> None:
     await until(lambda: client.stored() == ["A"])
 
 
+@pytest.mark.process
 async def test_numbers_restart_where_the_client_asks_for_it(client: Client) -> None:
     """The answer to a logon with ResetSeqNumFlag has the flag, too, and number 1."""
     client.framed("0")
@@ -126,6 +129,7 @@ async def test_numbers_restart_where_the_client_asks_for_it(client: Client) -> N
     assert (value(answer, 34), value(answer, 141)) == ("1", "Y")
 
 
+@pytest.mark.process
 async def test_a_number_too_high(client: Client) -> None:
     """What is missing is asked for, messages and a gap fill are taken, and nothing is lost or doubled."""
     await client.log_on()
@@ -142,6 +146,7 @@ async def test_a_number_too_high(client: Client) -> None:
     assert client.stored() == ["A", "B", "C", "D"]
 
 
+@pytest.mark.process
 async def test_a_gap_fill_takes_nothing_back(client: Client) -> None:
     """An engine that keeps no messages fills the gap alone: what has come behind it is read."""
     client.framed("8", (17, "LOST"))
@@ -155,6 +160,7 @@ async def test_a_gap_fill_takes_nothing_back(client: Client) -> None:
     await until(lambda: client.stored() == ["A", "B"])
 
 
+@pytest.mark.process
 async def test_both_sides_have_a_gap(client: Client) -> None:
     """As after a takeover: the client's ResendRequest comes behind its own gap, and counts as a number."""
     client.framed("8", (17, "LOST"))
@@ -166,6 +172,7 @@ async def test_both_sides_have_a_gap(client: Client) -> None:
     await until(lambda: client.stored() == ["A", "B"])
 
 
+@pytest.mark.process
 async def test_a_gap_right_behind_the_logon(client: Client) -> None:
     """After failed logons, an engine stores a message without sending it while its Logon is unanswered."""
     client.framed("0"), client.framed("0")
@@ -180,6 +187,7 @@ async def test_a_gap_right_behind_the_logon(client: Client) -> None:
     await until(lambda: client.stored() == ["A", "B"])
 
 
+@pytest.mark.process
 async def test_a_number_too_low(client: Client) -> None:
     """Without PossDupFlag it ends the session: one side has lost its numbers."""
     await client.log_on()
@@ -189,6 +197,7 @@ async def test_a_number_too_low(client: Client) -> None:
     await until(lambda: client.closed and client.stored() == ["A"])
 
 
+@pytest.mark.process
 async def test_sequence_reset(client: Client) -> None:
     """Numbers go on where the client says, but never back."""
     await client.log_on()
@@ -201,6 +210,7 @@ async def test_sequence_reset(client: Client) -> None:
     await until(lambda: client.stored() == ["A", "B"])
 
 
+@pytest.mark.process
 async def test_a_test_request_is_answered(client: Client) -> None:
     """By a heartbeat with its text."""
     await client.log_on()
@@ -208,6 +218,7 @@ async def test_a_test_request_is_answered(client: Client) -> None:
     assert value(await client.hears("0"), 112) == "ARE YOU THERE"
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("off", [-5, 5])
 async def test_a_wrong_body_length(client: Client, off: int) -> None:
     """The message is passed over, and asked for again when the next one comes."""
@@ -223,6 +234,7 @@ async def test_a_wrong_body_length(client: Client, off: int) -> None:
     await until(lambda: client.stored() == ["A", "B", "C"])
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("tag", "field", "cause"), [(52, b"52=20200101-00:00:00", "10"), (49, b"49=OTHER", "9")]
 )
@@ -238,6 +250,7 @@ async def test_a_header_that_cannot_be_right(client: Client, tag: int, field: by
     assert [value(raw, 17) for name, raw, _ in client.port.inbox.rejects if name == client.name] == ["A"]
 
 
+@pytest.mark.process
 async def test_what_a_client_leaves_out_is_told(client: Client) -> None:
     """An engine that keeps no messages passes over what has not arrived: a person has to ask for it."""
     await client.log_on()
@@ -258,6 +271,7 @@ async def test_what_a_client_leaves_out_is_told(client: Client) -> None:
     assert not client.port.link.has_new_faults()
 
 
+@pytest.mark.process
 async def test_heartbeats_are_left_out_in_silence(client: Client) -> None:
     """An engine that sends messages again keeps them all: what it passes over was its own business."""
     await client.log_on()
@@ -271,6 +285,7 @@ async def test_heartbeats_are_left_out_in_silence(client: Client) -> None:
     assert not [about for about in client.port.link.faults() if about.startswith(f"{client.name}/")]
 
 
+@pytest.mark.process
 async def test_a_dead_connection_keeps_nobody_out(client: Client) -> None:
     """A network that fails tells neither side: the node asks the old connection for a sign of life."""
     await client.log_on()
@@ -286,6 +301,7 @@ async def test_a_dead_connection_keeps_nobody_out(client: Client) -> None:
     await again.close()
 
 
+@pytest.mark.process
 async def test_a_gap_fill_whose_number_is_none_fills_nothing() -> None:
     """Python refuses to read thousands of digits, and that must not end the link."""
     missing = GapTracker()
@@ -294,6 +310,7 @@ async def test_a_gap_fill_whose_number_is_none_fills_nothing() -> None:
     assert missing.on_message(fix_text((35, "4"), (34, "2"), GAP_FILL, (36, "4")), 2) == (range(2, 4),)
 
 
+@pytest.mark.process
 async def test_a_placeholder_has_the_header_of_its_logon_and_no_password() -> None:
     """A client's dictionary may require SenderSubID in every message."""
     header = (49, "C"), (50, "DESK"), (56, "SP"), (34, "7"), (52, "20261122-00:00:00")

@@ -52,6 +52,7 @@ async def served(folder: Path, more: str) -> AsyncIterator[tuple[int, Inbox]]:
         await asyncio.gather(task, return_exceptions=True)
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     ("version", "logon", "said_in"),
     [("FIX.4.2", (), ()), ("FIXT.1.1", ((1137, "7"),), ()), ("FIXT.1.1", ((1137, "9"),), ((1128, "6"),))],
@@ -71,6 +72,7 @@ async def test_a_session_of_another_version(
     assert value(inbox.arrivals[0].raw, 70) == "A1"
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("restarts", [True, False])
 async def test_sequence_numbers_restart_on_logon(tmp_path: Path, restarts: bool) -> None:  # noqa: FBT001 - the case
     """A client whose numbers begin at 1 with each connection is served, where its file says so."""
@@ -85,6 +87,7 @@ async def test_sequence_numbers_restart_on_logon(tmp_path: Path, restarts: bool)
     assert len({arrival.origin for arrival in inbox.arrivals}) == len(inbox.arrivals)
 
 
+@pytest.mark.process
 async def test_a_client_whose_first_logons_failed(tmp_path: Path) -> None:
     """Its logon is above 1, and it expects 1. Nobody asks it to restart, so what it has kept for us comes."""
     async with served(tmp_path, 'reset_on = ["logon"]') as (port, inbox):
@@ -107,6 +110,7 @@ async def test_a_client_whose_first_logons_failed(tmp_path: Path) -> None:
     assert [value(arrival.raw, 17) for arrival in inbox.arrivals] == ["KEPT", "NEW"]
 
 
+@pytest.mark.process
 async def test_a_client_that_counts_on_where_its_file_says_that_it_restarts(tmp_path: Path) -> None:
     """Our number is too low for its engine once. Then both go on, and what each has kept arrives, once."""
     port = free_port()

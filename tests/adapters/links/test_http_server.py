@@ -142,6 +142,7 @@ async def test_a_fault_is_told_without_what_was_asked():
         assert "confidential" not in f"{problem}{logged}"
 
 
+@pytest.mark.heavy
 async def test_it_ends_at_once():
     """Whoever waits, for an answer or with a request half sent."""
     async with serving() as server:

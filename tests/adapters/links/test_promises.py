@@ -50,6 +50,8 @@ async def deliver(link: Link, name: str, raw: bytes) -> None:
         await asyncio.sleep(0.02)
 
 
+@pytest.mark.smoke
+@pytest.mark.process
 async def test_messages_pass_both_ways_in_order(client: Any, tmp_path: Path) -> None:
     """Each arrives once, under an origin of its own; a delivery that is repeated reaches the client once."""
     link, arrivals = link_to(client, tmp_path), list[Arrival]()
@@ -70,6 +72,7 @@ async def test_messages_pass_both_ways_in_order(client: Any, tmp_path: Path) -> 
     assert len({arrival.origin for arrival in arrivals}) == len(NAMES)
 
 
+@pytest.mark.process
 async def test_what_was_not_stored_comes_again(client: Any, tmp_path: Path) -> None:
     """Where storing fails the link ends with that error. The next one gets the message by the same origin."""
     failed: list[Arrival] = []
@@ -92,6 +95,7 @@ async def test_what_was_not_stored_comes_again(client: Any, tmp_path: Path) -> N
     assert (stored[0].origin, client.reference(stored[0].raw)) == (failed[0].origin, "ONE")
 
 
+@pytest.mark.process
 async def test_a_client_that_is_away_hears_later(client: Any, tmp_path: Path) -> None:
     """The delivery stays with its queue until the client can be reached."""
     link = link_to(client, tmp_path)
@@ -106,6 +110,7 @@ async def test_a_client_that_is_away_hears_later(client: Any, tmp_path: Path) ->
         await until(lambda: client.heard() == ["LATER"])
 
 
+@pytest.mark.process
 async def test_a_check_reaches_the_peer_and_takes_no_message(client: Any, tmp_path: Path) -> None:
     """`yakujo check` asks a link that is not running, and the waiting message still arrives afterwards."""
     link, arrivals = link_to(client, tmp_path), list[Arrival]()
@@ -124,6 +129,7 @@ async def test_a_check_reaches_the_peer_and_takes_no_message(client: Any, tmp_pa
     assert [client.reference(arrival.raw) for arrival in arrivals] == ["ONE"]
 
 
+@pytest.mark.process
 async def test_a_reload_adds_a_client_to_a_running_link(client: Any, tmp_path: Path) -> None:
     row, arrivals = LINKS[client.settings["kind"]], list[Arrival]()
     assert row.make is not None

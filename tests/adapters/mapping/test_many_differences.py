@@ -74,6 +74,7 @@ def test_csv_has_a_row_per_fund() -> None:
     assert len(block[8]) < 200  # what stands in the rows of the funds is not said again
 
 
+@pytest.mark.heavy
 def test_what_has_no_room_is_counted() -> None:
     """A thousand funds in one text: what is said first is whole, and the number of the rest is told."""
     answer = heard(1000, Role.INVESTOR)

@@ -108,6 +108,7 @@ def written(name: str, told: Answer) -> str:
     return b"".join(pieces).decode(encoding).replace("\x01", "|")
 
 
+@pytest.mark.heavy
 def test_every_answering_mapping_is_tried_here() -> None:
     """A mapping that is added for answers is held to the same promises."""
     named = {f"{file.parent.name}/{n}" for file in FILES for n in (*load(file).answer, *load(file).refusal)}

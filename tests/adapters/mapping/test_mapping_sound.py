@@ -4,6 +4,7 @@ import random
 from dataclasses import replace
 from typing import Any
 
+import pytest
 from mapping_scene import GIVEN, MAPPINGS, codec, mapping, native_bytes
 
 from adapters.format import NativeMessage
@@ -43,6 +44,7 @@ def varied(value: Any, chance: random.Random) -> Any:
     }
 
 
+@pytest.mark.heavy
 def test_the_short_cut_reads_what_care_reads_of_any_message() -> None:
     """Also where fields are missing, empty or repeated: what is known of one message misleads no other."""
     chance, short_cuts = random.Random(7), 0
@@ -63,6 +65,7 @@ def test_the_short_cut_reads_what_care_reads_of_any_message() -> None:
     assert short_cuts > 300
 
 
+@pytest.mark.heavy
 def test_accounts_read_the_fields_of_their_block_alike_on_both_paths() -> None:
     """Accrued interest, net money and settlement amounts stand in an account, in its block, or in both."""
     chance, short_cuts = random.Random(11), 0

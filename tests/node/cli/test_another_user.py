@@ -19,6 +19,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return made
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     "command", [renew, downgrade, lambda folder: add(folder, institution="YAKUJOTRIALFUNDS9911")]
 )

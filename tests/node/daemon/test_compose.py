@@ -64,6 +64,7 @@ def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodeSettings:
     )
 
 
+@pytest.mark.heavy
 async def test_a_node_starts_again_on_its_own_folder(settings: NodeSettings):
     """What it has made is for its owner alone."""
     for _ in range(2):
@@ -73,6 +74,7 @@ async def test_a_node_starts_again_on_its_own_folder(settings: NodeSettings):
     assert [path.stat().st_mode & 0o077 for path in paths] == [0] * len(paths)
 
 
+@pytest.mark.heavy
 async def test_a_node_that_starts_is_not_taken_for_one_that_hangs(settings: NodeSettings):
     """After a weekend the last heartbeat is days old, and nobody has to look at any log."""
     settings.data_folder.mkdir(mode=0o700)
@@ -83,6 +85,7 @@ async def test_a_node_that_starts_is_not_taken_for_one_that_hangs(settings: Node
     assert read_heartbeat(settings.data_folder) is None
 
 
+@pytest.mark.heavy
 async def test_two_nodes_on_one_folder_are_refused(settings: NodeSettings):
     """They would destroy each other's store; the lock is free when the first has ended."""
     settings.data_folder.mkdir()
@@ -93,6 +96,7 @@ async def test_two_nodes_on_one_folder_are_refused(settings: NodeSettings):
         await run_node(settings)
 
 
+@pytest.mark.heavy
 async def test_another_network_is_refused(settings: NodeSettings):
     """A store that belongs to another network file would mix two ledgers."""
     with pytest.raises(NoLedgerError):
@@ -107,6 +111,7 @@ async def test_another_network_is_refused(settings: NodeSettings):
         await run_node(settings)
 
 
+@pytest.mark.heavy
 async def test_a_missing_password_is_told(settings: NodeSettings, monkeypatch: pytest.MonkeyPatch):
     """A password for somebody else's server is never made up."""
     monkeypatch.undo()

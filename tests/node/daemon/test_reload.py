@@ -4,6 +4,7 @@ import asyncio
 import shutil
 from pathlib import Path
 
+import pytest
 from aiomqtt import Client as Subscriber
 from fix_certificates import identity
 from fix_peers import free_port, until
@@ -29,6 +30,7 @@ token_sha256 = ["{}"]
 """
 
 
+@pytest.mark.process
 async def test_settings_change_while_the_node_runs(tmp_path: Path) -> None:
     """Clients, people, mappings, certificates and tokens; the other clients go on."""
     folder, port = tmp_path / "node", free_port()
@@ -83,6 +85,7 @@ async def test_what_changes_while_the_node_starts_is_told(tmp_path: Path) -> Non
         assert "person trial has other rights" in await operator.reloads()
 
 
+@pytest.mark.process
 async def test_an_approval_rule_for_an_unknown_institution_is_an_error(tmp_path: Path) -> None:
     folder = tmp_path / "node"
     assert yakujo("init", folder).returncode == 0
@@ -97,6 +100,7 @@ async def test_an_approval_rule_for_an_unknown_institution_is_an_error(tmp_path:
             assert "protects nobody" in " ".join((ended.stdout + ended.stderr).split())
 
 
+@pytest.mark.process
 async def test_a_mistake_elsewhere_keeps_no_removed_person_signed_in(tmp_path: Path) -> None:
     folder = tmp_path / "node"
     assert yakujo("init", folder).returncode == 0

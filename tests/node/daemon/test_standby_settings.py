@@ -43,6 +43,7 @@ def test_hosts_may_listen_on_other_ports_but_connect_to_the_same(link: dict, dif
     assert {part for part in one if one[part] != other[part]} == differing
 
 
+@pytest.mark.process
 async def test_the_own_mqtt_broker_is_refused_beside_a_standby(tmp_path: Path):
     """It acknowledges a message that only its host has."""
     folder = tmp_path / "node"

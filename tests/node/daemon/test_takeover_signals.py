@@ -81,6 +81,7 @@ async def test_an_instruction_that_may_have_gone_out_is_marked(tmp_path: Path, s
         assert (first.id, content(first.raw)) == (again.id, content(again.raw))
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("standard", ["mt", "iso"])
 async def test_a_custodian_gets_no_second_live_instruction(tmp_path: Path, standard: str):
     """Each host instructs one trade. The first was only cut off, returns, and becomes active again."""

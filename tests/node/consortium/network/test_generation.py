@@ -206,6 +206,7 @@ def test_generations_follow_one_another(members: dict[str, StoppedNode], file: P
         adopt_generation(members["sp1"].settings, file)
 
 
+@pytest.mark.heavy
 def test_a_running_node_is_left_alone(members: dict[str, StoppedNode], file: Path):
     """What it says would be old before it is signed."""
     member = members["sp1"]

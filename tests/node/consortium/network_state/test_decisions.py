@@ -184,6 +184,7 @@ def test_a_quorum_that_cannot_be_is_refused(register: NetworkState, act: SetQuor
     assert reason in refusal(register, "sp1", act)
 
 
+@pytest.mark.heavy
 @given(members=st.integers(1, 200), over=st.booleans(), part=st.integers(0, 50), of=st.integers(1, 50))
 def test_a_quorum_can_be_reached_and_is_what_it_says(members: int, over: bool, part: int, of: int):  # noqa: FBT001 - drawn
     quorum = Quorum(over=over, part=part, of=of)

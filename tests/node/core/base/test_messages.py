@@ -39,6 +39,7 @@ def test_no_code_is_in_two_files(language: str):
     assert [code for code, count in counts.items() if count > 1] == []
 
 
+@pytest.mark.heavy
 def test_every_call_with_a_literal_code_gives_all_its_parameters():
     """Many alarms are rare, and a wrong call would raise just when one is needed."""
     calls = [

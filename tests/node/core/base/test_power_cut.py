@@ -151,6 +151,7 @@ ELSEWHERE = {
 """Files of the product that rename something by themselves, and why that is right."""
 
 
+@pytest.mark.heavy
 def test_nothing_else_is_renamed() -> None:
     """Whoever writes a file anew uses `adapters.durable_files`."""
     found = set[str]()

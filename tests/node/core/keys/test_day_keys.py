@@ -70,6 +70,7 @@ def test_days_have_different_keys() -> None:
     assert new_day_tree().key(DAY).public_bytes not in keys
 
 
+@pytest.mark.heavy
 @given(st.lists(days | near_days, max_size=8), days | near_days, st.randoms(use_true_random=False))
 def test_destroying_in_any_order_leaves_the_rest(gone: list[date], other: date, chance: Random) -> None:
     tree = day_tree(ROOT)

@@ -49,6 +49,7 @@ def test_a_block_reads_as_it_was_signed(block: Block) -> None:
     assert open_block(sign_block(block, KEY), MEMBERS, NETWORK) == block
 
 
+@pytest.mark.heavy
 @given(st.binary(min_size=2_000, max_size=3_000), st.integers(0, 2_000 * 8 - 1))
 def test_the_head_tells_blocks_apart(entry: bytes, bit: int) -> None:
     """What differs far behind the head, or in its signature alone, has another name."""

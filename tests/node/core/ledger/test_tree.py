@@ -95,6 +95,7 @@ def test_every_small_tree_has_the_root_of_the_standard():
         assert [root(tree, size) for size in range(601)] == [mth(LEAVES[:size]) for size in range(601)]
 
 
+@pytest.mark.heavy
 @given(st.lists(st.integers(0, 700), max_size=12))
 def test_batches_do_not_matter(counts: list[int]):
     """A node that caught up in large batches has the tree of one that followed entry by entry."""

@@ -46,6 +46,7 @@ def test_mappings_load(shipped: Path):
             assert file.with_stem(name) in files
 
 
+@pytest.mark.heavy
 def test_mappings_read_what_they_read(samples: Path):
     """A client's message says the same. What was refused may be taken, or be refused for less.
 

@@ -28,6 +28,7 @@ def node(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     return folder
 
 
+@pytest.mark.heavy
 def test_live_and_archived_records_are_whole(node: Path, tmp_path: Path):
     store = node / "data" / STORE_FILE
     close_store(open_store(store), store)

@@ -37,6 +37,7 @@ def sealed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return sealed_store(tmp_path_factory.mktemp("sealed"), messages=60)
 
 
+@pytest.mark.heavy
 @given(place=st.integers(0, 2**48))
 def test_any_flipped_bit_is_refused(sealed: Path, tmp_path_factory: pytest.TempPathFactory, place: int):
     """Wherever the disk has rotted, the node does not start, today or tomorrow, and says what to do."""
@@ -51,6 +52,7 @@ def test_any_flipped_bit_is_refused(sealed: Path, tmp_path_factory: pytest.TempP
     shutil.rmtree(folder)
 
 
+@pytest.mark.heavy
 @given(place=st.integers(0, 2**48))
 def test_a_flipped_bit_in_the_seal_condemns_no_store(
     sealed: Path, tmp_path_factory: pytest.TempPathFactory, place: int

@@ -9,6 +9,8 @@ import quickfix
 from fix_peers import fix_text
 from running_node import free_ports, yakujo
 
+pytestmark = pytest.mark.heavy
+
 ROOT = Path(__file__).parents[4]
 ACCESS = """
 username = "broker"

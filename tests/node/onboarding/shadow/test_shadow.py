@@ -96,6 +96,7 @@ def log_of(raw: bytes, *, is_whole: bool) -> bytes:
     return line if is_whole else line[: len(line) // 2]
 
 
+@pytest.mark.heavy
 async def test_a_day_beside_another_system(
     beside: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

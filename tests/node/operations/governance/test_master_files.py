@@ -172,6 +172,7 @@ def test_accounts_are_closed_before_others_take_over_their_codes(tmp_path: Path)
     assert not any(one.closed for one in later)
 
 
+@pytest.mark.heavy
 def test_all_who_have_the_same_long_list_vote_for_the_same(tmp_path: Path):
     """The exchange in Tokyo lists some 4,000 companies; how the file was saved makes no difference."""
     listed = [valid_isin(f"JP3{number:08}") for number in range(4_000)]

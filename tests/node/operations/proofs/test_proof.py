@@ -79,6 +79,7 @@ def test_flipped_bits_fail_with_a_reason():
     assert reasons >= {ProofFault.HEADER}
 
 
+@pytest.mark.heavy
 def test_flipped_bits_in_the_votes_fail_with_a_reason():
     """One bit of each fifth byte, chosen by the seed of the run."""
     raw = (GOLDEN / "members-changed.tlog-proof").read_bytes()
@@ -86,6 +87,7 @@ def test_flipped_bits_in_the_votes_fail_with_a_reason():
     assert ProofFault.ACTS in reasons
 
 
+@pytest.mark.heavy
 @given(st.data())
 def test_what_is_cut_off_or_put_in_fails(data: st.DataObject):
     raw = write_proof(small_proof())

@@ -57,6 +57,7 @@ def test_each_step_says_what_comes_next(members: dict[str, StoppedNode], tmp_pat
     assert "You run its nats-server yourself: stop it, move its JetStream store_dir aside" in outside
 
 
+@pytest.mark.heavy
 def test_each_step_gives_data(members: dict[str, StoppedNode], tmp_path: Path):
     file = tmp_path / "statement.toml"
     looked = json.loads(yakujo_rebuild(members["sp1"].folder, "--json").stdout)

@@ -226,6 +226,7 @@ def test_parts_whose_message_is_lost_are_dropped(whole: Path, tmp_path: Path):
     assert {row[5] for row in kept["part"].values()} == set(range(1, 8)) - lost
 
 
+@pytest.mark.heavy
 @settings(max_examples=40)
 @given(place=st.integers(0, 2**48))
 @example(place=880)  # in the first page's pointer to the last page of the schema
@@ -244,6 +245,7 @@ def test_a_flipped_bit_costs_little(whole: Path, tmp_path_factory: pytest.TempPa
     shutil.rmtree(folder)
 
 
+@pytest.mark.heavy
 @settings(max_examples=40)
 @given(places=st.lists(st.integers(0, 2**48), max_size=300), left=st.floats(0, 1))
 def test_whatever_has_happened_something_is_told(

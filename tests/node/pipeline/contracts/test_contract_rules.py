@@ -33,6 +33,7 @@ def test_a_node_judges_what_was_changed_after_the_release(monkeypatch: pytest.Mo
         startup.check_contracts()
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize(
     ("file", "source", "what"),
     [

@@ -233,6 +233,7 @@ def heard(node: Node, client_name: str, told: Callable[[str, str], list[str]], n
     return " ".join(code for piece in pieces for code in told(piece, name))
 
 
+@pytest.mark.smoke
 async def test_each_message_hears_of_its_own_fund(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """The first fund is refused, the second accepted, and the message about the third taken back."""
     monkeypatch.setitem(FIGURES, "F3", FIGURES["F2"])

@@ -80,6 +80,7 @@ def last(node: Node, kind: str, about: str = "") -> str:
     return [text for text in heard(node) if text.startswith(f"35={kind}|") and f"={about}" in text][-1]
 
 
+@pytest.mark.smoke
 async def test_a_broker_on_fix42_and_a_manager_on_fix50sp2(tmp_path: Path):
     """What differs in an account: in the one version it stands in the text, in the other in fields."""
     scene = scene_of(tmp_path, "fix42", "fix50sp2")

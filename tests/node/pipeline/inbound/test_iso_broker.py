@@ -61,6 +61,7 @@ async def test_each_receives_the_other_sides_figures(tmp_path: Path):
         assert "<InstgPtyTxId>K1-0<" in answer
 
 
+@pytest.mark.smoke
 async def test_affirmations_and_cancellations_arrive_as_messages(tmp_path: Path):
     """A setr.030 tells the broker that its figures are affirmed; a setr.029 tells what it asks for then."""
     scene = iso_scene(tmp_path)

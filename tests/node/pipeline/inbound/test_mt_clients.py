@@ -39,6 +39,7 @@ def about(name: str, messages: list[str]) -> list[str]:
     return [one for one in messages if ":20C::RELA//" + name + " " in one]
 
 
+@pytest.mark.smoke
 async def test_a_broker_on_fix_and_a_manager_on_mt(scene: Scene):
     """The manager splits the block, gets the broker's figures, and affirms them, all in MT.
 
@@ -88,6 +89,7 @@ async def test_a_broker_on_fix_and_a_manager_on_mt(scene: Scene):
         assert [found("25D::AFFM", heard_of[name])[-1] for name in ("E-1", "E-3")] == ["AFFI", "AFFI"]
 
 
+@pytest.mark.smoke
 async def test_a_broker_on_mt_and_a_manager_on_iso_20022(scene: Scene):
     """The broker gets the split as MT514 and its figures as MT518, and mends what it hears is unlike."""
     async with running(scene):

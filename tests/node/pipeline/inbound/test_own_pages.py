@@ -16,6 +16,7 @@ TEXTS = {page.stem: (page.parents[1] / page.name).read_text(encoding="utf-8") fo
 SHOWN = {page: page.read_text(encoding="utf-8") for page in PAGES}
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 async def test_the_conversation_of_the_page(page: Path, tmp_path: Path):
     """`json_xml_pages.py` writes it."""

@@ -60,6 +60,7 @@ async def test_a_repeated_confirmation_is_instructed_once(scene: Scene):
         assert found(r":36B::SETT//UNIT/(\d+),", await custodians.told("sp1")) == ["20000", "10000"]
 
 
+@pytest.mark.smoke
 async def test_each_fund_of_an_agreed_trade_is_instructed_once_by_each_side(scene: Scene):
     async with running(scene):
         custodians = Custodians(scene)

@@ -166,6 +166,7 @@ async def test_only_the_instructed_custodian_can_answer(tmp_path: Path):
         assert settled(scene.sp2)[0].state == "rejected"
 
 
+@pytest.mark.smoke
 async def test_instructed_is_shown_once_the_link_has_delivered(tmp_path: Path):
     scene = with_custodian(tmp_path)
     scene.sp2.link.away = {"custodian"}

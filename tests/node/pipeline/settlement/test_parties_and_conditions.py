@@ -194,6 +194,7 @@ def with_own_mapping(settings, folder: Path, name: str, text: str) -> Client:
     return Client(settings.model_copy(update={"mappings": str(folder)}), network(), "YKJOJPJT")
 
 
+@pytest.mark.heavy
 def test_a_mapping_can_ignore_a_condition_and_a_party(tmp_path: Path):
     sender = with_own_mapping(client("fix"), tmp_path, "J", 'ignores = ["780", "784=32"]')
     assert holds(fix("28 CUSTJPJT A1", "32 OTHRJPJT", more="780=4", sender=sender)) == ("", "")

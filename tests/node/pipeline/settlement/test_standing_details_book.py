@@ -45,6 +45,7 @@ def scene(tmp_path: Path) -> Scene:
     return made
 
 
+@pytest.mark.smoke
 async def test_an_allocation_that_names_only_accounts_settles_by_the_book(scene: Scene):
     """What nobody else has approved counts for nothing; all SPs of the institution know the same book."""
     async with running(scene):

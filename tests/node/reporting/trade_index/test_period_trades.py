@@ -46,6 +46,7 @@ def assert_same(figures: PeriodFigures, days: TradeDays) -> None:
     assert (figures.on_time_share, figures.to_match) == (total.on_time_share, total.to_match)
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("contract", ["matching/1", "matching/5"])
 @pytest.mark.parametrize("seed", range(6))
 def test_random_corrections_and_cancellations(tmp_path: Path, monkeypatch, contract: str, seed: int):

@@ -33,6 +33,7 @@ def of(expected: dict[str, Any]) -> tuple[dict[str, int], dict[str, Any]]:
     return counts, {name: trade for name, trade in expected.items() if trade["status"] in OPEN}
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("contract", ["matching/1", NEWEST])
 @pytest.mark.parametrize("seed", [0, 1, 10, 38, 73])
 def test_it_has_what_the_api_lists(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, contract: str, seed: int):

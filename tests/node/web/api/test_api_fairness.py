@@ -36,6 +36,7 @@ async def asked(
         return error.reply.status
 
 
+@pytest.mark.process
 @pytest.mark.parametrize("way", ["ask", "ask_long"])
 async def test_a_client_with_endless_questions_keeps_nobody_waiting(settings: NodeSettings, way: str):
     """However many it asks. Whoever waits when the node ends is told so."""
@@ -52,6 +53,7 @@ async def test_a_client_with_endless_questions_keeps_nobody_waiting(settings: No
     assert await slow[0] == 503
 
 
+@pytest.mark.process
 async def test_a_long_question_is_answered_like_a_short_one(settings: NodeSettings):
     """Also after one that took too long, and one that has failed."""
     with QueryRunner(settings, network(), 1, 0.2) as questions:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest_asyncio
 from memory_ledger import MemoryLedger
-from network_setup import BROKER, INVESTOR, RIVAL, identity_of, keys_of
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, identity_of, keys_of
 from page_browser import Browser, Page, served_page
 from page_forms import asking_of
 from page_users import let_in, person
@@ -53,7 +53,7 @@ class Sides:
 
 @pytest_asyncio.fixture
 async def sides(tmp_path: Path) -> AsyncIterator[Sides]:
-    scene = in_folder(tmp_path / "nodes", MemoryLedger())
+    scene = in_folder(tmp_path / "nodes", MemoryLedger(), agreeing=OPEN_FIGURES)
     for node in (scene.sp1, scene.sp2):
         node.desk = ActionDispatcher(node.settings, node.network, KeyRing(keys_of(node.sp)))
     async with running(scene), AsyncExitStack() as stack:

@@ -121,6 +121,7 @@ def sent(scene: Scene, path: str) -> list[str]:
     return [origin.rpartition(":")[2] for (origin,) in found]
 
 
+@pytest.mark.smoke
 async def test_who_accepts_the_brokers_figures_closes_the_trade_for_both(
     scene: Scene, pages: dict[str, Page]
 ):
@@ -160,6 +161,7 @@ async def test_what_a_client_has_sent_twice_counts_once(scene: Scene, pages: dic
     assert "Nobody has to act" in (await browser.get("/trades/A13")).text
 
 
+@pytest.mark.smoke
 async def test_who_has_sent_nothing_takes_the_other_sides_figures(scene: Scene, pages: dict[str, Page]):
     calculated = file(block("A15", order="T15", commission="50000"))
     for node, client, sent_alone, seen_by, button in (
@@ -229,6 +231,7 @@ async def test_what_was_sent_a_moment_ago_needs_nobody(pages: dict[str, Page]):
     assert "Needs you" not in text
 
 
+@pytest.mark.smoke
 async def test_the_broker_accepts_the_investors_figures(scene: Scene, pages: dict[str, Page]):
     browser, _, acts = await opened(pages["sp1"], "sato", "B2")
     path, offer = acts["Accept these figures"]
@@ -260,6 +263,7 @@ async def test_two_who_press_at_once_do_it_once(scene: Scene, pages: dict[str, P
     assert len(sent(scene, path)) == 1
 
 
+@pytest.mark.smoke
 async def test_who_is_asked_to_cancel_consents(scene: Scene, pages: dict[str, Page]):
     both = f'"broker":{{"lei":"{BROKER}"}},"investor":{{"lei":"{INVESTOR}"}}'
     asks = f'{{"messages":[{{"kind":"cancellation","reference":"X0","cancels":"B0",{both}}}]}}'
@@ -281,6 +285,7 @@ def fields(text: str) -> dict[str, str]:
     return {unescape(name): unescape(value) for name, value in found if name != "token"}
 
 
+@pytest.mark.smoke
 async def test_who_corrects_its_own_figures_closes_the_trade(scene: Scene, pages: dict[str, Page]):
     browser, text, _ = await opened(pages["sp2"], "tanaka", "A6")
     form = fields(text)
@@ -322,6 +327,7 @@ async def test_the_clients_own_system_gets_what_its_people_have_corrected(
     assert not scene.sp1.rows(query.replace("'investor'", "'broker'"))  # which has not asked for it
 
 
+@pytest.mark.smoke
 async def test_an_act_by_the_api_is_the_same_as_on_the_page(scene: Scene, pages: dict[str, Page]):
     browser, _, acts = await opened(pages["sp2"], "tanaka", "A12")
     path, offer = acts["Accept these figures"]

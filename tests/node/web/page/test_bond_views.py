@@ -20,7 +20,10 @@ def scene(tmp_path: Path) -> Scene:
     made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, has_ssis=False)
     for node in made.nodes.values():
         node.network = founded(SERVED, plan={"securities": SECURITIES})
-    made.sp2.clients = (*made.sp2.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR))
+    made.sp2.clients = (
+        *made.sp2.clients,
+        custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR, bic="CUSTJPJT"),
+    )
     return made
 
 

@@ -58,6 +58,7 @@ async def shown(tmp_path: Path, browser: Browser) -> AsyncIterator[Shown]:
             await asyncio.gather(looking, return_exceptions=True)
 
 
+@pytest.mark.smoke
 async def test_what_becomes_agreed_is_ticked_in_its_place(shown: Shown):
     async with signed_in(shown.browser, shown.page, "tanaka") as tab:
         await expect(tab.locator("h1")).to_contain_text("3 items need you")

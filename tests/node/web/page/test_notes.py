@@ -103,6 +103,7 @@ async def reading(page: Page, name: str, trade: str) -> Reading:
     return found
 
 
+@pytest.mark.smoke
 async def test_both_sides_read_a_note_as_it_was_typed(scene: Scene, pages: dict[str, Page]):
     """Markup stays text, lines stay lines; what is sent twice is there once, and nothing is empty."""
     tanaka, sato = await reading(pages["sp2"], "tanaka", "A0"), await reading(pages["sp1"], "sato", "B0")
@@ -121,6 +122,7 @@ async def test_both_sides_read_a_note_as_it_was_typed(scene: Scene, pages: dict[
     assert long[1:] in await sato.look()
 
 
+@pytest.mark.smoke
 async def test_one_of_two_has_a_trade_in_hand(scene: Scene, pages: dict[str, Page]):
     """Both sides see who, on Today, too, until it is handed back."""
     tanaka, suzuki = [await reading(pages["sp2"], name, "A1") for name in ("tanaka", "suzuki")]
@@ -145,6 +147,7 @@ async def test_one_of_two_has_a_trade_in_hand(scene: Scene, pages: dict[str, Pag
     assert "Assigned <" not in (await sato.browser.get("/")).text
 
 
+@pytest.mark.smoke
 async def test_a_reminder_stands_on_today_until_it_is_answered(scene: Scene, pages: dict[str, Page]):
     tanaka, sato = await reading(pages["sp2"], "tanaka", "A2"), await reading(pages["sp1"], "sato", "B2")
     assert await tanaka.say("reminder") == "done"

@@ -19,6 +19,7 @@ pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["desks", "firms", "scene"]
 
 
+@pytest.mark.smoke
 async def test_a_trade_that_stands_alone_is_cancelled_once(scene: Scene, desks: dict[str, Desk]):
     firm, number = desks[INVESTOR], await trade(scene, broker=None)
     text, buttons = await firm.open(f"A{number}")
@@ -73,6 +74,7 @@ async def test_a_proposed_consent_keeps_its_deadline_and_is_not_offered_for_acce
     assert await firm.press(f"A{agreed}", "Refuse") == "done"
 
 
+@pytest.mark.smoke
 async def test_cancelling_an_agreed_trade_asks_for_consent_and_can_be_taken_back(
     scene: Scene, desks: dict[str, Desk]
 ):
@@ -117,6 +119,7 @@ async def test_the_other_side_reads_why_its_trade_is_rejected(
     assert firm.status(name) == "CANC"
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(("lei", "theirs"), [(INVESTOR, "B"), (BROKER, "A")])
 async def test_a_rejection_that_is_taken_back_lets_the_trade_agree(
     scene: Scene, desks: dict[str, Desk], lei: str, theirs: str
@@ -165,6 +168,7 @@ async def test_likely_partners_are_paired_by_correcting_the_own_trade(
     assert f'class="reference">{own}<' in (await firm.open(own))[0]
 
 
+@pytest.mark.smoke
 async def test_one_of_several_equal_trades_is_chosen(scene: Scene, desks: dict[str, Desk]):
     firm, first, second = desks[INVESTOR], next(NUMBERS), next(NUMBERS)
     for number in (first, second):
@@ -278,6 +282,7 @@ async def test_the_api_lists_the_new_actions_apart_from_the_released_ones(
     assert firm.status(name) == "CANC"
 
 
+@pytest.mark.smoke
 async def test_the_api_shows_what_a_pairing_changes(scene: Scene, desks: dict[str, Desk]):
     firm, number = desks[INVESTOR], await near_match(scene, order="TYPO")
     pair = (await firm.api("GET", f"A{number}"))["further_acts"][0]

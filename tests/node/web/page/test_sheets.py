@@ -75,6 +75,7 @@ async def decided(browser: Browser, text: str, choice: str) -> str:
     return text
 
 
+@pytest.mark.smoke
 async def test_a_dropped_list_is_looked_at_and_sent_once(scene: Scene, pages: dict[str, Page]):
     await scene.sp1.arrives("broker", report("B0", order="T0"))
     browser = await signed_in(pages["sp2"], "tanaka")
@@ -319,6 +320,7 @@ async def waiting_list(page: Page, browser: Browser, name: str) -> str:
     return re.findall(rf'href="(/lists/[^"]+)"><bdi>{name}.csv', text)[0]
 
 
+@pytest.mark.smoke
 async def test_a_list_with_a_correction_is_approved_as_a_whole(scene: Scene, pages: dict[str, Page]):
     author, colleague = await signed_in(pages["sp2"], "tanaka"), pages["sp2"].browser()
     await colleague.sign_in(pages["sp2"].sign_ins, "suzuki")
