@@ -112,7 +112,7 @@ class Network:
             network_setup.keys_of("sp1", SERVED["sp1"]),
             replace(PACE, look=0.1),
         )
-        self._scene = Scene(self._node.ledger, {"sp1": self._node})
+        self._scene = Scene(self._node.ledger, {"sp1": self._node}, has_ssis=False)  # messages state them
         self._runner.run(self._stack.enter_async_context(running(self._scene)))
         self._stack.enter_context(self._node.watched())
         self._page = self._runner.run(self._stack.enter_async_context(viewing(self._node)))
