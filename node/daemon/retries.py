@@ -30,7 +30,7 @@ from node.pipeline.replica.assembly import TAKEN_UP_MAX
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
 from node.pipeline.settlement.holds import dismiss_hold
-from node.pipeline.settlement.inherited import keep_instruction
+from node.pipeline.settlement.inherited_instructions import keep_instruction
 
 ITEMS_PER_TRANSACTION = 200
 DAY_FILE_SECONDS = 5.0  # between looks at the files for which work waits

@@ -338,7 +338,7 @@ CREATE INDEX IF NOT EXISTS instruction_trade ON instruction (institution, trade,
 CREATE INDEX IF NOT EXISTS instruction_taken_back ON instruction (taken_back);
 CREATE INDEX IF NOT EXISTS instruction_cancelling ON instruction (institution) WHERE standing = 'cancelling';
 CREATE INDEX IF NOT EXISTS instruction_incomplete ON instruction (institution, trade) WHERE standing = 'incomplete';
--- Each fund's last instruction from a release before 0.5.0 (node.pipeline.settlement.inherited). upto: the position of the last
+-- Each fund's last instruction from a release before 0.5.0 (node.pipeline.settlement.inherited_instructions). upto: the position of the last
 -- result on which that release acted. changes: the fields that differ from the agreed record. kept: by a person's decision.
 CREATE TABLE IF NOT EXISTS inherited_instruction (
     reference TEXT PRIMARY KEY,

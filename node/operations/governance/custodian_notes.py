@@ -20,7 +20,7 @@ from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntr
 from node.core.store.store import fetch_all
 from node.operations.governance.key_grants import KeyOfDay
 from node.pipeline.replica.replica import read_ledger_head
-from node.pipeline.settlement.inherited import find_inherited
+from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.instructing_range import (
     build_end_entry,
     build_start_entry,

@@ -47,8 +47,8 @@ from canonical.submission import Submission
 from node.consortium.network.network_file import Network
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
-from node.pipeline.clients.addressing import address_instruction, describe_recipient
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
+from node.pipeline.clients.instruction_address import address_instruction, describe_recipient
 from node.pipeline.clients.instruction_values import prepare_values
 from node.pipeline.clients.native_copies import adjust_copies
 from node.pipeline.clients.read_back import check_instruction

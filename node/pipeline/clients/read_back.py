@@ -13,7 +13,7 @@ from canonical.release.parties import find_stated_custodian
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.participants import identify_agent, is_among, list_details
 from canonical.trade import SettlementSide, Side, TransactionType
-from node.pipeline.clients.addressing import sets_account, takes_receiver
+from node.pipeline.clients.instruction_address import sets_account, takes_receiver
 from node.pipeline.clients.standard_instructions import Reading, find_reader
 
 _OPTIONAL: Final = frozenset(

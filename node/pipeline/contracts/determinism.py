@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "a5bdab942bcf256fc48e85c46df1169491623f4e083985e762ff4baff33ce2b7"
+JUDGED = "545fa7a46d32c823462d92a3d2df034c3ecbdf97713ab8e2ee69d00d54eb0bfb"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

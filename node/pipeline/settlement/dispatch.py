@@ -28,7 +28,7 @@ from node.pipeline.settlement.holds import (
     record_hold,
     withdraw_unsent,
 )
-from node.pipeline.settlement.inherited import find_inherited, mark_inherited
+from node.pipeline.settlement.inherited_instructions import find_inherited, mark_inherited
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate

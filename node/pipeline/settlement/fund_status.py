@@ -21,9 +21,9 @@ from canonical.settlement.reason_words import (
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.core.store import instruction_table
-from node.pipeline.settlement.contradicted import Contradiction, list_contradictions
+from node.pipeline.settlement.contradictions import Contradiction, list_contradictions
 from node.pipeline.settlement.holds import HoldReason, InstructionHold
-from node.pipeline.settlement.inherited import list_open_changes
+from node.pipeline.settlement.inherited_instructions import list_open_changes
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 
 _STUCK = (Standing.REFUSED, Standing.KEPT)

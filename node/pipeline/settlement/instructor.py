@@ -42,7 +42,7 @@ from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.attempts import attempt_instruction
-from node.pipeline.settlement.contradicted import review_ssi_change
+from node.pipeline.settlement.contradictions import review_ssi_change
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.hold_journal import FormerHost, HoldJournal, compare_former_host
 from node.pipeline.settlement.holds import (
@@ -53,7 +53,7 @@ from node.pipeline.settlement.holds import (
     raise_hold_alarms,
     record_hold,
 )
-from node.pipeline.settlement.inherited import withhold_replacement
+from node.pipeline.settlement.inherited_instructions import withhold_replacement
 from node.pipeline.settlement.instructing_range import (
     InstructingRange,
     apply_range_notice,
@@ -264,19 +264,22 @@ class SettlementInstructor:
         return [one for raw in raws for one in decrypted_table.submissions_of(connection, raw, distinct=True)]
 
     def _sources_before(self, connection: sqlite3.Connection, result: Result) -> dict[str, None]:
-        """List the sources of a trade's earlier results, except those of refused amendments."""
+        """List the sources of a trade's earlier results, except those of refused or withdrawn amendments."""
         half, raws = self._deliveries.find_record(connection, half_key(result.trade)), dict[str, None]()
         other = half.other if isinstance(half, Half) else None
         pending = dict[str, None]()
         for outcome in outcome_table.result_texts_before(connection, result.trade, other, result.position):
             told = from_json(outcome)
             resting = [told["block"], *told["funds"]]
-            pending |= dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
+            sources = dict.fromkeys(source["raw"] for one in resting for source in one.get("sources", ()))
             if (told.get("change") or {}).get("refused"):
                 pending = {}
-            elif told["status"] != TradeStatus.CHANGE_REQUESTED.value:
-                raws, pending = raws | pending, {}
-        return raws | pending
+            elif told["status"] == TradeStatus.CHANGE_REQUESTED.value:
+                pending |= sources
+            else:  # after a withdrawal, the trade rests on the same messages as before
+                raws, pending = (raws if sources.keys() <= raws.keys() else raws | pending | sources), {}
+        current = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
+        return raws if all(one.raw in raws for one in current) else raws | pending
 
     def _due(
         self, lei: str, agreed: Result, funds: Sequence[AgreedFund]

@@ -15,9 +15,14 @@ from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing, list_changes
 from node.core.store import instruction_table
 from node.pipeline.clients.client import Client
-from node.pipeline.settlement.contradicted import Contradiction, has_outdated_ssi, mark_contradicted, was_sent
+from node.pipeline.settlement.contradictions import (
+    Contradiction,
+    has_outdated_ssi,
+    mark_contradicted,
+    was_sent,
+)
 from node.pipeline.settlement.holds import awaits_release
-from node.pipeline.settlement.inherited import find_inherited
+from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.records import InstructionRecord
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually

@@ -21,7 +21,12 @@ from node.core.store.store import fetch_all
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.publishing.standby_updates import discard_replayed
 from node.pipeline.settlement.holds import clear_hold
-from node.pipeline.settlement.inherited import find_inherited, list_differing, mark_inherited, take_unreviewed
+from node.pipeline.settlement.inherited_instructions import (
+    find_inherited,
+    list_differing,
+    mark_inherited,
+    take_unreviewed,
+)
 from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
 from node.pipeline.settlement.notes import HandoverInstruction, InheritedFundNote
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions

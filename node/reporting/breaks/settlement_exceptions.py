@@ -15,7 +15,7 @@ from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
 from node.pipeline.settlement.fund_status import FundSettlementStatus
 from node.pipeline.settlement.holds import HoldReason
-from node.pipeline.settlement.inherited import UNPROVEN
+from node.pipeline.settlement.inherited_instructions import UNPROVEN
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail
 from node.reporting.breaks.models import Acts

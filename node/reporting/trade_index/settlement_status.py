@@ -14,10 +14,10 @@ from canonical.trade import Side
 from node.core.store.instruction_table import DELIVERED
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
-from node.pipeline.settlement.contradicted import IS_CONTRADICTED
+from node.pipeline.settlement.contradictions import IS_CONTRADICTED
 from node.pipeline.settlement.fund_status import build_fund_status
 from node.pipeline.settlement.holds import HOLD
-from node.pipeline.settlement.inherited import IS_LISTED
+from node.pipeline.settlement.inherited_instructions import IS_LISTED
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.trade_summary import TradeSummary

@@ -141,14 +141,18 @@ async def test_the_counterparty_learns_the_agent_from_the_ssi(tmp_path: Path, st
         assert ("CUSTJPJT" in received) == is_completed
 
 
-async def test_the_account_of_a_refused_amendment_is_never_instructed(tmp_path: Path):
+@pytest.mark.parametrize("end", ["refused", "withdrawn"])
+async def test_the_account_of_a_failed_amendment_is_never_instructed(tmp_path: Path, end: str):
     other, head = CHAIN.replace("A1", "REFUSED"), "70=J2|71=1|72=J1|796=1|626=1"
     refusal = fix(("35", "P"), ("70", "J2"), ("60", "20261120-06:31:00"), ("87", "1"), ("88", "7"))
     async with running(scene := build_scene(tmp_path)):
         await send(scene, "sp2", allocation("6=2", f"{NET}|{CHAIN}"))
         await send(scene, "sp1", report("6=2", f"{NET}|780=4|{BROKERS}"))
         await send(scene, "sp2", allocation("6=2", f"{NET}|{other}", head=head))
-        await send(scene, "sp1", refusal)
+        if end == "refused":
+            await send(scene, "sp1", refusal)
+        else:
+            await send(scene, "sp2", allocation("6=2", NET, head="70=J3|71=2|72=J2|796=1|626=1"))
         await send(scene, "sp1", report("6=3", f"154=3000000|{BROKERS}", head="755=A2|71=1|795=A1|796=1"))
         await send(scene, "sp2", affirmed("A2"))
         assert told(scene.sp2, "custodian", WHERE) == ["CUSTJPJT", "A1", "AGNTJPJT"]

@@ -18,7 +18,7 @@ from node.operations.governance.custodian_notes import build_phone_cancellation
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.fund_status import list_settlement_statuses
-from node.pipeline.settlement.inherited import keep_instruction
+from node.pipeline.settlement.inherited_instructions import keep_instruction
 from node.reporting.breaks.settlement_exceptions import list_exceptions
 from node.reporting.inspection.store_reader import StoreReader
 
