@@ -55,6 +55,7 @@ _FIX_POSITIONS: Final = {
 _FIX_CASH_POSITIONS: Final = {"30": Position.CASH_AGENT, "28": Position.CASH_AGENT, "27": Position.CASH_OWNER}
 _FIX_PLACES: Final = {"CED": "CEDELULL", "DTC": "DTCYUS33", "EUR": "MGTCBEBE", "FED": "FRNYUS33"}
 _FIX_TRADE_PARTIES: Final = (("453", "448", "447", "452"), ("539", "524", "525", "538"))
+_FIX_SUB_IDS: Final = (("802", "523", "803"), ("804", "545", "805"))
 _MT_CHAIN: Final = (
     ("95REAG", "95DEAG", Position.AGENT),
     ("95REI1", "95DEI1", Position.INTERMEDIARY),
@@ -89,6 +90,16 @@ def _read_fix(level: Tree, sides: Sides) -> Iterator[StatedParty]:
                 elif party.get(source_tag, "B") == "B" and BIC.fullmatch(name):  # other codes only describe
                     position = Position.PLACE if role == "10" else Position.OTHER
                     yield StatedParty(None, position, f"{role_tag}={role}", name)
+            if role == "28":
+                yield from _read_custody_accounts(party, f"{role_tag}={role}")
+
+
+def _read_custody_accounts(party: Tree, field: str) -> Iterator[StatedParty]:
+    """Yield the securities and cash accounts of a custodian among the trade's parties."""
+    for group, id_tag, type_tag in _FIX_SUB_IDS:
+        for one in _entries(party, group):
+            if one.get(type_tag) in ("10", "15"):
+                yield StatedParty(None, Position.OTHER, field, "", one.get(id_tag, ""))
 
 
 def _read_fix_party(party: Tree, side: Role, *, is_cash: bool) -> Iterator[StatedParty]:
@@ -119,9 +130,14 @@ def _read_mt(level: Tree, sides: Sides) -> Iterator[StatedParty]:
                 names = (_text(entry, field, part) for part in ("bic", "party", "name", "code"))
                 name = next(filter(None, names), _text(entry, field))
                 yield StatedParty(*positions.get(field, (None, Position.OTHER)), field, name, account)
+    own_party = "95BUYR" if sides.author is sides.buyer else "95SELL"
     for trade in _entries(level, "CONFDET"):
-        for entry in (one for one in _entries(trade, "CONFPRTY") if "95INVE" in one):
-            yield from _read_fund_cash("97CASH", _text(entry, "97CASH", "account"), sides)
+        for entry in _entries(trade, "CONFPRTY"):
+            account = _text(entry, "97CASH", "account")
+            if "95INVE" in entry:
+                yield from _read_fund_cash("97CASH", account, sides)
+            elif account and own_party in entry:
+                yield StatedParty(sides.author, Position.CASH_OWNER, "97CASH", "", account)
 
 
 def _read_fund_cash(field: str, account: str, sides: Sides) -> Iterator[StatedParty]:

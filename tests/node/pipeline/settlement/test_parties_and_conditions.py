@@ -134,6 +134,21 @@ def test_leading_zeros_of_a_dtc_number_are_no_dispute(claimed: str, disputes: in
     assert len(find_disputes(due)) == disputes
 
 
+@pytest.mark.parametrize(
+    ("account", "kind", "hold"),
+    [("A1", 10, ""), ("A2", 10, "unread_party"), ("C2", 15, "unread_party"), ("Ann Lee", 9, "")],
+)
+def test_another_account_under_a_nested_custodian_holds(account: str, kind: int, hold: str):
+    nested = f"539=1|524=CUSTJPJT|525=B|538=28|804=1|545={account}|805={kind}"
+    assert holds(fix("28 CUSTJPJT A1", more=nested)) == (hold, hold)
+
+
+@pytest.mark.parametrize(("party", "account"), [("SELL//BRKAJPJT", "C7"), ("BUYR//ASMGJPJT", None)])
+def test_a_cash_account_under_the_senders_confirmation_party_is_read(party: str, account: str | None):
+    text = MT515.replace("FUND-0071", "F1").replace(party, f"{party}\r\n:97A::CASH//C7", 1)
+    assert details(read("mt-broker", text.encode()).submission.messages[-1]).broker.cash_account == account
+
+
 def test_an_omnibus_account_is_never_the_owners():
     assert holds(mt("SELL BRKAJPJT", "DECU CUSTJPJT OMNI", "DEAG SUBCDEFF CSD7")) == ("no_ssi", "chain")
 
