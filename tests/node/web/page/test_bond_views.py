@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import complete_ssis
 import pytest
 from bond_trades import BOND, EX_DIVIDEND, GILT, IN_YEN, SALE, SECURITIES, message, send
 from custodians import custodian_settings
@@ -16,13 +17,14 @@ AMOUNTS = r":(?:19A|92B|36B|97A)::((?:SETT|OCMT|EXCH|ACRU|CASH)\S+)"
 
 
 @pytest.fixture
-def scene(tmp_path: Path) -> Scene:
-    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]}, has_ssis=False)
+def scene(tmp_path: Path, monkeypatch) -> Scene:
+    monkeypatch.setattr(complete_ssis, "PLACE", "MGTCBEBE")
+    made = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"]})
     for node in made.nodes.values():
         node.network = founded(SERVED, plan={"securities": SECURITIES})
     made.sp2.clients = (
         *made.sp2.clients,
-        custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR, bic="CUSTJPJT"),
+        custodian_settings("mt", {"MT548": "MT548"}, institution=INVESTOR),
     )
     return made
 
