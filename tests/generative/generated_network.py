@@ -5,6 +5,7 @@ import re
 import tomllib
 from contextlib import AsyncExitStack
 from dataclasses import replace
+from datetime import date
 from functools import cache, partial
 from pathlib import Path
 
@@ -33,13 +34,15 @@ LEIS = {BROKER: network_setup.BROKER, MANAGER: network_setup.INVESTOR}
 SERVED = {"sp1": (network_setup.BROKER, network_setup.INVESTOR, network_setup.RIVAL)}
 TRADES_MAX = 45  # on one network, each in a security of its own; then a new network starts
 
-TOLERANCE = {"code": "MNMX", "below": 1, "above": 1, "holds": "broker"}
+# These rules must cover every currency: a whole number and the default tax would cover only yen.
+TOLERANCE = {"code": "MNMX", "below": "1.0001", "above": "1.0001", "holds": "broker"}
 TARIFF = {"commission": {"tariffs": [{"bands": [{"rate": str(COMMISSION_RATE)}]}]}}
+TAX = {"consumption_tax": {"rates": [{"since": date(2020, 1, 1), "rate": "0.1"}]}}
 RULES = {
     "exact": {},
     "tolerant": TARIFF
     | {"compare": {"fund": dict.fromkeys(("gross", "commission", "consumption_tax", "net"), TOLERANCE)}},
-    "calculating": TARIFF | {"agreeing": {"auto_affirm": True, "confirm_by_calculation": True}},
+    "calculating": TARIFF | TAX | {"agreeing": {"auto_affirm": True, "confirm_by_calculation": True}},
 }
 
 _ALL = ("amounts", "commission", "tax", "net")

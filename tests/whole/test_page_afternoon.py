@@ -12,6 +12,7 @@ from running_node import as_data, yakujo
 
 from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
+expect.set_options(timeout=30_000)  # a guard against hangs, as in chromium.py
 pytestmark = [
     pytest.mark.timeout(900),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),

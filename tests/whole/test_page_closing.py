@@ -13,6 +13,7 @@ from node.trials.demo.secrecy import search_files
 from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 from scripts.page_pictures import CHROMIUM, open_signed_in, run_demo_nodes
 
+expect.set_options(timeout=30_000)  # a guard against hangs, as in chromium.py
 pytestmark = [
     pytest.mark.timeout(900),
     pytest.mark.skipif(shutil.which(CHROMIUM) is None, reason="needs Debian's chromium"),

@@ -106,6 +106,13 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
     connection.execute(query, (after,))
 
 
+def list_queued(connection: sqlite3.Connection, status: str) -> list[tuple[str, str]]:
+    """Return the reference and outcome id of each undelivered message to a custodian with this status."""
+    query = """SELECT DISTINCT substr(id, 1, instr(id, '-') - 1), outcome FROM delivery
+        WHERE delivered IS NULL AND status = ?"""
+    return fetch_all(connection, query, status)
+
+
 def skip_repetition(connection: sqlite3.Connection, reference: str) -> None:
     """Count a replayed message to a custodian as delivered by the former host."""
     query = """UPDATE delivery SET delivered = queued WHERE id > ?1 || '-' AND id < ?1 || '.'

@@ -55,6 +55,13 @@ def find(connection: sqlite3.Connection, outcome_id: str) -> AnyOutcome | None:
     return next(_outcomes(connection, "SELECT outcome FROM outcome WHERE id = ?", outcome_id), None)
 
 
+def find_text(connection: sqlite3.Connection, outcome_id: str) -> tuple[int, str] | None:
+    """Return an outcome's position and its unparsed JSON."""
+    return next(
+        iter(fetch_all(connection, "SELECT position, outcome FROM outcome WHERE id = ?", outcome_id)), None
+    )
+
+
 def find_with_finality(
     connection: sqlite3.Connection, outcome_id: str
 ) -> list[tuple[AnyOutcome, bytes, str]]:

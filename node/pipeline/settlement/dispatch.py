@@ -14,8 +14,7 @@ from canonical.settlement.instruction import Function, QuantityType, SettlementI
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
-from node.core.store import delivery_table, instruction_table
-from node.core.store.store import fetch_all
+from node.core.store import delivery_table, instruction_table, outcome_table
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.standby_updates import discard_replayed
@@ -36,8 +35,6 @@ from node.pipeline.settlement.release_gate import ReleaseGate
 FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
 """Finds the evidence for the kind of security in a trade's messages, for one institution."""
 
-_QUEUED: Final = """SELECT DISTINCT substr(id, 1, instr(id, '-') - 1), outcome FROM delivery
-    WHERE delivered IS NULL AND status = ?"""
 _PLACE: Final = "JJSDJPJT"
 _WRITABLE: Final = {
     "agent": "AAAAJPJT",
@@ -133,11 +130,11 @@ class InstructionDispatcher:
             if stop(connection, Result.model_validate_json(text), record):
                 stopped.append(record)
 
-        for reference, outcome in fetch_all(connection, _QUEUED, f"{Function.NEW.value} instruction"):
-            found = fetch_all(connection, "SELECT position, outcome FROM outcome WHERE id = ?", outcome)
+        for reference, outcome in delivery_table.list_queued(connection, f"{Function.NEW.value} instruction"):
+            found = outcome_table.find_text(connection, outcome)
             if not found or (record := find_instruction(connection, reference)) is None:
                 continue
-            [(position, text)], lei = found, record.institution
+            (position, text), lei = found, record.institution
             may_be_live = position < outage or bool(record.answers)
             attempt = partial(check, record, text, may_be_live=may_be_live)
             if attempt_message(connection, self._deliveries, (lei, record.trade, reference), attempt):

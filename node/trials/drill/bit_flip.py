@@ -47,7 +47,7 @@ async def run_bit_flip_drill(asked: DrillParameters, account: DrillLog) -> None:
         account.check("the damage is found before that server serves anybody", _unfound(provider, logged))
         account.check("that server has got everything back from the others", await _unhealed(stage, provider))
         await stage.check_invariants(dict.fromkeys(filling, BlockFault.MALFORMED))
-        stage.check_no_alarms("block/")  # the filler blocks raise these
+        await stage.check_no_alarms("block/")  # the filler blocks raise these
 
 
 async def _fill(stage: DrillNetwork) -> list[int]:

@@ -44,7 +44,7 @@ async def run_catch_up_drill(asked: DrillParameters, account: DrillLog) -> None:
         )
         account.check("every allocation counts once", [*_uncounted(away, sent), *check_once_in_order([away])])
         account.check(f"{AWAY} and {grows.sp} agree in all outcomes and states", compare_stores(away, grows))
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 async def _grow(stage: DrillNetwork, provider: DemoProvider, size: int) -> int:

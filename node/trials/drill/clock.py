@@ -42,7 +42,7 @@ async def run_clock_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 def _library() -> Path:

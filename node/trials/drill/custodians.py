@@ -64,7 +64,7 @@ async def run_custodians_drill(asked: DrillParameters, account: DrillLog) -> Non
                 check_custodian_files(told, Counter(net for deal in deals for net in deal.nets)),
             )
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 async def _until(

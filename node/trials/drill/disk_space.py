@@ -64,7 +64,7 @@ async def run_full_disk_drill(asked: DrillParameters, account: DrillLog) -> None
             await stage.wait_until_idle()
             account.tell(f"at rest: {stage.format_heads()}")
             await stage.check_invariants()
-            stage.check_no_alarms()
+            await stage.check_no_alarms()
 
 
 def _sees_free_space(stage: DrillNetwork) -> bool:

@@ -49,7 +49,7 @@ async def run_kills_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
         restarted = [firm for firm, pid in _firms_engines(stage).items() if pid != engines[firm]]
         account.check("the firms' own FIX engines notice no more than a lost connection", restarted)
         account.check("`yakujo audit` finds nothing at any node", [one async for one in stage.audit_nodes()])

@@ -253,8 +253,6 @@ class DrillNetwork(Demo):
         """
         await self.level()
         providers = tuple(self.providers.values())
-        with suppress(DemoError):  # check_no_alarms reports those that stay
-            await self.wait_for(self.is_connected, "the connectivity alarms are over", 10 * PROBE_SECONDS)
         self.account.check(
             "every message has its answer, and each answer came once", self.answer_deviations()
         )
@@ -277,8 +275,10 @@ class DrillNetwork(Demo):
         running = (one for one in self.providers.values() if one.pid is not None)
         return not any(key.startswith(KEY_PREFIXES) for one in running for key in read_alarms(one))
 
-    def check_no_alarms(self, *own: str) -> None:
+    async def check_no_alarms(self, *own: str) -> None:
         """Check that no node has an open alarm. own: key prefixes of alarms that the drill causes."""
+        with suppress(DemoError):  # they end with a later probe; those that stay are reported below
+            await self.wait_for(self.is_connected, "the connectivity alarms are over", 10 * PROBE_SECONDS)
         found = check_alarms(self.providers.values(), own)
         self.account.check("no node has raised an alarm", found)
 

@@ -59,7 +59,7 @@ async def run_partitions_drill(asked: DrillParameters, account: DrillLog) -> Non
             await stage.wait_until_idle()
             account.tell(f"at rest: {stage.format_heads()}")
             await stage.check_invariants()
-            stage.check_no_alarms()
+            await stage.check_no_alarms()
 
 
 def _prepare_on_hosts(folder: Path, lines: SimulatedNetwork) -> tuple[DemoProvider, ...]:

@@ -33,7 +33,7 @@ async def run_pauses_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 async def _leader(stage: DrillNetwork, *, but: str = "") -> str:

@@ -74,7 +74,7 @@ async def run_release_upgrade_drill(asked: DrillParameters, account: DrillLog) -
         _log_waits(stage, phases, away)
         await stage.check_invariants()
         account.check("both releases have come to the same", _disputed(stage))
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
         text = "the custodian is instructed of all that is agreed since it is there, and of nothing before"
         account.check(text, _instructed_otherwise(stage.providers[BROKER.sp]))
 

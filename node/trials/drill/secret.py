@@ -53,7 +53,7 @@ async def run_secrecy_drill(asked: DrillParameters, account: DrillLog) -> None:
             [] if len(known) > len(words) // 2 else ["it does not: the search is blind"],
         )
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 def _names() -> Iterator[str]:

@@ -40,7 +40,7 @@ async def run_damaged_store_drill(asked: DrillParameters, account: DrillLog) -> 
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 async def run_lost_directory_drill(asked: DrillParameters, account: DrillLog) -> None:
@@ -59,7 +59,7 @@ async def run_lost_directory_drill(asked: DrillParameters, account: DrillLog) ->
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 async def _check_restore(stage: DrillNetwork, damage: str) -> None:

@@ -169,7 +169,7 @@ async def _hold(stage: DrillNetwork, broker: FailoverBroker) -> None:
     )
     apart = compare_stores(providers[FIRST], providers[SECOND])
     account.check(f"{FIRST} and {SECOND} agree in all outcomes and states", apart)
-    stage.check_no_alarms()
+    await stage.check_no_alarms()
 
 
 def _allow_repetitions(stage: DrillNetwork, broker: FailoverBroker) -> None:

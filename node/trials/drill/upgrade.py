@@ -92,7 +92,7 @@ async def run_upgrade_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.wait_for_attestations(*PROVIDERS)
         account.tell(f"at rest: {stage.format_heads()}")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
         providers = tuple(stage.providers.values())
         account.check(
             "each result names one contract, that of its position, at all nodes",

@@ -43,7 +43,7 @@ async def run_waits_drill(asked: DrillParameters, account: DrillLog) -> None:
         await stage.wait_until_idle()
         account.tell(f"at rest: {stage.format_heads()}; every result is confirmed")
         await stage.check_invariants()
-        stage.check_no_alarms()
+        await stage.check_no_alarms()
 
 
 def _plan(wait: int) -> Mapping[str, Any]:

@@ -23,6 +23,8 @@ from node.core.store.store import StoreError
 from node.daemon import process as daemon
 from node.daemon.process import serve
 
+pytestmark = pytest.mark.process
+
 
 @pytest.fixture(autouse=True)
 def _usual_logging() -> Iterator[None]:
@@ -111,7 +113,6 @@ def test_a_folder_of_keys_that_this_user_cannot_look_into(folder: Path, monkeypa
     assert found["client broker-files"]["verdict"] == "ok"
 
 
-@pytest.mark.process
 @pytest.mark.parametrize("pattern", ["in/*.csv", "", ".csv", "csv", "*.{csv,txt}", "*.csv;*.txt"])
 def test_a_pattern_that_takes_no_file(folder: Path, pattern: str):
     """Files that it is meant for would lie there for ever. The client's other patterns still count."""
@@ -136,7 +137,6 @@ def test_a_home_folder_in_a_path(folder: Path):
     assert f"{folder}/~/data has a folder of the name ~: write the whole path instead" in told
 
 
-@pytest.mark.process
 @pytest.mark.skipif(not Path("/proc/self").exists(), reason="there is no /proc here")
 def test_a_data_folder_that_nobody_can_make(folder: Path):
     edit(folder / "node.toml", 'data_folder = "data"', 'data_folder = "/proc/x/data"')
@@ -232,7 +232,6 @@ def test_nothing_is_made_twice(folder: Path):
     assert (folder / "keys" / "sp.key").read_bytes() == before
 
 
-@pytest.mark.process
 @pytest.mark.parametrize(
     ("file", "old", "new", "told"),
     [
@@ -283,7 +282,6 @@ def test_keys_that_others_can_read_are_not_used(folder: Path):
     assert (done.returncode, "chmod 600" in done.stderr) == (2, True)
 
 
-@pytest.mark.process
 def test_a_port_that_is_taken(folder: Path):
     port = tomllib.loads((folder / "node.toml").read_text())["ledger"]["client_port"]
     with socket.create_server(("127.0.0.1", port)):
@@ -294,7 +292,6 @@ def test_a_port_that_is_taken(folder: Path):
     assert done.returncode == TRY_AGAIN
 
 
-@pytest.mark.process
 def test_encrypted_keys_need_their_passphrase(tmp_path: Path):
     phrase = tmp_path / "phrase"
     phrase.touch(mode=0o600)
