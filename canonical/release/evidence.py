@@ -139,7 +139,8 @@ class Evidence:
             parts = one.allocations if isinstance(one, AllocationInstruction) else one.funds
             if len(parts) > 1 or (price := prices.get(one.reference)) is None:
                 return None
-            singles[parts[0].account.code, parts[0].price or price] = parts[0].quantity, price
+            for part in parts:
+                singles[part.account.code, part.price or price] = part.quantity, price
         if not singles:
             return None
         quantity = total(units for units, _ in singles.values())

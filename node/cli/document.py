@@ -57,13 +57,13 @@ def document(
         if isinstance(act, DocumentAgreement):
             found = read_proposed_document(view, act)
             text = format_document(found)
+            if opening is not None:
+                write_opening(opening, found)
+                make_console().print(f"{opening}: the document and its key", soft_wrap=True)
         elif drafts and opening is None:
             text = _NEXT_DOCUMENT.join(map(format_rules, drafts))
         else:
             raise SetupError("members vote on this in the open, without a document: see `yakujo decisions`")
-    if opening is not None:
-        write_opening(opening, found)
-        make_console().print(f"{opening}: the document and its key", soft_wrap=True)
     if output is not None:
         write_private(output, text)
         make_console().print(f"{output}: the document", soft_wrap=True)

@@ -195,10 +195,10 @@ def _checks_of_document(path: Path) -> list[PreflightCheck]:
     except RulesDocumentError as error:
         return [PreflightCheck(subject="document", verdict=CheckSeverity.ERROR, text=str(error))]
     except ValidationError as error:
-        faults = list(explain_errors(error, RulesDocument))
+        document, faults = None, list(explain_errors(error, RulesDocument))
     else:
         faults = list(list_rule_errors(document.rules))
-    if faults:
+    if faults or document is None:
         return [
             PreflightCheck(subject=place, verdict=CheckSeverity.ERROR, text=text) for place, text in faults
         ]

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "545fa7a46d32c823462d92a3d2df034c3ecbdf97713ab8e2ee69d00d54eb0bfb"
+JUDGED = "55c652a4fa231714ca7538a409f94a4d64dab9d35d313ebc23cd7770932efc44"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

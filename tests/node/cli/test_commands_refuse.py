@@ -53,7 +53,6 @@ def errors(folder: Path) -> list[str]:
 
 
 def warnings(folder: Path) -> list[str]:
-    """What it warns of."""
     return [found["text"] for found in as_data("check", folder) if found["verdict"] == "warning"]
 
 
