@@ -84,10 +84,17 @@ class Search:
         self.reached.update(["examples", *checker.reached])
 
     def _is_error(self, event, script):
-        """Every alarm is logged as an error. One is due: what may be a bond, and is not listed, is held."""
+        """Every alarm is logged as an error. Two holds are due.
+
+        One is for what may be a bond, and is not listed. The other is for a factor that one side omits: its
+        amounts can match within tolerance, but do not follow from that factor.
+        """
         funds = (fund for step in script if not step.statement.is_bond for fund in step.statement.funds)
         is_in_doubt = not self._network.lists_bonds or any(fund.accrued for fund in funds)
         is_held = event.get("about", "").startswith("kind of security/") and is_in_doubt
+        factors = {step.statement.factor for step in script}
+        if self._rules == "tolerant" and None in factors and len(factors) > 1:
+            is_held |= event.get("about", "").startswith("release check/")
         return event["log_level"] in ("error", "critical") and not is_held
 
     def close(self):

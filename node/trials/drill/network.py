@@ -275,10 +275,14 @@ class DrillNetwork(Demo):
         running = (one for one in self.providers.values() if one.pid is not None)
         return not any(key.startswith(KEY_PREFIXES) for one in running for key in read_alarms(one))
 
+    async def wait_for_probes(self) -> None:
+        """Give connectivity alarms time to end with a later probe. The caller reports those that stay."""
+        with suppress(DemoError):
+            await self.wait_for(self.is_connected, "the connectivity alarms are over", 10 * PROBE_SECONDS)
+
     async def check_no_alarms(self, *own: str) -> None:
         """Check that no node has an open alarm. own: key prefixes of alarms that the drill causes."""
-        with suppress(DemoError):  # they end with a later probe; those that stay are reported below
-            await self.wait_for(self.is_connected, "the connectivity alarms are over", 10 * PROBE_SECONDS)
+        await self.wait_for_probes()
         found = check_alarms(self.providers.values(), own)
         self.account.check("no node has raised an alarm", found)
 

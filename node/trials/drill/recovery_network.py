@@ -167,6 +167,7 @@ class RecoveryNetwork(DrillNetwork):
 
     async def check_all(self) -> AsyncIterator[str]:
         """Describe everything in answers, stores and command output that differs from a fault-free run."""
+        await self.wait_for_probes()
         await self.level()
         providers = tuple(self.providers.values())
         self.collect_answers()
