@@ -1,7 +1,7 @@
 """`yakujo rules`: show, check, compare, try and sign the rules between a broker and an investor."""
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -195,13 +195,9 @@ def _checks_of_document(path: Path) -> list[PreflightCheck]:
     except RulesDocumentError as error:
         return [PreflightCheck(subject="document", verdict=CheckSeverity.ERROR, text=str(error))]
     except ValidationError as error:
-        document, faults = None, list(explain_errors(error, RulesDocument))
-    else:
-        faults = list(list_rule_errors(document.rules))
-    if faults or document is None:
-        return [
-            PreflightCheck(subject=place, verdict=CheckSeverity.ERROR, text=text) for place, text in faults
-        ]
+        return _as_errors(explain_errors(error, RulesDocument))
+    if errors := _as_errors(list_rule_errors(document.rules)):
+        return errors
     text = f"version {document.version}, for trades from {document.from_trade_date} on"
     well = PreflightCheck(subject="document", verdict=CheckSeverity.OK, text=text)
     advice = lint_rules(document)
@@ -242,3 +238,7 @@ def _print_checks(found: list[PreflightCheck]) -> None:
     for one in found:
         table.add_row(one.verdict.value, one.subject, one.text, style=COLOURS[one.verdict])
     make_console().print(table)
+
+
+def _as_errors(faults: Iterable[tuple[str, str]]) -> list[PreflightCheck]:
+    return [PreflightCheck(subject=place, verdict=CheckSeverity.ERROR, text=text) for place, text in faults]
