@@ -77,6 +77,7 @@ def test_a_block_among_very_many_equal_ones(crowded: tuple[Counting, list[tuple[
         assert max(after) <= 1.5 * max(before)
 
 
+@pytest.mark.heavy
 def test_a_match_among_very_many_equal_ones(crowded: tuple[Counting, list[tuple[int, int, int]]]):
     """Of all others only what lists say is read, a hundred characters of each of the last."""
     replica, _ = crowded

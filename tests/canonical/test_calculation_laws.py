@@ -225,6 +225,7 @@ def test_spread(whole: int, weights: list[Decimal], unit: int, remainder: Remain
         assert -unit < away <= (len(parts) if remainder is Remainder.LARGEST_FUND else 1) * unit
 
 
+@pytest.mark.heavy
 @given(st.lists(st.integers(1, 50), min_size=1, max_size=8), st.integers(1, 1000), REMAINDERS, st.data())
 def test_allocation(lots: list[int], lot: int, remainder: Remainder, data: st.DataObject):
     """Nothing is lost, nobody gets more than ordered, and at most one fund has a broken lot."""

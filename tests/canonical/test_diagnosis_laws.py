@@ -64,6 +64,7 @@ def test_equal_figures_have_no_cause(seed: int):
     assert diagnose(build_sides(deal, figures, figures)) is None
 
 
+@pytest.mark.heavy
 @given(SEEDS)
 @settings(max_examples=60, deadline=None)
 def test_every_difference_has_one_cause_and_words(seed: int):

@@ -36,6 +36,7 @@ OTHER_VALUES = {
 OPTIONAL = ("gross", "factor", "exchange_rate", "settlement_amount", "isin", "quantity_type")
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("family", MARKET_FAMILIES)
 def test_each_planted_convention_is_named(family: str):
     """`yakujo bench diagnosis` measures more pairs."""

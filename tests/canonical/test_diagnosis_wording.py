@@ -5,6 +5,8 @@ from dataclasses import replace
 from decimal import Decimal
 from random import Random
 
+import pytest
+
 from canonical.diagnosis import FundSides, Kind, diagnose
 from canonical.diagnosis.english import in_english
 from canonical.diagnosis.japanese import in_japanese
@@ -42,6 +44,7 @@ def distorted(random: Random, levels: list[dict[str, str]]) -> list[dict[str, st
     return found
 
 
+@pytest.mark.heavy
 def test_every_cause_has_a_sentence_in_both_languages():
     random, seen = Random(20261120), Counter()
     for _ in range(400):

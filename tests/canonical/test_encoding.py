@@ -47,6 +47,7 @@ def test_every_message_comes_back(document: dict[str, Any]):
     assert MESSAGE.validate_python(said.model_dump()) == said
 
 
+@pytest.mark.heavy
 @settings(max_examples=50)
 @given(documents())
 def test_order_of_fields_does_not_matter(document: dict[str, Any]):

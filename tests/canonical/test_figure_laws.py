@@ -5,6 +5,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from network_setup import BROKER, INVESTOR
@@ -85,6 +86,7 @@ def counted(figures: Figures) -> Counter[str]:
     return Counter({name: getattr(figures, name) for name in OPEN.values()} | {"agreed": agreed})
 
 
+@pytest.mark.heavy
 @settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(said=steps())
 def test_what_is_counted_is_what_the_contract_knows(said: list[Step]):

@@ -1,5 +1,6 @@
 """What is kept of the funds of a statement is what was stated."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from layouts import text
@@ -11,6 +12,7 @@ figures = st.builds(lambda quantity, more: figures_in({"quantity": quantity, **m
 lines = st.lists(st.builds(Line, text, figures, st.none() | text), min_size=1, max_size=5).map(tuple)
 
 
+@pytest.mark.heavy
 @given(lines)
 def test_lines_come_back(stated: tuple[Line, ...]):
     """Whatever each of them gives, and in whatever order; also when they were stored meanwhile."""

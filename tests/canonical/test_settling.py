@@ -41,6 +41,7 @@ def result_of(replica: Replica, *entries: Any) -> Result:
     return next(outcome for outcome in reversed(outcomes) if isinstance(outcome, Result))
 
 
+@pytest.mark.heavy
 @given(DETAILS, DETAILS, CODES, st.booleans())
 @settings(max_examples=60, deadline=None)
 def test_what_both_give_and_differs_is_told(

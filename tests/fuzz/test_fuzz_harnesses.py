@@ -7,6 +7,7 @@ from fuzz_harnesses import HARNESSES
 from fuzz_mutations import mutate_structure
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("name", HARNESSES)
 def test_seeds_reach_the_mappings(name: str):
     """A harness whose seeds were all rejected by the codec would test little."""

@@ -163,6 +163,7 @@ def start_server() -> socket.socket:
         number = theirs.fileno()
         command = [sys.executable, "-P", __file__, str(number), PADDING]
         _servers.append(subprocess.Popen(command, pass_fds=[number], start_new_session=True))
+        _servers[-1]._child_created = False  # nobody waits for it, so Popen must not warn that it still runs
     return ours
 
 

@@ -16,7 +16,7 @@ MARKERS = {
     "scene": "starts nodes in this process",
     "process": "starts other processes",
     "browser": "starts Chromium",
-    "heavy": "takes more than about a second for another reason, or is in tests/whole",
+    "heavy": "takes more than half a second for another reason, or is in tests/whole",
     "smoke": "runs in `make test` whatever else it is marked",
     "quick": "runs in `make test`; set from the other markers",
     "real_time": "its in-process nodes run with real threads and real time",

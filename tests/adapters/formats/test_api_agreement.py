@@ -72,6 +72,7 @@ def wrong(value: Any, role: str, own: str) -> set[Rule]:
     return {problem.rule for problem in problems}
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("text", EXAMPLES, ids=lambda text: json.loads(text)["messages"][0]["kind"])
 def test_the_document_and_the_node_agree(text: str):
     """Only that figures add up, and that what is said goes together, no schema can tell."""

@@ -232,6 +232,7 @@ LAYOUTS = [
 ]
 
 
+@pytest.mark.heavy
 @settings(deadline=None)
 @given(
     st.sampled_from(LAYOUTS),

@@ -187,6 +187,7 @@ def test_unusable_dictionary(tmp_path: Path, text: str, said: str) -> None:
         load(path)
 
 
+@pytest.mark.heavy
 def test_every_installed_dictionary_loads() -> None:
     for path in get_installed_path().parent.glob("FIX*.xml"):
         assert load(path).version

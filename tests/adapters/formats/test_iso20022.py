@@ -241,6 +241,7 @@ def test_damage_never_raises(data: st.DataObject) -> None:
     assert CODEC.decode(bytes(raw))
 
 
+@pytest.mark.heavy
 @given(st.binary(max_size=200))
 def test_noise_is_refused(raw: bytes) -> None:
     """Bytes that are nothing at all give one message with problems."""

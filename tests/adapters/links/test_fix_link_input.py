@@ -252,6 +252,7 @@ async def test_too_long_a_message_ends_the_connection(tmp_path: Path) -> None:
         assert inbox.arrivals == []
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(
     "first", [b"GET / HTTP/1.1\r\n\r\n", fix_text((35, "AS")), b"8=FIX.4.4\x019=9999\x01" + b"x" * 99_999]
 )

@@ -128,6 +128,7 @@ async def test_a_client_that_counts_on_where_its_file_says_that_it_restarts(tmp_
     assert "Take reset_on out of its file" in refused.reason
 
 
+@pytest.mark.process
 @pytest.mark.parametrize(("seconds_max", "arrivals"), [(600, 1), (60, 0)])
 async def test_a_clock_that_is_slow(tmp_path: Path, seconds_max: int, arrivals: int) -> None:
     """How far the client's clock may be off is for its file to say."""

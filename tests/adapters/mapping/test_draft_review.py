@@ -150,6 +150,7 @@ def test_a_currency_in_the_name_of_the_price_is_read(tmp_path: Path):
     assert read(tmp_path, sample)[0]["block/price"] == "18.4 USD"
 
 
+@pytest.mark.heavy
 def test_a_header_of_two_rows_is_read(tmp_path: Path):
     rows = [
         [*TRADE, "Net", "諸経費"],

@@ -47,6 +47,7 @@ BONDS = """Ref;Portfolio;ISIN;Direction;Trade Date;Settle Date;Face Amount;Price
 """
 
 
+@pytest.mark.heavy
 def test_the_prices_of_bonds_are_in_percent(tmp_path: Path):
     """They are those of one unit of the face amount, as in messages of the standards."""
     (tmp_path / "bonds.csv").write_text(BONDS)

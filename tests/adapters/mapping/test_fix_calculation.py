@@ -43,6 +43,7 @@ def answers() -> list[bytes]:
     ]
 
 
+@pytest.mark.process
 async def test_engines_carry_the_whole_dialogue(tmp_path: Path) -> None:
     """What a client's engine sends, and what it gets, pass the engines of both sides with every field."""
     port, ours, theirs = free_port(), Inbox(), Inbox()

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from layouts import documents
 from mapping_scene import codec, mapping
@@ -21,6 +22,7 @@ COPIED = {
 }
 
 
+@pytest.mark.heavy
 @settings(deadline=None, max_examples=50)
 @given(documents().filter(lambda said: said["kind"] in COPIED))
 def test_every_copy_is_valid(said: dict[str, Any]) -> None:

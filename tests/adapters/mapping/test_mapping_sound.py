@@ -16,6 +16,7 @@ SAMPLES = MAPPINGS.parent / "tests" / "golden" / "mapping" / "read"
 EVERYTHING = frozenset(name for layout in CLASSES.values() for name in layout.model_fields)
 
 
+@pytest.mark.heavy
 def test_the_short_cut_reads_what_care_reads() -> None:
     """Of every sample of every format: the same values, and as many problems."""
     short_cuts = 0

@@ -25,6 +25,7 @@ def expected(folder: Path) -> Trade:
     return found
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("folder", TRADES, ids=lambda path: path.name)
 def test_each_face_of_a_trade_says_the_same(folder: Path):
     """Whatever a client speaks, and whatever the other side's client reads."""

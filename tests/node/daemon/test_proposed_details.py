@@ -3,6 +3,7 @@
 import asyncio
 from pathlib import Path
 
+import pytest
 from reload_operator import served
 from running_node import yakujo
 
@@ -13,6 +14,7 @@ DETAILS = (
 )
 
 
+@pytest.mark.heavy
 async def test_an_unknown_proposer_is_a_warning_and_no_error(tmp_path: Path) -> None:
     folder, file = tmp_path / "node", tmp_path / "details.csv"
     assert yakujo("init", folder).returncode == 0

@@ -3,9 +3,11 @@
 import re
 from pathlib import Path
 
+import pytest
 from running_node import free_ports, yakujo
 
 
+@pytest.mark.process
 def test_a_disk_on_which_messages_are_rejected_is_not_called_well(tmp_path: Path):
     """There are gigabytes left, and still less than node.toml asks for."""
     node = tmp_path / "node"

@@ -25,6 +25,7 @@ from node.core.ledger.entry import DocumentEntry, decode_entry, encode_entry
 from node.operations.governance.statements import read_opening, write_opening
 
 
+@pytest.mark.heavy
 @given(st.binary(min_size=1, max_size=5_000), st.sampled_from(DocumentKind))
 def test_each_reader_reads_what_was_sealed(text: bytes, about: DocumentKind):
     document = new_document(NETWORK, BROKER, INVESTOR, about, text)

@@ -69,6 +69,7 @@ def members() -> Iterator[Members]:
         yield made
 
 
+@pytest.mark.heavy
 @given(st.data())
 def test_it_never_goes_back(data: st.DataObject):
     """Whatever the clocks say and whoever joins or leaves."""

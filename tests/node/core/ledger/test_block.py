@@ -43,6 +43,7 @@ blocks = st.builds(
 )
 
 
+@pytest.mark.heavy
 @given(blocks)
 def test_a_block_reads_as_it_was_signed(block: Block) -> None:
     """Every node sees exactly the entries, in the order, that the SP gave."""

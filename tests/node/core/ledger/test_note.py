@@ -39,6 +39,7 @@ texts = st.text(st.characters(min_codepoint=32, exclude_categories=("Cs",)) | st
 )
 
 
+@pytest.mark.heavy
 @given(texts, names, st.integers(0, TIME_MAX))
 def test_a_note_reads_as_it_was_signed(text: str, name: str, time: int):
     note = SignedNote(text, (sign_text(text, name, KEY), cosign(text, name, KEY, time)))
@@ -186,6 +187,7 @@ def test_what_nobody_could_read_is_not_written(note: SignedNote):
         encode_note(note)
 
 
+@pytest.mark.heavy
 @given(names, st.sampled_from(SignatureKind))
 def test_a_key_reads_as_it_was_written(name: str, kind: SignatureKind):
     key = VerifierKey(name, kind, KEY.public_key())

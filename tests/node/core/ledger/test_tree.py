@@ -114,6 +114,7 @@ def test_roots_where_tiles_end(large: sqlite3.Connection, size: int):
     assert root(large, size) == mth(LEAVES[:size])
 
 
+@pytest.mark.heavy
 @settings(max_examples=25)
 @given(st.data())
 def test_proofs_of_any_size_are_those_of_the_standard(large: sqlite3.Connection, data: st.DataObject):
@@ -251,6 +252,7 @@ def test_nodes_of_the_tree_lead_to_where_two_trees_part(large: sqlite3.Connectio
     assert subtree_hash(large, 0, place, size) == LEAVES[place]
 
 
+@pytest.mark.heavy
 @given(st.integers(0, 12), st.integers(0, 40), st.integers(1, 3_000))
 def test_a_node_is_over_its_own_entries(large: sqlite3.Connection, height: int, number: int, size: int):
     start = number << height

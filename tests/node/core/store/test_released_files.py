@@ -37,6 +37,7 @@ def samples(shipped: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     mapping_scene.codec.cache_clear()
 
 
+@pytest.mark.heavy
 def test_mappings_load(shipped: Path):
     """A client whose dialect was written for an earlier release needs no change."""
     files = sorted(shipped.glob("mappings/*/*.toml"))

@@ -200,6 +200,7 @@ def test_a_shadow_may_have_master_data_of_its_own(tmp_path: Path) -> None:
     assert (refused.returncode, (tmp_path / "other").exists()) == (2, False)
 
 
+@pytest.mark.heavy
 async def test_a_copy_is_read_only_under_its_final_name(beside: Path, tmp_path: Path) -> None:
     whole, sent = (tmp_path / "trial/samples/allocations.csv").read_bytes(), beside / f"copies/{MANAGER}/sent"
     for ending in ("filepart", "writing", "part", "tmp"):

@@ -75,6 +75,7 @@ def files_of(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.glob("*.sealed")}
 
 
+@pytest.mark.heavy
 def test_a_day_is_copied_once_and_outlives_pruning(member: StoppedNode, tmp_path: Path):
     vault, reader, back = tmp_path / "vault", tmp_path / "reader", tmp_path / "back"
     assert yakujo("keys", "reader", reader, "--name", "backups").returncode == 0
@@ -97,6 +98,7 @@ def test_a_day_is_copied_once_and_outlives_pruning(member: StoppedNode, tmp_path
     assert files_of(member.folder / "old") == originals
 
 
+@pytest.mark.heavy
 def test_a_damaged_day_is_not_copied_and_a_damaged_copy_is_replaced(member: StoppedNode, tmp_path: Path):
     take = partial(take_backup, load_settings(member.folder / NODE_FILE), member.folder, tmp_path / "vault")
     flip(day_file(member.folder, 2), -1)
@@ -118,6 +120,7 @@ def nightly_scrub(member: StoppedNode, previous: ScrubReport | None) -> ScrubRep
         )
 
 
+@pytest.mark.heavy
 def test_the_nightly_scrub_rotates_and_names_a_bad_day(member: StoppedNode):
     flip(day_file(member.folder, 9), -1)
     first = nightly_scrub(member, None)
@@ -129,6 +132,7 @@ def test_the_nightly_scrub_rotates_and_names_a_bad_day(member: StoppedNode):
     assert [one.old_day for one in nightly_scrub(member, second).findings] == ["1970-01-04", "1970-01-09"]
 
 
+@pytest.mark.heavy
 def test_a_scrub_checks_the_other_days_while_one_is_lost(member: StoppedNode):
     """Each day has two blocks."""
     before = json.loads(yakujo("scrub", member.folder, "--json").stdout)
@@ -140,6 +144,7 @@ def test_a_scrub_checks_the_other_days_while_one_is_lost(member: StoppedNode):
     assert nightly_scrub(member, None).blocks == 2 * 6 + 4
 
 
+@pytest.mark.heavy
 def test_an_audit_of_some_days_needs_only_their_files(member: StoppedNode):
     day_file(member.folder, 2).unlink()
     done = yakujo("audit", member.folder, "--from", "1970-01-03", "--to", "1970-01-11", "--json")

@@ -186,6 +186,7 @@ async def trades_on(scene: Scene, node: Node, before: list[list[tuple[Any, ...]]
     assert node.alarms() == {}
 
 
+@pytest.mark.heavy
 def test_old_days_are_part_of_a_rebuilt_ledger_and_of_a_restored_node(tmp_path: Path):
     """Their blocks count as if the store had them, and the node looks for the files where node.toml says."""
     member = founded(tmp_path, "sp1")["sp1"]
@@ -224,6 +225,7 @@ def test_old_days_are_part_of_a_rebuilt_ledger_and_of_a_restored_node(tmp_path: 
     assert inspect_archive(load_settings(back / NODE_FILE)) == before
 
 
+@pytest.mark.heavy
 def test_a_file_that_is_lost_keeps_no_later_day_in_the_store(tmp_path: Path):
     """An empty folder does, which may be one that is not mounted."""
     member = founded(tmp_path, "sp1")["sp1"]

@@ -46,6 +46,7 @@ def test_a_proof_tells_what_stands_where_on_whose_word():
     assert verdict.cosigners[0].time.isoformat() == "2026-11-20T06:31:00+00:00"
 
 
+@pytest.mark.heavy
 @given(position=st.integers(0, 32), size=st.integers(1, 33), header=st.booleans())
 def test_entries_can_be_proven_under_every_later_checkpoint(position: int, size: int, *, header: bool):
     ledger = small_ledger()
@@ -68,6 +69,7 @@ def test_proofs_of_old_still_hold(name: str):
     assert network == NETWORK
 
 
+@pytest.mark.heavy
 def test_flipped_bits_fail_with_a_reason():
     """Anywhere in the file: in the entry, a hash, a key, a signature, a name, a space.
 

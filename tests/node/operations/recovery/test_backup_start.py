@@ -211,6 +211,7 @@ async def test_damage_that_was_backed_up_is_not_kept(scene: Scene, tmp_path: Pat
     assert node.rows("SELECT COUNT(*) FROM raw") == [(1,)]
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("archive", sorted(RELEASED.glob("*/node.tar.xz")), ids=lambda path: path.parent.name)
 def test_an_earlier_releases_backup_restores_by_a_full_replay(archive: Path, tmp_path: Path):
     old, back, reader = unpacked(archive, tmp_path) / "node", tmp_path / "back", tmp_path / "reader"

@@ -34,6 +34,7 @@ def members(tmp_path: Path) -> dict[str, StoppedNode]:
     return made
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("lost", [(), (0, 1, 9, 36)])
 async def test_several_fill_at_the_same_time(members: dict[str, StoppedNode], lost: tuple[int, ...]):
     """The stream then holds what the archives hold, the very same bytes, whatever was not answered."""
@@ -62,6 +63,7 @@ async def test_who_has_less_waits_until_it_is_whole(members: dict[str, StoppedNo
     await waiting
 
 
+@pytest.mark.heavy
 async def test_a_fill_that_nobody_goes_on_with_ends(
     members: dict[str, StoppedNode], monkeypatch: pytest.MonkeyPatch
 ):
@@ -70,6 +72,7 @@ async def test_a_fill_that_nobody_goes_on_with_ends(
         await starts(Stream(), members["sp3"])
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("sp", ["sp1", "sp2", "sp3"])
 async def test_other_blocks_in_the_stream_are_found(members: dict[str, StoppedNode], sp: str):
     """Whoever was quicker with something else: no node reads it, or publishes behind it."""
@@ -82,6 +85,7 @@ async def test_other_blocks_in_the_stream_are_found(members: dict[str, StoppedNo
         await starts(stream, members[sp])
 
 
+@pytest.mark.heavy
 async def test_a_shorter_archive_of_another_ledger_does_not_go_on(members: dict[str, StoppedNode]):
     """What could not be compared when the statement was signed is compared now, block by block."""
     other = members["sp3"].block(b"only here")
@@ -95,6 +99,7 @@ async def test_a_shorter_archive_of_another_ledger_does_not_go_on(members: dict[
         await starts(stream, members["sp3"])
 
 
+@pytest.mark.heavy
 async def test_a_stream_that_is_lost_again_is_not_filled_by_who_went_on(members: dict[str, StoppedNode]):
     """It lacks what was acknowledged since: that is for the members to decide anew."""
     members["sp1"].has([members["sp1"].block(b"since then")])

@@ -266,6 +266,7 @@ def locate_schema_entry(path: Path, table: str) -> int:
     return path.read_bytes().index(f"table{table}{table}".encode())
 
 
+@pytest.mark.heavy
 @pytest.mark.parametrize("table", ["raw", "outbox"])
 @pytest.mark.parametrize("part", ["type", "name", "root"])
 def test_a_flipped_bit_in_a_schema_entry_costs_nothing(whole: Path, tmp_path: Path, table: str, part: str):

@@ -103,6 +103,7 @@ def test_unknown_contract(name: str):
         contract_id(name)
 
 
+@pytest.mark.heavy
 def test_imports_are_those_that_python_sees():
     for path in PACKAGE.rglob("*.py"):
         source, seen = path.read_text(encoding="utf-8"), set()

@@ -18,11 +18,13 @@ def copy(tmp_path: Path) -> Path:
     return shutil.copytree(PACKAGE, tmp_path / "canonical")
 
 
+@pytest.mark.heavy
 def test_the_contracts_of_this_release_follow_the_rules():
     assert list(lint_versions(*CONTRACTS)) == []
     assert digest_of_sources() == JUDGED, "write this digest into node/pipeline/contracts/determinism.py"
 
 
+@pytest.mark.heavy
 def test_a_node_judges_what_was_changed_after_the_release(monkeypatch: pytest.MonkeyPatch, copy: Path):
     """Somebody has edited the installed files: the node looks for itself, and says what it finds."""
     with (copy / "contracts/matching/v1/shares.py").open("a") as source:

@@ -173,6 +173,7 @@ def test_at_an_earlier_position_the_earlier_figures_come_out(days: TradeDays):
         days.report(position=whole.position + 1)
 
 
+@pytest.mark.heavy
 def test_every_position_is_as_if_the_ledger_ended_there(days: TradeDays, tmp_path: Path):
     a_day(days)
     shorter = TradeDays(tmp_path / "shorter.db")

@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 from typing import Any
 
+import pytest
 from memory_ledger import MemoryLedger
 from network_setup import INVESTOR, SERVED, founded
 from random_uploads import RandomUpload, trade_of
@@ -18,6 +19,7 @@ from node.web.action_handlers.dispatcher import ActionDispatcher
 SEEDS = range(5_000 if os.environ.get("YAKUJO_TESTS_SEARCH") else 300)
 
 
+@pytest.mark.heavy
 def test_what_is_sent_equals_the_trades_and_nearly_all_sound_files_are_sent(record_property: Any):
     sound, refused = 0, []
     for seed in SEEDS:
