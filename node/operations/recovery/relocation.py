@@ -12,6 +12,8 @@ from typing import Any
 
 import nats
 import nats.errors
+from nats.aio.client import Client
+from tenacity import retry, retry_if_exception_type, stop_after_attempt, wait_fixed
 
 from adapters.secret_files import read_secret_text
 from node.consortium.nats.config import USER
@@ -92,9 +94,7 @@ async def _request(settings: NodeSettings, subject: str, body: dict[str, Any]) -
     """Send a JetStream API request. Raises SetupError on an error, LedgerUnavailableError on silence."""
     servers, user, password = _access(settings)
     try:
-        client = await nats.connect(
-            servers, user=user, password=password, allow_reconnect=False, connect_timeout=REQUEST_SECONDS
-        )
+        client = await _connect(servers, user, password)
         try:
             message = await client.request(
                 f"$JS.API.{subject}", json.dumps(body).encode(), timeout=REQUEST_SECONDS
@@ -112,6 +112,19 @@ async def _request(settings: NodeSettings, subject: str, body: dict[str, Any]) -
             f"the servers reject it: {said}. Check that another member's server can take the copy over"
         )
     return answer
+
+
+@retry(
+    retry=retry_if_exception_type((nats.errors.Error, OSError)),
+    stop=stop_after_attempt(2),
+    wait=wait_fixed(LOOK_SECONDS),
+    reraise=True,
+)
+async def _connect(servers: list[str], user: str, password: str) -> Client:
+    """Log in, twice if needed: a server reloads soon after a removal, which ends a login in progress."""
+    return await nats.connect(
+        servers, user=user, password=password, allow_reconnect=False, connect_timeout=REQUEST_SECONDS
+    )
 
 
 def _access(settings: NodeSettings) -> tuple[list[str], str, str]:
