@@ -36,6 +36,7 @@ from canonical.contracts.matching.v4 import records as records_v4
 from canonical.contracts.matching.v4 import reminding as reminding_v4
 from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
+from canonical.contracts.matching.v6 import contract as matching_v6
 from canonical.contracts.state import View
 from canonical.market import Market
 from canonical.message import Reminder
@@ -47,21 +48,25 @@ CONTRACTS = {
     "matching/3": rejecting_large_sums(matching_v3.apply),
     "matching/4": matching_v4.apply,
     "matching/5": matching_v5.apply,
+    "matching/6": matching_v6.apply,
 }
 NEWEST = "matching/5"
 """The matching version that new networks start with."""
 
-DRAFTS = frozenset[str]()
+DRAFTS = frozenset({"matching/6"})
 """Versions that may still change: a plan can name one for a trial, and no member can vote for it."""
 
-SPEAKING_FIRST = frozenset({"matching/4", "matching/5"})
+SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6"})
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 
-WITH_MARKETS = frozenset({"matching/4", "matching/5"})
+WITH_MARKETS = frozenset({"matching/4", "matching/5", "matching/6"})
 """Versions that support markets, and the fields added to canonical/trade.py with them."""
 
-WITH_BONDS = frozenset({"matching/5"})
+WITH_BONDS = frozenset({"matching/5", "matching/6"})
 """Versions that support bond terms, negative accrued interest, a second currency and security terms."""
+
+WITH_AGREED_TRADE = frozenset({"matching/6"})
+"""Versions that attest the agreed trade, and support settlement chains, conditions and signed charges."""
 
 FORGET = {
     "matching/1": forgetting_v1.forget,
@@ -69,6 +74,7 @@ FORGET = {
     "matching/3": matching_v3.forget,
     "matching/4": matching_v4.forget,
     "matching/5": matching_v5.forget,
+    "matching/6": matching_v6.forget,
 }
 HALVES_OF = {
     "matching/1": forgetting_v1.halves_of,
@@ -76,6 +82,7 @@ HALVES_OF = {
     "matching/3": matching_v3.halves_of,
     "matching/4": matching_v4.halves_of,
     "matching/5": matching_v5.halves_of,
+    "matching/6": matching_v6.halves_of,
 }
 
 
@@ -125,6 +132,7 @@ REMINDING = {
     **dict.fromkeys(CONTRACTS, Reminding(*_KEYS, _due_without_markets)),
     "matching/4": Reminding(*_KEYS, reminding_v4.due),
     "matching/5": Reminding(*_KEYS, reminding_v4.due),
+    "matching/6": Reminding(*_KEYS, reminding_v4.due),
 }
 
 

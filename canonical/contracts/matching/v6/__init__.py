@@ -1,0 +1,1 @@
+"""matching/6, a draft."""
