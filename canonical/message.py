@@ -18,6 +18,7 @@ from canonical.trade import (
     Allocations,
     BlockFigures,
     Funds,
+    Settlement,
     Terms,
     assert_adds_up,
     assert_distinct,
@@ -88,12 +89,16 @@ class Said(Canonical):
 
 
 class ExecutionNotice(Said):
-    """Step 1: the broker reports the executed block."""
+    """Step 1: the broker reports the executed block.
+
+    settlement: the broker's details and conditions for all funds; always None before matching/6.
+    """
 
     author = Role.BROKER
     kind: Literal[Kind.EXECUTION_NOTICE] = Kind.EXECUTION_NOTICE
     terms: Terms
     block: BlockFigures
+    settlement: Settlement | None = None
 
 
 class BlockResponse(Said):

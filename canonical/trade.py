@@ -9,6 +9,8 @@ from pydantic import AfterValidator, Field, model_validator
 
 from canonical.amounts import Charge, Currency, Fees, Money, Price, Quantity, Rate, difference, plain, total
 from canonical.base import Canonical, Term
+from canonical.chain import Chain, complete_chain
+from canonical.conditions import Conditions
 from canonical.identifiers import VISIBLE, FundAccount, Instrument, Mic, Reference
 from canonical.problems import Rule, violation
 
@@ -105,6 +107,8 @@ class SettlementSide(Canonical):
     account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
     cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
     20022 CshAcct). These two and account_name are always None before matching/4.
+    chain: all parties from the agent to the owner; None if `agent` and `account` say it all, and always
+    before matching/6. `agent` is then its first party, and `account` that of its last.
     """
 
     agent: Reference | None = None
@@ -113,6 +117,15 @@ class SettlementSide(Canonical):
     account_name: Annotated[str, Field(min_length=1, max_length=140), VISIBLE] | None = None
     cash_agent: Reference | None = None
     cash_account: Reference | None = None
+    chain: Chain | None = None
+
+    @model_validator(mode="after")
+    def _complete_chain(self) -> "SettlementSide":
+        if self.chain is not None:
+            first, *between, last = chain = complete_chain(self.chain, self.agent, self.account)
+            says_more = between or first.account or last.party
+            self.__dict__.update(agent=first.party, account=last.account, chain=chain if says_more else None)
+        return self
 
 
 class Settlement(Canonical):
@@ -120,13 +133,14 @@ class Settlement(Canonical):
 
     place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
     correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
-    database that both sides use (FIX 171).
+    database that both sides use (FIX 171). conditions: always None before matching/6.
     """
 
     place: Reference | None = None
     broker: SettlementSide | None = None
     investor: SettlementSide | None = None
     standing: Reference | None = None
+    conditions: Conditions | None = None
 
 
 class ExchangeRate(Canonical):

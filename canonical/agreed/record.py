@@ -5,6 +5,7 @@ from decimal import Decimal
 
 from canonical.amounts import Charge, Fee, Fees, Money, Price, total
 from canonical.base import Canonical, Term
+from canonical.conditions import Conditions
 from canonical.identifiers import FundAccount, Lei, Reference
 from canonical.result import Source
 from canonical.trade import BlockFigures, FundFigures, SettlementAmount, Terms
@@ -27,6 +28,7 @@ class AgreedPart(Canonical):
     reference and settlement details. terms: those of the line that gave the figures; they can differ from the
     block's. origin: the message that holds that line; None if the rules calculated it without a request.
     sources: both sides' messages about the part when it was agreed, affirmations and consents included.
+    conditions: those that bind both sides; always None before matching/6.
     """
 
     id: str
@@ -37,6 +39,7 @@ class AgreedPart(Canonical):
     sources: tuple[Source, ...] = ()
     broker_reference: Reference | None = None
     investor_reference: Reference | None = None
+    conditions: Conditions | None = None
 
 
 class AgreedFund(Canonical):

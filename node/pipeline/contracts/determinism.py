@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "6076ec9ce568cdfd34c8b7fb2ceb2aeec27d87c88d7d2f29e86033f780d750d5"
+JUDGED = "57da3f82a842d9b49bbd0ec7856793a954aeaa2da847f8b5e208a5af687d3d24"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

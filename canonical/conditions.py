@@ -1,0 +1,148 @@
+"""Conditions of settlement, and how those of the two sides are compared and merged.
+
+Values are the codes of ISO 15022, with the data source scheme in front of a proprietary one: "CRST/GBSX".
+"""
+
+from collections.abc import Iterator
+from typing import Annotated, Final, Literal, NamedTuple
+
+from pydantic import AfterValidator, Field
+
+from canonical.base import Canonical
+
+CODES_MAX: Final = 8
+
+
+def _sort_codes(codes: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple(sorted(set(codes)))
+
+
+Indicator = Annotated[str, Field(pattern=r"^([A-Z0-9]{1,8}/)?[A-Z0-9]{4}$")]
+Indicators = Annotated[
+    tuple[Indicator, ...], Field(min_length=1, max_length=CODES_MAX), AfterValidator(_sort_codes)
+]
+SafekeepingPlace = Annotated[
+    str, Field(pattern=r"^(CUST|ICSD|NCSD|SHHE)/[A-Z0-9]{4}[A-Z]{2}[A-Z0-9]{2}([A-Z0-9]{3})?$")
+]
+
+
+class Conditions(Canonical):
+    """The conditions that one side states for a fund. The comments name the MT fields."""
+
+    # For the author's own instruction.
+    do_not_instruct: bool | None = None  # SETG//NOGE
+    hold: bool | None = None  # 23G PREA: the instruction matches, and settles only after its release
+    safekeeping_place: SafekeepingPlace | None = None  # 94F SAFE
+    borrowing: Indicator | None = None  # BORR
+    standing_fx: Indicator | None = None  # FXCX
+
+    # One side's statement is enough, and a difference is no break.
+    partial_settlement: Literal["PART", "NPAR", "PARC", "PARQ"] | None = None  # STCO
+    short_sale: Literal["short", "short_exempt"] | None = None
+
+    # Terms of the trade, for both instructions.
+    trade: Indicators | None = None  # TTCO: ex and cum, guaranteed delivery
+    delivery: Indicators | None = None  # STCO: physical delivery, no market claim
+    transaction: Indicator | None = None  # SETR: placement, issue, subscription, redemption
+    stamp_duty: Indicator | None = None  # STAM
+    ownership_change: Indicator | None = None  # BENE
+    registration: Indicator | None = None  # REGT
+    restriction: Indicator | None = None  # REST
+    gross_settlement: Indicator | None = None  # RTGS
+    cash_system: Indicator | None = None  # CASY
+    settlement_system: Indicator | None = None  # SETS
+    netting: Indicator | None = None  # NETT
+    central_counterparty: Indicator | None = None  # CCPT
+    guarantee_letter: Indicator | None = None  # LEOG
+
+
+NO_CONDITIONS: Final = Conditions()
+OWN: Final = ("do_not_instruct", "hold", "safekeeping_place", "borrowing", "standing_fx")
+ADVISORY: Final = ("partial_settlement", "short_sale")
+CODE_LISTS: Final = ("trade", "delivery")
+BINDING: Final = (
+    *CODE_LISTS,
+    "transaction",
+    "stamp_duty",
+    "ownership_change",
+    "registration",
+    "restriction",
+    "gross_settlement",
+    "cash_system",
+    "settlement_system",
+    "netting",
+    "central_counterparty",
+    "guarantee_letter",
+)
+
+_SPECIAL: Final = ("SPCU", "SPEX")
+"""These move an entitlement against the market's calendar, so a silent side has not agreed to them."""
+_OPPOSITES: Final = (
+    ("CDIV", "XDIV"),
+    ("CCPN", "XCPN"),
+    ("CBNS", "XBNS"),
+    ("CRTS", "XRTS"),
+    ("CWAR", "XWAR"),
+    ("CLEN", "DIRT"),
+)
+
+
+class ConditionDifference(NamedTuple):
+    """A condition that the sides state differently. A silent side's value is empty."""
+
+    field: str
+    broker: str
+    investor: str
+    is_break: bool
+
+
+def compare_conditions(
+    broker: Conditions | None, investor: Conditions | None
+) -> Iterator[ConditionDifference]:
+    """Yield the differences for one fund. Silence differs only from special ex or cum."""
+    if broker is None and investor is None:
+        return
+    for name in (*BINDING, *ADVISORY):
+        ours, theirs = list_codes(broker, name), list_codes(investor, name)
+        if _list_overruled(name, ours, theirs) or _list_overruled(name, theirs, ours):
+            yield ConditionDifference(f"condition_{name}", " ".join(ours), " ".join(theirs), name in BINDING)
+
+
+def merge_conditions(prevailing: Conditions | None, other: Conditions | None) -> Conditions | None:
+    """Return the conditions that bind both sides; None if there are none.
+
+    prevailing: those that the other side has affirmed or consented to. Without a break, either side's.
+    """
+    if prevailing is None and other is None:
+        return None
+    merged: dict[str, object] = {}
+    for name in BINDING:
+        first, second = list_codes(prevailing, name), list_codes(other, name)
+        overruled = _list_overruled(name, first, second)
+        if codes := _sort_codes((*first, *(one for one in second if one not in overruled))):
+            merged[name] = codes if name in CODE_LISTS else codes[0]
+    return Conditions.model_validate(merged) if merged else None
+
+
+def overlay_conditions(general: Conditions | None, specific: Conditions | None) -> Conditions | None:
+    """Combine two statements of one side, such as its block's and a fund's. The specific one prevails."""
+    if general is None or specific is None:
+        return specific or general
+    return general.model_copy(update=specific.model_dump(exclude_none=True))
+
+
+def list_codes(conditions: Conditions | None, name: str) -> tuple[str, ...]:
+    """List the codes of one condition. A flag that is set has the code "true"."""
+    value = getattr(conditions, name, None)
+    if isinstance(value, tuple):
+        return value
+    return ("true" if value is True else value,) if value else ()
+
+
+def _list_overruled(name: str, prevailing: tuple[str, ...], other: tuple[str, ...]) -> list[str]:
+    """List the codes of `other` that cannot stand beside the prevailing ones."""
+    added = [one for one in other if one not in prevailing]
+    if name not in CODE_LISTS or len(prevailing) + len(added) > CODES_MAX:
+        return added if prevailing else []
+    opposed = [one for pair in _OPPOSITES if pair[0] in prevailing or pair[1] in prevailing for one in pair]
+    return [one for one in added if one in _SPECIAL or one in opposed]
