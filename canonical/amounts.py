@@ -10,7 +10,14 @@ from enum import StrEnum
 from functools import partial, reduce
 from typing import Annotated, Any
 
-from pydantic import BeforeValidator, Field, GetCoreSchemaHandler, ValidationInfo, model_validator
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    GetCoreSchemaHandler,
+    ValidationInfo,
+    model_validator,
+)
 from pydantic_core import CoreSchema, core_schema
 
 from canonical.base import Canonical
@@ -153,14 +160,18 @@ class _KnownCurrency:
 
 Quantity = Annotated[Decimal, Exact(decimals=6, zero=False)]
 Rate = Annotated[Decimal, Exact(decimals=10, zero=False)]
+UnitPrice = Annotated[Decimal, Exact(decimals=12, zero=False)]
 Amount = Annotated[Decimal, Exact(decimals=4, signed=True)]
 Currency = Annotated[str, _KnownCurrency()]
 
 
 class Price(Canonical):
-    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74)."""
+    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74).
 
-    value: Rate
+    value: has at most ten decimals before matching/6. A 512th of a percent needs eleven.
+    """
+
+    value: UnitPrice
     currency: Currency
     decimals: Annotated[int, Field(ge=0, le=10)] | None = None
 
@@ -185,9 +196,19 @@ class Money(Canonical):
 
 
 class Charge(Money):
-    """Money that is never negative: commission, tax, a fee."""
+    """Money that is never negative: a gross amount, commission or consumption tax."""
 
     amount: Annotated[Decimal, Exact(decimals=4)]
+
+
+def _as_charge(money: Money) -> Money:
+    """Give each amount one class, so that equal amounts compare equal: a `Charge` unless it is negative."""
+    if money.amount < 0 or isinstance(money, Charge):
+        return money
+    return Charge(amount=money.amount, currency=money.currency)
+
+
+SignedCharge = Annotated[Money, AfterValidator(_as_charge)]
 
 
 class FeeKind(StrEnum):
@@ -202,13 +223,27 @@ class FeeKind(StrEnum):
     LOCAL_COMMISSION = "local_commission"
     LOCAL_TAX = "local_tax"
     OTHER = "other"
+    RESEARCH = "research"
+    WITHHOLDING_TAX = "withholding_tax"
+    MARKUP = "markup"  # or markdown, of a broker that trades as principal
+    REBATE = "rebate"  # also a discount or a concession
+    SHARED_COMMISSION = "shared_commission"  # passed on to a third party
+
+
+LATER_FEE_KINDS = frozenset(
+    (FeeKind.RESEARCH, FeeKind.WITHHOLDING_TAX, FeeKind.MARKUP, FeeKind.REBATE, FeeKind.SHARED_COMMISSION)
+)
+"""The kinds that matching/6 introduced."""
 
 
 class Fee(Canonical):
-    """One fee or tax besides commission and consumption tax."""
+    """One fee or tax besides commission and consumption tax (VAT, GST).
+
+    charge: from matching/6 on, negative if it is credited to the investor.
+    """
 
     kind: FeeKind
-    charge: Charge
+    charge: SignedCharge
 
 
 Fees = Annotated[tuple[Fee, ...], Field(max_length=FEES_MAX)]

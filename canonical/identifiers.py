@@ -16,6 +16,7 @@ from canonical.base import Canonical, Term
 from canonical.problems import Rule, violation
 
 LINKS_MAX = 20
+SECURITY_CODES_MAX = 10
 REMARK_CHARACTERS_MAX = 2000
 SHORT_CHARACTERS = 32
 CHECKED_MAX = 10_000  # identifiers of each kind whose check is remembered
@@ -123,15 +124,38 @@ class Party(Canonical):
         return self
 
 
+class SecurityScheme(Term):
+    """The numbering system of a security's code."""
+
+    CUSIP = "cusip"
+    SEDOL = "sedol"
+    LOCAL = "local"  # the number that an exchange or a national agency gives
+    TICKER = "ticker"
+
+
+class SecurityCode(Canonical):
+    """A code other than the ISIN. market: the MIC or country in which a local code or ticker is valid."""
+
+    scheme: SecurityScheme
+    code: Code
+    market: Annotated[str, Field(pattern=r"^([A-Z]{2}|[A-Z0-9]{4})$")] | None = None
+
+
 class Instrument(Canonical):
-    """A security by ISIN or, where the client has no ISIN, by its Japanese local code."""
+    """A security by ISIN or, where the client has no ISIN, by its Japanese local code or other codes.
+
+    codes: the sender's node resolves them to the ISIN. They never go on the ledger.
+    """
 
     isin: Isin | None = None
     japan_code: Annotated[str, AfterValidator(_japan)] | None = None
+    codes: Annotated[tuple[SecurityCode, ...], Field(min_length=1, max_length=SECURITY_CODES_MAX)] | None = (
+        None
+    )
 
     @model_validator(mode="after")
     def _identified(self) -> "Instrument":
-        if self.isin is None and self.japan_code is None:
+        if self.isin is None and self.japan_code is None and self.codes is None:
             raise violation(Rule.REQUIRED, "name the security by ISIN or by its Japanese code")
         return self
 

@@ -3,11 +3,25 @@
 from datetime import date
 from decimal import Decimal
 from enum import StrEnum
-from typing import Annotated, LiteralString
+from typing import Annotated, Literal, LiteralString
 
-from pydantic import AfterValidator, Field, model_validator
+from pydantic import Field, model_validator
 
-from canonical.amounts import Charge, Currency, Fees, Money, Price, Quantity, Rate, difference, plain, total
+from canonical.amounts import (
+    FEES_MAX,
+    Charge,
+    Currency,
+    Fee,
+    Fees,
+    Money,
+    Price,
+    Quantity,
+    Rate,
+    SignedCharge,
+    difference,
+    plain,
+    total,
+)
 from canonical.base import Canonical, Term
 from canonical.chain import Chain, complete_chain
 from canonical.conditions import Conditions
@@ -72,6 +86,8 @@ class Terms(Canonical):
 
     matching_model: always None before matching/3: older nodes do not know the field.
     transaction_type: always None before matching/4. bond: always None before matching/5.
+    From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
+    listed (FIX 207). per_piece: a bond is counted and priced by the piece; `bond` is then None.
     """
 
     side: Side
@@ -83,11 +99,20 @@ class Terms(Canonical):
     matching_model: MatchingModel | None = None
     transaction_type: TransactionType | None = None
     bond: BondTerms | None = None
+    listing_market: Mic | None = None
+    per_piece: Literal[True] | None = None
+
+    @property
+    def market(self) -> str | None:
+        """The market by which rules select tariffs and fees: the venue, else the listing market."""
+        return self.venue or self.listing_market
 
     @model_validator(mode="after")
     def _settles_after_trade(self) -> "Terms":
         if self.settlement_date < self.trade_date:
             raise violation(Rule.DATE_ORDER, "settlement date is before trade date: correct one of the two")
+        if self.per_piece and self.bond is not None:
+            raise violation(Rule.NOT_ALLOWED, "a quantity is pieces or a face amount: state one of the two")
         return self
 
 
@@ -158,12 +183,19 @@ class SettlementAmount(Canonical):
     rate: ExchangeRate | None = None
 
 
+class StepOut(Canonical):
+    """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
+
+    broker: Reference | None = None
+
+
 class Allocation(Canonical):
     """One fund's allocation of a block, without amounts.
 
     price: only where executed prices are allocated rather than the average (FIX 366).
     settlement: always None before matching/3: older nodes do not know the field.
     settlement_currency: where it is not the trade's; always None before matching/5.
+    step_out: always None before matching/6.
     """
 
     account: FundAccount
@@ -172,16 +204,22 @@ class Allocation(Canonical):
     reference: Reference | None = None
     settlement: Settlement | None = None
     settlement_currency: Currency | None = None
+    step_out: StepOut | None = None
 
 
-def _as_charge(accrued: Money) -> Money:
-    """Give each amount one class, so that equal amounts compare equal: a `Charge` unless it is negative."""
-    if accrued.amount < 0 or isinstance(accrued, Charge):
-        return accrued
-    return Charge(amount=accrued.amount, currency=accrued.currency)
+class Figure(Term):
+    """A figure of a fund that a node can derive."""
+
+    PRICE = "price"
+    GROSS = "gross"
+    COMMISSION = "commission"
+    CONSUMPTION_TAX = "consumption_tax"
+    FEES = "fees"
+    ACCRUED = "accrued"
+    NET = "net"
 
 
-Accrued = Annotated[Money, AfterValidator(_as_charge)]
+Accrued = SignedCharge
 
 
 class FundFigures(Canonical):
@@ -190,6 +228,8 @@ class FundFigures(Canonical):
     gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
     settlement: as in an allocation. From matching/5 on, accrued is negative in an ex-dividend period, and
     settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
+    From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
+    add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
     """
 
     account: FundAccount
@@ -204,6 +244,9 @@ class FundFigures(Canonical):
     net: Money
     settlement: Settlement | None = None
     settlement_amount: SettlementAmount | None = None
+    disclosed: Annotated[tuple[Fee, ...], Field(min_length=1, max_length=FEES_MAX)] | None = None
+    derived: Annotated[tuple[Figure, ...], Field(min_length=1, max_length=len(Figure))] | None = None
+    step_out: StepOut | None = None
 
     @model_validator(mode="after")
     def _one_currency(self) -> "FundFigures":
@@ -214,6 +257,7 @@ class FundFigures(Canonical):
             or (self.gross is not None and self.gross.currency != paid)
             or (self.accrued is not None and self.accrued.currency != paid)
             or (self.fees and any(fee.charge.currency != paid for fee in self.fees))
+            or (self.disclosed and any(fee.charge.currency != paid for fee in self.disclosed))
         ):
             text: LiteralString = "all amounts of a fund must be in one currency: split or convert them"
             raise violation(Rule.UNSUPPORTED, text)

@@ -89,7 +89,7 @@ class AgreedFund(Canonical):
         """The fees of all parts, one for each kind."""
         fees = [fee for part in self.parts for fee in part.figures.fees]
         return tuple(
-            Fee(kind=kind, charge=self._add_charges(fee.charge for fee in fees if fee.kind is kind))
+            Fee(kind=kind, charge=self._add_signed(fee.charge for fee in fees if fee.kind is kind))
             for kind in dict.fromkeys(fee.kind for fee in fees)
         )
 
@@ -130,6 +130,9 @@ class AgreedFund(Canonical):
     @property
     def _currency(self) -> str:
         return self.parts[0].figures.net.currency
+
+    def _add_signed(self, amounts: Iterable[Money]) -> Money:
+        return Money(amount=total(one.amount for one in amounts), currency=self._currency)
 
     def _add_charges(self, charges: Iterable[Money]) -> Charge:
         return Charge(amount=total(one.amount for one in charges), currency=self._currency)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "57da3f82a842d9b49bbd0ec7856793a954aeaa2da847f8b5e208a5af687d3d24"
+JUDGED = "6c8278adc9cdbc3172543c9da3b175f8d514f5b929bf1c46dbcf41160a179b61"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
