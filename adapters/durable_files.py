@@ -19,12 +19,19 @@ _TEMPORARY_SUFFIX: Final = ".tmp"
 _RUN_ID: Final = secrets.token_hex(4)  # process ids repeat, above all in containers
 
 
+class UnsyncedRenameError(OSError):
+    """The file has its new name, but a power cut may undo that."""
+
+
 def replace_durably(part: Path, path: Path) -> None:
     """Atomically rename the written file `part` to `path`, syncing the file and its folders."""
     _sync(part, os.O_RDONLY)
     part.replace(path)
-    for folder in {path.parent, part.parent}:
-        sync_folder(folder)
+    try:
+        for folder in {path.parent, part.parent}:
+            sync_folder(folder)
+    except OSError as error:
+        raise UnsyncedRenameError(error.errno, error.strerror, str(path)) from error
 
 
 def write_atomically(folder: Path, name: str, raw: bytes) -> None:

@@ -59,12 +59,14 @@ class NetworkReceipt:
     """A network's report about a message that was sent. reference: the message's; empty if not stated.
 
     code: the network's reason. network_reference: the network's own name for the message.
+    input_reference: the terminal, session and sequence number of a FIN message's input reference (MIR).
     """
 
     status: ReportStatus
     reference: str = ""
     code: str = ""
     network_reference: str = ""
+    input_reference: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,9 +1,9 @@
 """A link is a transport to one or more clients. It moves bytes and understands nothing in them.
 
 A link calls `receive` for each thing that arrives and acknowledges to its transport only after `receive`
-has returned: by then the bytes are stored durably. `send` returns when the transport has taken the bytes
-durably; the delivery queue calls it again with the same id where it did not return, so a link makes a
-repeated id harmless where its transport allows that.
+has returned: by then the bytes are stored durably. `send` reports one of three outcomes: it returns
+(delivered), raises ClientUnreachableError (not sent), or raises DeliveryInDoubtError (in doubt). The node's
+sender alone decides whether another copy goes out, under the same id.
 
 `receive` may take as long as the node cannot decrypt a client's file, so a link that carries files must not
 make one client's call wait for another's.
@@ -50,8 +50,8 @@ class Delivery:
     id: unique per delivery, safe as a file name; the same again if the delivery is repeated.
     kind: what it is, for the transport to sort by: "result", "refusal", "copy".
     answers: the origin of the arrival that it answers; empty where it answers none.
-    may_be_known: the client may have had it from a node whose store was lost. is_marked: the same
-    for a member with a standby, whose clients are told so on every link that has a field for it.
+    may_be_known: the client may have an earlier copy. is_marked: the link says so, if it has a field for it.
+    resumes: finish the attempt that raised DeliveryUnfinishedError, without sending another copy.
     """
 
     id: str
@@ -61,6 +61,7 @@ class Delivery:
     answers: str = ""
     may_be_known: bool = False
     is_marked: bool = False
+    resumes: bool = False
 
 
 Receive = Callable[[Arrival], Awaitable[None]]
@@ -100,7 +101,7 @@ class Link(Reconfigurable, Protocol):
     async def send(self, delivery: Delivery) -> None:
         """Hand `delivery` over durably.
 
-        Raises ClientUnreachableError where the client cannot be reached now.
+        Raises DeliveryInDoubtError if it may have arrived, and ClientUnreachableError if it has not.
         """
         ...
 
@@ -112,7 +113,7 @@ class BatchLink(Link, Protocol):
     async def send_batch(self, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
         """Send a batch of deliveries to one client, in order. Raises as `send` does.
 
-        taken: called for each accepted delivery. None is accepted after one has failed.
+        taken: called for each accepted delivery. An error applies to all the others.
         """
         ...
 
@@ -242,7 +243,19 @@ class SessionCommandError(Exception):
 
 
 class ClientUnreachableError(Exception):
-    """The client is not reachable now; the delivery stays queued and is tried again."""
+    """The delivery has failed, and stays queued. Unless a subclass is raised, nothing was sent."""
+
+
+class DeliveryInDoubtError(ClientUnreachableError):
+    """The client may have the delivery."""
+
+
+class DeliveryUnfinishedError(DeliveryInDoubtError):
+    """The client may have the delivery, and the link can finish it without another copy: see `resumes`."""
+
+
+class DeliveryCollectedError(DeliveryInDoubtError):
+    """The peer removed the whole file before it had its final name, as it would with any other copy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -323,6 +336,7 @@ class LinkSettings(BaseModel):
     - carries: the formats that it can carry; empty for any.
     - answers: it sends answers to clients; false only in a shadow network.
     - delivers_once: a delivery repeated under the same id does not reach the client again.
+    - has_session_store: the link records durably what it has sent, and resolves any doubt with its peer.
     - has_stable_origins: a message that is repeated after a takeover has the origin that it had before.
     - waits_for_port: the node serves its other clients while another program holds this link's port.
     - hears_again: a resent message is answered with its current status, not as a duplicate.
@@ -335,6 +349,7 @@ class LinkSettings(BaseModel):
     carries: ClassVar[tuple[str, ...]] = ()
     answers: ClassVar[bool] = True
     delivers_once: ClassVar[bool] = True
+    has_session_store: ClassVar[bool] = False
     has_stable_origins: ClassVar[bool] = False
     waits_for_port: ClassVar[bool] = False
     hears_again: ClassVar[bool] = True

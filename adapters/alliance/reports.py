@@ -34,6 +34,7 @@ _STATUSES: Final = {
 _ACCEPTANCE: Final = {"0": ReportStatus.ACKNOWLEDGED, "1": ReportStatus.REJECTED}
 _SYSTEM: Final = re.compile(r"fin\.0[0-9]{2}|xsys\.[0-9]{3}")
 _SNF_REFERENCE: Final = re.compile(r"SnFRef>\s*([^<\s]+)")
+_INPUT_REFERENCE: Final = re.compile(r"\{(?:1:F21|106:[0-9]{6}|SYS:[0-9]{10})([A-Z0-9]{12}[0-9]{10})\}")
 
 
 def get_fin_field(text: str, tag: str) -> str:
@@ -42,10 +43,18 @@ def get_fin_field(text: str, tag: str) -> str:
     return found[1].strip() if found else ""
 
 
+def _find_input_reference(text: str) -> str:
+    """Return the MIR that a report names, without its date, which an ACK's header lacks."""
+    found = _INPUT_REFERENCE.search(text)
+    return found[1] if found else ""
+
+
 def read_acknowledgement(text: str) -> NetworkReceipt:
-    """Read block 4 of a FIN service message. Only an ACK or NAK has field 451."""
+    """Read block 1 and the fields of a FIN service message. Only an ACK or NAK has field 451."""
     status = _ACCEPTANCE.get(get_fin_field(text, "451"), ReportStatus.INFORMATION)
-    return NetworkReceipt(status, get_fin_field(text, "108"), get_fin_field(text, "405"))
+    return NetworkReceipt(
+        status, get_fin_field(text, "108"), get_fin_field(text, "405"), "", _find_input_reference(text)
+    )
 
 
 def read_system_message(identifier: str, text: str) -> NetworkReceipt | None:
@@ -56,7 +65,13 @@ def read_system_message(identifier: str, text: str) -> NetworkReceipt | None:
     status = _SYSTEM_MESSAGES.get(kind[0], ReportStatus.INFORMATION)
     code = f"{kind[0].replace('fin.', 'MT')} {get_fin_field(text, '432') or get_fin_field(text, '405')}"
     stored = _SNF_REFERENCE.search(text)
-    return NetworkReceipt(status, get_fin_field(text, "108"), code.rstrip(), stored[1] if stored else "")
+    return NetworkReceipt(
+        status,
+        get_fin_field(text, "108"),
+        code.rstrip(),
+        stored[1] if stored else "",
+        _find_input_reference(text),
+    )
 
 
 def read_xml_report(report: etree._Element, body: str) -> NetworkReceipt:
@@ -79,6 +94,7 @@ def read_xml_report(report: etree._Element, body: str) -> NetworkReceipt:
         get_fin_field(details, "108") or get_text(report, "SenderReference"),
         next(filter(None, codes), report.findtext(".//{*}Code") or written),
         get_text(report, "ReconciliationInfo"),
+        _find_input_reference(details),
     )
 
 

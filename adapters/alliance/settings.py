@@ -34,6 +34,7 @@ class AllianceSettings(BaseModel):
 
     key: signs what is sent; what arrives must be signed with it, or with second_key. mdg: how the signature
     of a FIN message is written. delivery_notification: ask SWIFT to report each delivery.
+    ack_within_minutes: a message without any report raises an alarm after this time; 0 for never.
 
     service, sender_dn, receiver_dn: for ISO 20022. By default the names are derived from the header's BICs.
     """
@@ -45,6 +46,7 @@ class AllianceSettings(BaseModel):
     second_key: LauKeyFiles | None = None
     mdg: Literal["hex", "base64"] = "hex"
     delivery_notification: bool = False
+    ack_within_minutes: int = Field(default=15, ge=0, le=720)
     service: _Name = "swift.finplus"
     sender_dn: _Name | None = None
     receiver_dn: _Name | None = None

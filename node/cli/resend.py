@@ -10,7 +10,7 @@ from adapters.clock import current_time
 from node.cli.options import HERE, AsJson, Folder, load_node_settings
 from node.cli.reload import run_operator_order
 from node.consortium.network.loader import load_network
-from node.daemon.operator_commands import DELIVER_AGAIN, OperatorCommand
+from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, OperatorCommand
 
 
 def resend(
@@ -35,15 +35,27 @@ def resend(
             show_default=False,
         ),
     ] = None,
+    arrived: Annotated[
+        bool,
+        typer.Option(
+            "--arrived", help="Send nothing: the client has the delivery in doubt that --reference names."
+        ),
+    ] = False,
     as_json: AsJson = False,
 ) -> None:
     """Resend answers that a client has lost, in their original order.
 
+    A delivery in doubt that waits for a person goes out only if --reference names it.
+
     `yakujo fix resend` resends from a FIX sequence number. The node must be running. Exit code 1: the resend
     failed.
     """
+    if arrived and (not reference or since):
+        raise typer.BadParameter("it needs --reference, and takes no --since", param_hint="--arrived")
     zone = ZoneInfo(load_network(load_node_settings(folder).network_file).time_zone)
     start = since or datetime.combine(current_time(zone).date(), time())
     first = 0 if reference and since is None else round(start.replace(tzinfo=zone).timestamp() * 1_000_000)
-    order = OperatorCommand(word=DELIVER_AGAIN, client=client, number=first, reference=reference)
+    order = OperatorCommand(
+        word=ARRIVED if arrived else DELIVER_AGAIN, client=client, number=first, reference=reference
+    )
     run_operator_order(folder, order, as_json=as_json)

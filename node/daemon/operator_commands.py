@@ -25,12 +25,13 @@ from node.daemon.retries import FailedWorkRetrier
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
-from node.pipeline.settlement.obsolete_instructions import resend_current
+from node.pipeline.settlement.obsolete_instructions import confirm_arrival, resend_current
 from node.reporting.inspection.heartbeat import OperatorAction
 
 READ_AGAIN = "reload"
 WOULD_READ = "what a reload would do"
 DELIVER_AGAIN = "deliver again"
+ARRIVED = "arrived"
 RETRY = "retry"
 DISMISS = "dismiss"
 TAKE_OVER = "take over"
@@ -127,6 +128,8 @@ class OperatorCommandHandler:
             outcome = await self._reloading.reload()
         elif order.word == DELIVER_AGAIN:
             outcome = await self._deliver_again(order)
+        elif order.word == ARRIVED:
+            outcome = await self._redelivery.confirm(order.client, order.reference)
         elif order.word == RETRY:
             outcome = await self._retrying.retry_all()
         elif order.word == DISMISS:
@@ -184,3 +187,11 @@ class Redelivery:
         found = await self._store.write(lambda connection: resend_current(connection, *which, as_new=as_new))
         self._changed.set()
         return found
+
+    async def confirm(self, client: str, reference: str) -> OperatorResult:
+        """Record a person's word that a delivery in doubt has arrived."""
+        if not await self._store.write(lambda connection: confirm_arrival(connection, client, reference)):
+            text = f"client {client}: {reference} is not in doubt; `yakujo status` lists those that are"
+            return OperatorResult(refused=(text,))
+        self._changed.set()
+        return OperatorResult(done=(f"client {client}: {reference} counts as delivered",))

@@ -49,6 +49,7 @@ OWNERS = {
     "node/core/store/decrypted_table.py": "said reference spoke",
     "node/core/store/set_aside.py": "set_aside",
     "node/core/store/store.py": "setting",
+    "node/core/store/attempt_table.py": "delivery_attempt",
     "node/core/store/swift_table.py": "swift_message",
 }
 """The tables that each module writes."""
@@ -77,6 +78,7 @@ READERS = {
     "node/core/store/decided_table.py": "joins with its own table",
     "node/core/store/instruction_table.py": "the same",
     "node/core/store/raw_table.py": "the same",
+    "node/core/store/attempt_table.py": "the same",
     "node/core/store/shared_ids.py": "finds the relationship that uses an id",
     "node/pipeline/history/message_state.py": "the same",
     "node/pipeline/publishing/outbox.py": "the same",

@@ -33,6 +33,7 @@ from node.consortium.setup.settings import ClientSettings, ExternalLedger, NodeS
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import NodeKeys
 from node.core.ledger.ledger import Ledger
+from node.core.store.attempt_table import NOT_HELD
 from node.core.store.store import STORE_FILE, Store
 from node.daemon import compose
 from node.daemon.periodic_tasks import TaskIntervals
@@ -46,20 +47,20 @@ DAY = date(2026, 11, 20)
 PACE = TaskIntervals(look=0.1, stagger=0.01, away=0.05)
 
 # Where acts are found that people have given, not nodes of themselves.
-FROM_ACTS = """FROM act WHERE act NOT LIKE '{"act":"installed"%'"""
+FROM_ACTS = """FROM act WHERE act NOT LIKE '{{"act":"installed"%'"""
 
 # What a node has yet to do: answer, publish, deliver, attest; announce its keys; sign what has come; say what
 # contracts it has.
-_UNDONE = """
+_UNDONE = f"""
     SELECT (SELECT COUNT(*) FROM raw WHERE state = 'stored') + (SELECT COUNT(*) FROM outbox)
         + (SELECT COUNT(*) FROM flight) + (SELECT COUNT(*) FROM second_flight)
-        + (SELECT COUNT(*) FROM delivery WHERE delivered IS NULL)
+        + (SELECT COUNT(*) FROM delivery WHERE delivered IS NULL AND {NOT_HELD})
         + (SELECT COUNT(*) FROM decided WHERE due = 1),
         (SELECT COUNT(DISTINCT delegation) FROM announced WHERE sp = :sp) >= :served,
         COALESCE((SELECT MAX(size) FROM checkpoint WHERE sp = :sp), 0)
         >= COALESCE((SELECT CAST(value AS INTEGER) FROM setting WHERE name = 'traffic'), 0),
-        NOT :founder OR EXISTS (SELECT 1 FROM act WHERE sp = :sp AND act LIKE '{"act":"installed"%')
-"""
+        NOT :founder OR EXISTS (SELECT 1 FROM act WHERE sp = :sp AND act LIKE '{{"act":"installed"%')
+"""  # noqa: S608 - a constant
 
 
 @dataclass

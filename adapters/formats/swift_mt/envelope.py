@@ -57,11 +57,11 @@ class MessageBlocks:
         """Read a service or system message, which comes from the network itself; None for any other."""
         application = _APPLICATION.fullmatch(self.blocks.get("1", ""))
         if application is not None and application[1] in _ACKNOWLEDGEMENTS:
-            return read_acknowledgement(self.blocks.get("4", ""))
+            return read_acknowledgement(f"{{1:{self.blocks['1']}}}{self.blocks.get('4', '')}")
         second = self.blocks.get("2", "").lstrip()
         if not second.startswith("O0"):
             return None
-        return read_system_message(f"fin.{second[1:4]}", self.blocks.get("4", ""))
+        return read_system_message(f"fin.{second[1:4]}", self.blocks.get("4", "") + self.blocks.get("5", ""))
 
 
 def split_messages(text: str) -> Iterator[MessageBlocks | NetworkReceipt]:

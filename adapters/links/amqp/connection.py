@@ -112,6 +112,10 @@ class AmqpConnection(asyncio.Protocol):
         self._unacknowledged.clear()
         self._advance()
 
+    def is_unconfirmed(self, message_id: str) -> bool:
+        """Return whether a message was transferred, and `send` has not seen the broker's outcome."""
+        return message_id in self._unconfirmed
+
     async def send(self, message_id: str, encoded: bytes) -> None:
         """Send a message and wait until the broker accepts it.
 
@@ -121,6 +125,8 @@ class AmqpConnection(asyncio.Protocol):
         if 0 < size_max < len(encoded):  # the broker would detach, and stop the incoming messages too
             raise AmqpError(CodedText("amqp_answer_too_large", size=len(encoded), size_max=size_max))
         if (delivery := self._unconfirmed.get(message_id)) is None:
+            if self._failure:
+                raise AmqpError(self._failure)
             delivery = self._unconfirmed[message_id] = self._sender.delivery(self._sender.delivery_tag())
             self._sender.stream(encoded)
             self._sender.advance()

@@ -15,6 +15,8 @@ from adapters.link import (
     Arrival,
     ClientUnreachableError,
     Delivery,
+    DeliveryInDoubtError,
+    DeliveryUnfinishedError,
     LinkFinding,
     OversizedInput,
     Receive,
@@ -71,6 +73,8 @@ class AmqpSession:
             return
         if (connection := self._connection) is None:
             raise ClientUnreachableError(self._fault or "not connected yet")
+        if delivery.resumes and not connection.is_unconfirmed(delivery.id):
+            raise DeliveryInDoubtError("the connection ended before the broker confirmed the message")
         from adapters.links.amqp.messages import write_answer  # noqa: PLC0415 - it needs the extra
 
         encoded = write_answer(delivery, self._origins.correlation_id(delivery.answers), self._settings)
@@ -79,6 +83,8 @@ class AmqpSession:
         except AmqpError as error:
             fault = CodedText("amqp_answers_wait", address=self._settings.address, reason=error.args[0])
             self._note_fault(fault)
+            if connection.is_unconfirmed(delivery.id):
+                raise DeliveryUnfinishedError(fault) from error
             raise ClientUnreachableError(fault) from error
         self._sent_ids.append(delivery.id)
         self._sent += 1

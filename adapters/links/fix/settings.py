@@ -85,6 +85,7 @@ class FixLinkSettings(FixAccessSettings):
 
     has_stable_origins = True
     state_files = ("**/*",)  # sequence numbers and sent messages
+    has_session_store: ClassVar[bool] = True
     processes: ClassVar[Mapping[str, str]] = {"adapters.links.fix.engine": "FIX engine"}
 
     kind: Literal["fix"] = "fix"  # pyright: ignore[reportIncompatibleVariableOverride] - frozen

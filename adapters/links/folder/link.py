@@ -30,7 +30,7 @@ import structlog
 
 from adapters.client_tasks import ClientTasks
 from adapters.clock import monotonic
-from adapters.durable_files import remove_temporary, write_atomically
+from adapters.durable_files import UnsyncedRenameError, remove_temporary, write_atomically
 from adapters.file_links.faults import describe_ignored, join_faults
 from adapters.file_links.intake import LARGE_BYTES
 from adapters.file_links.names import (
@@ -45,6 +45,7 @@ from adapters.link import (
     Arrival,
     ClientUnreachableError,
     Delivery,
+    DeliveryInDoubtError,
     LargeFile,
     OversizedInput,
     Receive,
@@ -155,6 +156,8 @@ class FolderLink:
         except OSError as error:
             fault = f"cannot write to {folder} of {client.client}: {_reason(error)}"
             self._unwritten[client.client] = f"answers wait: {fault}"
+            if isinstance(error, UnsyncedRenameError):
+                raise DeliveryInDoubtError(fault) from error
             raise ClientUnreachableError(fault) from error
         self._unwritten.pop(client.client, None)
 

@@ -46,6 +46,10 @@ class MqttBrokerError(Exception):
     """The MQTT broker is unreachable or rejected an operation; the message gives the reason."""
 
 
+class UnacknowledgedError(MqttBrokerError):
+    """The MQTT broker has not answered a published message, which it may have."""
+
+
 class NoSubscribersError(MqttBrokerError):
     """The MQTT broker dropped a published message because its topic has no subscriber."""
 
@@ -129,7 +133,7 @@ class MqttConnection:
         finally:
             del self._asked[sent.mid]
         if not done or answer.cancelled():
-            raise MqttBrokerError("it has not said that it has the message")
+            raise UnacknowledgedError("it has not said that it has the message")
         reason = answer.result()
         if reason.value == _NOBODY_LISTENS and not retain:
             raise NoSubscribersError(f"nobody has subscribed to {topic}")

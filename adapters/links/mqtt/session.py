@@ -11,9 +11,22 @@ import structlog
 
 from adapters.clock import epoch_seconds
 from adapters.errors import YakujoError
-from adapters.link import Arrival, ClientUnreachableError, Delivery, OversizedInput, Receive, RejectionHandler
+from adapters.link import (
+    Arrival,
+    ClientUnreachableError,
+    Delivery,
+    DeliveryInDoubtError,
+    OversizedInput,
+    Receive,
+    RejectionHandler,
+)
 from adapters.links.mqtt.access import MqttEndpoint
-from adapters.links.mqtt.connection import MqttBrokerError, MqttConnection, NoSubscribersError
+from adapters.links.mqtt.connection import (
+    MqttBrokerError,
+    MqttConnection,
+    NoSubscribersError,
+    UnacknowledgedError,
+)
 from adapters.links.mqtt.origins import MqttMessage, MqttOrigins
 from adapters.links.mqtt.settings import MqttLinkSettings
 
@@ -71,7 +84,11 @@ class MqttSession:
     async def send(self, deliveries: Sequence[Delivery], taken: Callable[[], None]) -> None:
         """Publish deliveries in order, skipping those that the broker has already acknowledged."""
         results = await asyncio.gather(*map(self._send, deliveries), return_exceptions=True)
-        for result in results:
+        for index, result in enumerate(results):
+            if isinstance(result, ClientUnreachableError) and any(
+                later is None or isinstance(later, DeliveryInDoubtError) for later in results[index + 1 :]
+            ):
+                raise DeliveryInDoubtError(*result.args) from result
             if isinstance(result, BaseException):
                 raise result
             taken()
@@ -126,6 +143,8 @@ class MqttSession:
             await self._publish(connection, delivery)
         except MqttBrokerError as error:
             self._note(f"an answer waits, because the broker at {self._settings.address} says: {error}")
+            if isinstance(error, UnacknowledgedError):
+                raise DeliveryInDoubtError(self.fault) from error
             raise ClientUnreachableError(self.fault) from error
         self.fault = ""
         self._sent[delivery.id] = None

@@ -7,7 +7,7 @@ a name in another character set is still found.
 import asyncio
 import os
 import posixpath
-from collections.abc import AsyncIterator, Awaitable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from typing import BinaryIO, Final, TypeVar
 
@@ -101,10 +101,14 @@ class SftpConnection:
                 size += target.write(block)
         return size
 
-    async def upload(self, path: str, raw: bytes) -> None:
-        """Write a file, replacing any of that name, and have the server sync it if it can."""
+    async def upload(self, path: str, raw: bytes, opened: Callable[[], None] = lambda: None) -> None:
+        """Write a file, replacing any of that name, and have the server sync it if it can.
+
+        opened: called before the first byte is sent.
+        """
         try:
             async with self._open(path, "wb") as file:
+                opened()
                 for start in range(0, len(raw), self._step_bytes):
                     await self._request(file.write(raw[start : start + self._step_bytes], start))
                 await self._request(_if_supported(file.fsync()))
@@ -115,6 +119,14 @@ class SftpConnection:
             if is_full:
                 raise RemoteFileError("its disk is full") from error
             raise
+
+    async def is_missing(self, path: str) -> bool:
+        """Return whether the server says that it has no such file."""
+        try:
+            await self._request(self._sftp.stat(os.fsencode(path)))
+        except RemoteFileError as error:
+            return isinstance(error, RemoteFileMissingError)
+        return False
 
     async def remove(self, path: str) -> None:
         """Delete a file, if it is there."""

@@ -18,10 +18,11 @@ from adapters.client_tasks import ClientTasks
 from adapters.file_links.faults import join_faults
 from adapters.file_links.intake import FileIntake
 from adapters.file_links.names import REFUSAL, answer_name
-from adapters.file_links.triggers import trigger_name
 from adapters.link import (
     ClientUnreachableError,
     Delivery,
+    DeliveryCollectedError,
+    DeliveryInDoubtError,
     LinkFinding,
     Receive,
     RejectionHandler,
@@ -30,6 +31,7 @@ from adapters.link import (
 from adapters.links.sftp.poller import RemotePoller, describe_folder_fault
 from adapters.links.sftp.remote import RemoteFileError, SftpConnectionError
 from adapters.links.sftp.settings import SftpLinkSettings
+from adapters.links.sftp.upload import FileUpload
 from adapters.messages import CodedText
 
 if TYPE_CHECKING:
@@ -167,6 +169,7 @@ class _SftpPeer:
         self._is_long_away = False
         self._upload_fault = ""
         self._sent = 0
+        self._unfinished: FileUpload | None = None
 
     async def serve(self, intake: FileIntake, unbroken: asyncio.Lock) -> None:
         """Keep a connection and poll over it until cancelled."""
@@ -208,20 +211,24 @@ class _SftpPeer:
         if connection is None:
             raise ClientUnreachableError(self.failure or f"not connected to {settings.address} yet")
         folder = (settings.error_folder if delivery.kind == REFUSAL else None) or settings.out_folder
+        path, address = posixpath.join(folder, name), settings.address
+        upload = self._unfinished if delivery.resumes else FileUpload(settings, path, delivery.raw)
+        self._unfinished = None
+        if upload is None:
+            raise DeliveryInDoubtError(f"the link was restarted during the upload of {name}")
         try:
-            await _upload(connection, settings, posixpath.join(folder, name), delivery.raw)
-        except SftpConnectionError as error:
-            self._note_upload_fault(folder, error.reason)
-            raise ClientUnreachableError(error.reason) from error
-        except RemoteFileError as error:
-            self._note_upload_fault(folder, str(error))
-            raise ClientUnreachableError(self._upload_fault) from error
+            await upload.run(connection)
+        except (SftpConnectionError, RemoteFileError) as error:
+            is_refused = isinstance(error, RemoteFileError)
+            code = "sftp_rename_refused" if is_refused and upload.awaits_rename else "sftp_upload"
+            self._upload_fault = CodedText(code, folder=folder, address=address, reason=error.args[0])
+            self._unfinished = upload
+            raise upload.classify(error)(self._upload_fault) from error
         self._upload_fault = ""
         self._sent += 1
-
-    def _note_upload_fault(self, folder: str, reason: str) -> None:
-        address = self.settings.address
-        self._upload_fault = CodedText("sftp_upload", folder=folder, address=address, reason=reason)
+        if upload.is_collected:
+            self._upload_fault = CodedText("sftp_collected_early", folder=folder, address=address)
+            raise DeliveryCollectedError(self._upload_fault)
 
     def status(self) -> SessionStatus:
         """Return the connection's state and counts."""
@@ -248,24 +255,6 @@ async def _log_in(settings: SftpLinkSettings) -> "SftpConnection":
     from adapters.links.sftp.login import log_in  # noqa: PLC0415 - nodes without SFTP do not load asyncssh
 
     return await log_in(settings)
-
-
-async def _upload(connection: "SftpConnection", settings: SftpLinkSettings, path: str, raw: bytes) -> None:
-    folder, name = posixpath.split(path)
-    trigger = settings.out_trigger and posixpath.join(folder, trigger_name(settings.out_trigger, name))
-    if settings.temporary_suffix:
-        temporary = path + settings.temporary_suffix
-        await connection.upload(temporary, raw)
-        written = await connection.stat(temporary)
-        if written is not None and written.size not in {None, len(raw)}:
-            raise RemoteFileError(f"it kept {written.size} of {len(raw)} bytes; try parallel_requests = 1")
-        await connection.replace(temporary, path)
-    else:
-        if trigger and await connection.stat(trigger):  # it would announce the file while that is rewritten
-            await connection.remove(trigger)
-        await connection.upload(path, raw)
-    if trigger:
-        await connection.upload(trigger, b"")
 
 
 async def _check_folders(connection: "SftpConnection", settings: SftpLinkSettings) -> list[str]:

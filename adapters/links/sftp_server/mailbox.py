@@ -23,7 +23,13 @@ from typing import Final
 
 import structlog
 
-from adapters.durable_files import make_folder, remove_temporary, replace_durably, write_atomically
+from adapters.durable_files import (
+    UnsyncedRenameError,
+    make_folder,
+    remove_temporary,
+    replace_durably,
+    write_atomically,
+)
 from adapters.file_errors import describe_os_error
 from adapters.file_links.faults import describe_ignored, list_some
 from adapters.file_links.intake import FileIntake, FileNotStoredError, digest_file
@@ -36,7 +42,7 @@ from adapters.file_links.names import (
     tag_file_name,
 )
 from adapters.file_links.triggers import accepted_triggers, is_trigger, trigger_name
-from adapters.link import ClientUnreachableError, Delivery
+from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError, DeliveryUnfinishedError
 from adapters.links.sftp_server.settings import (
     ARCHIVE,
     ERROR,
@@ -254,8 +260,11 @@ class SftpMailbox:
         folder = self._folder / (ERROR if delivery.kind == REFUSAL else OUT)
         if not self.is_ready:
             raise ClientUnreachableError(f"the folders of {self.client} are not ready")
+        failure = ClientUnreachableError
         try:
-            await asyncio.to_thread(write_atomically, folder, name, delivery.raw)
+            if not delivery.resumes:
+                await asyncio.to_thread(write_atomically, folder, name, delivery.raw)
+            failure = DeliveryUnfinishedError
             if template is not None:
                 await asyncio.to_thread(write_atomically, folder, trigger_name(template, name), b"")
         except OSError as error:
@@ -263,7 +272,8 @@ class SftpMailbox:
             self._note(
                 "answer", CodedText("sftp_answer_unwritten", folder=self._shown(folder.name), reason=reason)
             )
-            raise ClientUnreachableError(self._faults["answer"]) from error
+            failure = DeliveryInDoubtError if isinstance(error, UnsyncedRenameError) else failure
+            raise failure(self._faults["answer"]) from error
         self._faults.pop("answer", None)
         self.sent += 1
 

@@ -15,6 +15,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from adapters.clock import epoch_microseconds
+from node.core.store import attempt_table
 from node.core.store.archived_days import ArchivedDayReader
 from node.core.store.bundle_names import MINUTE, NUMBER_MAX, Series
 from node.core.store.destroyed_rows import destroy_rows
@@ -27,8 +28,8 @@ REPEATED_UPTO = "told again"
 """The setting that names the last delivery that a client may have had from a lost node."""
 
 _AGAIN = "~"  # occurs in no other delivery id
-_WAITING = """delivered IS NULL AND (kind <> 'result'
-    OR NOT EXISTS (SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL))"""
+_WAITING = f"""delivered IS NULL AND {attempt_table.NOT_HELD} AND (kind <> 'result'
+    OR NOT EXISTS (SELECT 1 FROM alarm WHERE key GLOB 'diverged/*' AND cleared IS NULL))"""  # noqa: S608 - a constant
 """SQL condition: the delivery can go out. Results wait while another node has signed another ledger."""
 _ANSWERS = (
     f"FROM delivery JOIN submission USING (source, client) WHERE client = ? AND kind <> 'copy' AND {_WAITING}"
@@ -156,16 +157,21 @@ def queue_again(
     instructions = fetch_all(connection, query, client, since, reference)
     left_out = [name for (name,) in instructions if is_obsolete(name.partition("-")[0])]
     which += " AND id NOT IN (SELECT value FROM json_each(?4))"
-    values = (client, since, reference, json.dumps(left_out))
+    values: tuple[object, ...] = (client, since, reference, json.dumps(left_out))
     if as_new:
         query = (
             "INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued)"  # noqa: S608 - constants
             f" SELECT id || '{_AGAIN}' || ?5, client, kind, outcome, status, source, bytes, ?5 FROM delivery"
             f" WHERE {which} AND instr(id, '{_AGAIN}') = 0 ORDER BY number"
         )
-        return connection.execute(query, (*values, epoch_microseconds())).rowcount
-    query = f"UPDATE delivery SET delivered = NULL WHERE {which}"  # noqa: S608 - constants
-    return connection.execute(query, values).rowcount
+        values += (epoch_microseconds(),)
+    else:
+        query = f"UPDATE delivery SET delivered = NULL WHERE {which}"  # noqa: S608 - constants
+    attempt_table.delete_finished(connection)
+    numbers = [number for (number,) in fetch_all(connection, f"{query} RETURNING number", *values)]
+    queued = attempt_table.list_by_number(connection, numbers)
+    attempt_table.approve(connection, (one for one in queued if one.is_instruction))
+    return len(numbers)
 
 
 def _bring_back(connection: sqlite3.Connection, client: str, since: int, reference: str) -> None:
@@ -192,12 +198,14 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
     """Move a client's deliveries to another client name."""
     connection.execute("UPDATE delivery SET client = ? WHERE client = ?", (new, old))
     connection.execute("UPDATE unwritten SET client = ? WHERE client = ?", (new, old))
+    attempt_table.rename_client(connection, old, new)
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the deliveries about the messages listed in the temporary table `gone`."""
     destroy_rows(connection, "delivery", "DELETE FROM delivery WHERE source IN (SELECT source FROM gone)")
     destroy_rows(connection, "unwritten", "DELETE FROM unwritten WHERE source IN (SELECT source FROM gone)")
+    attempt_table.delete_finished(connection)
 
 
 def exists(connection: sqlite3.Connection, delivery_id: str) -> bool:
@@ -224,11 +232,10 @@ def count_waiting(connection: sqlite3.Connection) -> dict[str, int]:
 
 
 def next_waiting(connection: sqlite3.Connection, client: str, limit: int) -> list[Any]:
-    """Return number, id, client, kind, bytes, the answered origin, and whether the client may have had it."""
+    """Return number, id, client, kind, bytes and the answered origin of the next deliveries."""
     query = f"""SELECT number, id, client, kind, bytes,
         IFNULL((SELECT origin FROM submission JOIN raw ON raw.id = submission.raw
-            WHERE submission.source = delivery.source AND submission.client = delivery.client), ''),
-        number <= IFNULL((SELECT CAST(value AS INTEGER) FROM setting WHERE name = '{REPEATED_UPTO}'), 0)
+            WHERE submission.source = delivery.source AND submission.client = delivery.client), '')
         FROM delivery WHERE client = ? AND {_WAITING} ORDER BY number LIMIT ?"""  # noqa: S608 - constants
     return fetch_all(connection, query, client, limit)
 
@@ -377,7 +384,8 @@ def count_from(connection: sqlite3.Connection, number: int) -> list[tuple[str, i
     return fetch_all(connection, query, number)
 
 
-def count_waiting_queues(connection: sqlite3.Connection) -> list[tuple[str, int, int]]:
-    """Return each client with waiting deliveries, their count, and when the oldest was queued."""
-    query = "SELECT client, COUNT(*), MIN(queued) FROM delivery WHERE delivered IS NULL GROUP BY client"
+def count_waiting_queues(connection: sqlite3.Connection) -> list[Any]:
+    """Return each client with waiting deliveries, their count, and the time of the oldest not held."""
+    query = f"""SELECT client, COUNT(*), MIN(queued) FILTER (WHERE {attempt_table.NOT_HELD})
+        FROM delivery WHERE delivered IS NULL GROUP BY client"""  # noqa: S608 - a constant
     return fetch_all(connection, query)

@@ -86,6 +86,14 @@ def delivery_states(connection: sqlite3.Connection, reference: str) -> list[int 
     return [state for (state,) in fetch_all(connection, query, reference)]
 
 
+def is_answered(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether a response of the custodian or SWIFT shows that an instruction or cancellation left."""
+    query = """SELECT 1 FROM instruction WHERE (reference = ?1 OR taken_back = ?1) AND EXISTS (
+        SELECT 1 FROM custodian_answer WHERE custodian_answer.institution = instruction.institution
+        AND (about IN (?1, taken_back) OR about = instruction.reference AND standing = 'cancelled'))"""
+    return bool(fetch_all(connection, query, reference))
+
+
 def unanswered_cancellations(connection: sqlite3.Connection, before: int) -> list[tuple[str, str, int]]:
     """Return client, reference and time of each custodian's oldest open cancellation sent before a time."""
     query = """SELECT client, taken_back, MIN(delivered) FROM instruction

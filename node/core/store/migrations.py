@@ -305,9 +305,22 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
     slice_counts.create(connection)  # last: its triggers name other tables
 
 
+def _add_delivery_attempts(connection: sqlite3.Connection) -> None:
+    """Deliveries in doubt are counted, and SWIFT's reports are matched by input reference."""
+    for statement in (
+        "CREATE TABLE delivery_attempt (id TEXT PRIMARY KEY, client TEXT NOT NULL, copies INTEGER NOT NULL,"
+        " state TEXT NOT NULL, cancellation TEXT NOT NULL) STRICT",
+        "ALTER TABLE swift_message ADD COLUMN input_reference TEXT NOT NULL DEFAULT ''",
+        "CREATE INDEX swift_message_unreported ON swift_message (client, changed) WHERE status = ''",
+        "CREATE INDEX swift_message_input ON swift_message (input_reference) WHERE input_reference <> ''",
+    ):
+        connection.execute(statement)
+
+
 def _add_agreed_records(connection: sqlite3.Connection) -> None:
     """Results carry the record of the agreed trade, and open instructions await comparison with it."""
     connection.execute("ALTER TABLE outcome ADD COLUMN agreed TEXT DEFAULT NULL")
+    _add_delivery_attempts(connection)
     connection.execute(
         "CREATE TABLE inherited_instruction (reference TEXT PRIMARY KEY, upto INTEGER NOT NULL,"
         " reviewed INTEGER NOT NULL DEFAULT 0, changes TEXT NOT NULL DEFAULT '',"

@@ -55,7 +55,8 @@ _RULES: Final = {  # in the order in which they are applied
     ),
     "part": _Rule("part", ("client", "mapping", "key", "number"), (*_WRITES, "DELETE")),
     "refused": _Rule("refused", ("client", "id"), _WRITES),
-    "swift": _Rule("swift_message", ("client", "reference"), _WRITES),
+    "swift": _Rule("swift_message", ("client", "reference"), (*_WRITES, "DELETE")),
+    "attempt": _Rule("delivery_attempt", ("client", "id"), ("INSERT WHEN NEW.state <> 'sending'",)),
     "lapse": _Rule("lapsed_approval", ("institution", "proposal"), ("INSERT",)),
     "state": _Rule("raw", ("client", "origin"), ("UPDATE OF state",), "state"),
     "sent": _Rule("delivery", ("client", "id"), ("UPDATE OF delivered",), "delivered", f"NOT {HELD_BACK}"),
@@ -68,6 +69,7 @@ _OPEN: Final = {
     " UNION ALL SELECT client, origin FROM raw WHERE state = 'held'",
     "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)",
     "part": "SELECT client, mapping, key, number FROM part",
+    "attempt": "SELECT client, id FROM delivery_attempt",
     "delivery": "SELECT client, id FROM delivery WHERE delivered IS NULL ORDER BY client, number",
 }
 _OF_CLIENTS: Final = "+client IN (SELECT value FROM json_each(?1))"

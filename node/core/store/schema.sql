@@ -293,6 +293,16 @@ CREATE INDEX IF NOT EXISTS outcome_cancelled ON outcome (trade, position) WHERE 
 CREATE INDEX IF NOT EXISTS delivery_refusal ON delivery (number) WHERE kind = 'refusal';
 CREATE INDEX IF NOT EXISTS raw_unordered ON raw (id) WHERE state IN ('answered', 'held');
 
+-- Waiting deliveries that the client may already have (node.core.store.attempt_table). copies: how many may have arrived.
+-- cancellation: the reference of the message that must not overtake it.
+CREATE TABLE IF NOT EXISTS delivery_attempt (
+    id TEXT PRIMARY KEY,
+    client TEXT NOT NULL,
+    copies INTEGER NOT NULL,
+    state TEXT NOT NULL,
+    cancellation TEXT NOT NULL
+) STRICT;
+
 -- Answers and copies that an earlier release failed to write in a client's format. Such failures now go to `set_aside`.
 CREATE TABLE IF NOT EXISTS unwritten (
     id TEXT PRIMARY KEY,
@@ -508,7 +518,10 @@ CREATE TABLE IF NOT EXISTS swift_message (
     status TEXT NOT NULL DEFAULT '',
     code TEXT NOT NULL DEFAULT '',
     network_reference TEXT NOT NULL DEFAULT '',
+    input_reference TEXT NOT NULL DEFAULT '',
     UNIQUE (client, reference)
 ) STRICT;
 CREATE INDEX IF NOT EXISTS swift_message_fault ON swift_message (changed) WHERE status NOT IN ('', 'acknowledged', 'delivered');
+CREATE INDEX IF NOT EXISTS swift_message_unreported ON swift_message (client, changed) WHERE status = '';
+CREATE INDEX IF NOT EXISTS swift_message_input ON swift_message (input_reference) WHERE input_reference <> '';
 CREATE INDEX IF NOT EXISTS swift_message_network ON swift_message (network_reference) WHERE network_reference <> '';

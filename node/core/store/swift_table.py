@@ -58,6 +58,20 @@ def record_attempt(connection: sqlite3.Connection, row: tuple[str, str, str, str
     return int(fetch_all(connection, query, *row, 2 if is_resend else 1, epoch_microseconds())[0][0])
 
 
+def count_attempts(connection: sqlite3.Connection, client: str, reference: str) -> int:
+    """Return how often a message may have been sent."""
+    query = "SELECT attempts FROM swift_message WHERE client = ? AND reference = ?"
+    return next((attempts for (attempts,) in fetch_all(connection, query, client, reference)), 0)
+
+
+def reset_attempts(connection: sqlite3.Connection, client: str, reference: str, attempts: int) -> None:
+    """Restore a message's count after an attempt that has sent nothing."""
+    query = "UPDATE swift_message SET attempts = ? WHERE client = ? AND reference = ?"
+    connection.execute(query, (attempts, client, reference))
+    query = "DELETE FROM swift_message WHERE client = ? AND reference = ? AND attempts = 0 AND status = ''"
+    connection.execute(query, (client, reference))
+
+
 def record_report(
     connection: sqlite3.Connection, client: str, receipt: NetworkReceipt, source: str
 ) -> SwiftMessage:
@@ -66,9 +80,9 @@ def record_report(
     query = "INSERT OR IGNORE INTO swift_message (client, reference, source, changed) VALUES (?, ?, ?, ?)"
     connection.execute(query, (client, reference, source, now))
     which = "WHERE client = ? AND reference = ?"
-    if receipt.network_reference:
-        query = f"UPDATE swift_message SET network_reference = ? {which}"  # noqa: S608 - a constant
-        connection.execute(query, (receipt.network_reference, client, reference))
+    for column, value in _network_names(receipt):
+        query = f"UPDATE swift_message SET {column} = ? {which}"  # noqa: S608 - constants
+        connection.execute(query, (value, client, reference))
     query = f"SELECT {_COLUMNS} FROM swift_message {which}"  # noqa: S608 - constants
     message = SwiftMessage(*fetch_all(connection, query, client, reference)[0])
     if message.status not in _REPLACES[receipt.status]:
@@ -83,20 +97,35 @@ def _find_reference(connection: sqlite3.Connection, client: str, receipt: Networ
     """Return the reference of a report's message. Without one, each kind of report has one row."""
     if receipt.reference:
         return receipt.reference
-    query = """SELECT reference FROM swift_message
-        WHERE client = ? AND network_reference = ? AND network_reference <> ''"""
-    known = fetch_all(connection, query, client, receipt.network_reference)
-    if known:
-        return str(known[0][0])
+    for column, value in _network_names(receipt):
+        query = f"""SELECT reference FROM swift_message WHERE +client = ? AND {column} = ? AND {column} <> ''
+            AND reference NOT GLOB '(unnamed*' ORDER BY changed DESC LIMIT 1"""  # noqa: S608 - constants
+        if known := fetch_all(connection, query, client, value):
+            return str(known[0][0])
     unnamed = f"(unnamed, {receipt.status})"
     connection.execute("DELETE FROM swift_message WHERE client = ? AND reference = ?", (client, unnamed))
     return unnamed
+
+
+def _network_names(receipt: NetworkReceipt) -> list[tuple[str, str]]:
+    """Return the column and value of each name that the network has given a report's message."""
+    names = {"network_reference": receipt.network_reference, "input_reference": receipt.input_reference}
+    return [(column, value) for column, value in names.items() if value]
 
 
 def list_faults(connection: sqlite3.Connection, since: int) -> list[SwiftMessage]:
     """List the messages with a fault that was reported since a time, the oldest first."""
     query = f"SELECT {_COLUMNS} FROM swift_message WHERE {_IS_FAULT} AND changed >= ? ORDER BY changed"  # noqa: S608 - constants
     return [SwiftMessage(*row) for row in fetch_all(connection, query, since)]
+
+
+def list_unreported(
+    connection: sqlite3.Connection, client: str, since: int, until: int
+) -> list[SwiftMessage]:
+    """List a client's messages that were last sent in a period and have no report, the oldest first."""
+    query = f"""SELECT {_COLUMNS} FROM swift_message
+        WHERE status = '' AND client = ? AND changed BETWEEN ? AND ? ORDER BY changed"""  # noqa: S608 - a constant
+    return [SwiftMessage(*row) for row in fetch_all(connection, query, client, since, until)]
 
 
 def list_latest(connection: sqlite3.Connection, client: str, limit: int) -> list[SwiftMessage]:

@@ -21,11 +21,12 @@ from node.operations.monitoring import connectivity
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.custodian_answers import check_custodian_answers
 from node.operations.monitoring.deadline_alarms import check_deadlines
+from node.operations.monitoring.doubtful_deliveries import check_doubtful_deliveries
 from node.operations.monitoring.silent_clients import SilentClientDetector
 from node.operations.monitoring.swift_alarms import check_swift_reports
 from node.pipeline.replica.entry_applier import EntryHandlers
 
-_KINDS: Final = ("unmatched", "client silent", "custodian answer", "certificate", "swift")
+_KINDS: Final = ("unmatched", "client silent", "custodian answer", "certificate", "swift", "in doubt")
 
 log = structlog.get_logger(__name__)
 
@@ -119,7 +120,8 @@ class AlarmMonitor:
             **known,
             **check_deadlines(connection, self._handlers, now, before),
             **check_custodian_answers(connection, settings.clients, epoch_microseconds()),
-            **check_swift_reports(connection, epoch_microseconds()),
+            **check_swift_reports(connection, settings.clients, epoch_microseconds()),
+            **check_doubtful_deliveries(connection),
         }
         for kind in _KINDS:
             _keep(connection, kind, {about: text for about, text in found.items() if about.startswith(kind)})

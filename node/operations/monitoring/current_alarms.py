@@ -35,6 +35,7 @@ KINDS = (
     "routes",
     "standby",
     "undelivered",
+    "in doubt",
     "ledger time",
     "link",
     "port",

@@ -7,7 +7,7 @@ node's last block of an earlier day.
 import sqlite3
 
 from node.core.ledger.host_epoch import EPOCH_SPAN
-from node.core.store import delivery_table
+from node.core.store import attempt_table, delivery_table
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.history.client_starts import drop_earlier_copies
 
@@ -47,4 +47,5 @@ def release_unconfirmed_deliveries(connection: sqlite3.Connection) -> None:
 
 def mark_repeated_so_far(connection: sqlite3.Connection) -> None:
     """Record that all deliveries so far are possible duplicates."""
+    attempt_table.revoke_approvals(connection)
     save_setting(connection, delivery_table.REPEATED_UPTO, str(delivery_table.last_number(connection)))

@@ -1,40 +1,87 @@
 """Send queued deliveries to clients, in order per client, until each link has accepted them durably.
 
 Results wait while another node has signed a different ledger. An unreachable client's deliveries wait without
-blocking others. A delivery is marked as done after its link has accepted it; a crash in between resends it
-with the same id.
+blocking others. Every attempt ends as delivered, not sent or in doubt: node.pipeline.outbound.attempt has the
+rules for repeating it.
 """
 
 import asyncio
 import sqlite3
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field
 from functools import partial
 
 import structlog
 
 from adapters.client_tasks import ClientTasks
 from adapters.clock import epoch_microseconds, epoch_seconds
-from adapters.link import BatchLink, ClientUnreachableError, CollectingLink, Delivery, Link
-from node.core.store import delivery_table
-from node.core.store.instruction_table import touch_instructions
+from adapters.link import (
+    BatchLink,
+    ClientUnreachableError,
+    CollectingLink,
+    Delivery,
+    DeliveryCollectedError,
+    DeliveryInDoubtError,
+    DeliveryUnfinishedError,
+    Link,
+)
+from node.core.store import attempt_table, delivery_table
+from node.core.store.attempt_table import AttemptState
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.store import Store
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.keyrings import ClientKeyrings
-from node.pipeline.outbound.alliance_sender import through_alliance
 from node.pipeline.outbound.answer_files import OutgoingBundle, collect_ready
+from node.pipeline.outbound.attempt import SendAttempt, SendPlan, plan_attempts, record_delivered
 from node.pipeline.publishing.lease import NO_LEASE, HostLease
 from node.pipeline.publishing.replication import Replication
 
 BATCH_MAX = 64
 PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX = 0.1, 5.0
 
-_SendLot = Callable[[Sequence[Delivery], Callable[[], None]], Awaitable[None]]
-
 log = structlog.get_logger(__name__)
+
+
+@dataclass(slots=True)
+class _Progress:
+    """How far a batch has come. taken: when the link took each of its first deliveries, in microseconds.
+
+    exposed: how many of its first deliveries may have arrived. state: of those that were not taken.
+    """
+
+    batch: Sequence[SendAttempt]
+    taken: list[int] = field(default_factory=list)
+    exposed: int = 0
+    state: AttemptState = AttemptState.IN_DOUBT
+
+    @property
+    def current(self) -> SendAttempt:
+        """The first attempt that the link has not taken, or else the last."""
+        return self.batch[min(len(self.taken), len(self.batch) - 1)]
+
+    def take(self) -> None:
+        """Note that the link has taken the next delivery."""
+        self.taken.append(epoch_microseconds())
+
+    def record_start(self, connection: sqlite3.Connection) -> None:
+        """Record the whole batch as possibly sent."""
+        for attempt in self.batch:
+            attempt.record_start(connection)
+
+    def record_failures(self, connection: sqlite3.Connection) -> None:
+        """Record each attempt that was not taken as in doubt or not sent."""
+        for index in range(len(self.taken), len(self.batch)):
+            if index < self.exposed:
+                self.batch[index].record_copy(connection, self.state)
+            else:
+                self.batch[index].record_not_sent(connection)
+
+    def record_taken(self, connection: sqlite3.Connection) -> None:
+        """Record the deliveries that the link has taken."""
+        taken = zip(self.taken, self.batch, strict=False)
+        record_delivered(connection, [(at, row) for at, attempt in taken for row in attempt.rows])
 
 
 class DeliverySender:
@@ -63,6 +110,7 @@ class DeliverySender:
         self._store = store
         self._changed = changed
         self._more: defaultdict[str, asyncio.Event] = defaultdict(asyncio.Event)
+        self._unfinished: dict[str, list[str]] = {}
         self._tasks = ClientTasks("deliver", self._serve)
         self._tasks.start(self._links)
 
@@ -88,92 +136,109 @@ class DeliverySender:
     async def _serve(self, client: str) -> None:
         link, pause = self._links[client], PAUSE_SECONDS_MIN
         collects = link.collection_seconds if isinstance(link, CollectingLink) else None
-        send_lot: _SendLot = partial(self._send_each, link)
-        if isinstance(link, BatchLink) and not self.keyrings.protects_answers(client):
-            send_lot = partial(self._send_batch, link)
+        self._unfinished.pop(client, None)  # its link may have other settings now
         while True:
             await self._lease.wait_until_held()
             self._more[client].clear()
             try:
-                batch, again = self._next(client, collects)
+                plan, again = self._next(client, collects)
             except Exception as error:  # noqa: BLE001 - an alarm is raised
                 subject = f"joining the answers to a file of client {client}"
                 await self._raise_alarm(subject, "They go out one by one", error)
-                batch, again = self._next(client, None)
-            if not batch:
+                plan, again = self._next(client, None)
+            if plan.answered or plan.to_hold:
+                await self._store.write(partial(_resolve, plan=plan))
+                continue
+            if not (batch := plan.batch):
                 with suppress(TimeoutError):
                     async with asyncio.timeout(again):  # wait_for may lose a cancellation before Python 3.12
                         await self._more[client].wait()
                 continue
             await self.replication.wait(client)
             async with self._tasks.unbroken[client]:
-                sent = await self._send(send_lot, batch, is_news=pause == PAUSE_SECONDS_MIN)
+                sent = await self._send(link, batch, is_news=pause == PAUSE_SECONDS_MIN)
             pause = PAUSE_SECONDS_MIN if sent else min(2 * pause, PAUSE_SECONDS_MAX)
             if sent < len(batch):
                 await asyncio.sleep(pause)
 
     def _next(
         self, client: str, collects: Callable[[str], float | None] | None
-    ) -> tuple[list[OutgoingBundle], float | None]:
-        """Return the bundles that are ready, and the seconds until more may be.
+    ) -> tuple[SendPlan, float | None]:
+        """Plan the deliveries that are ready, and the seconds until more may be.
 
         collects: see CollectingLink; None for a link that sends each answer by itself.
         """
-        # Use a read connection, so that answers never wait for the writer.
+        served, read = self._clients[client], self._store.read
         seconds = collects(client) if collects is not None else None
         if seconds is None:
-            return self._store.read(partial(_queued, client=client)), None
-        look = partial(collect_ready, client=self._clients[client], seconds=seconds, now=epoch_seconds())
-        return self._store.read(look)
+            bundles, again = read(partial(_queued, client=client)), None
+        else:
+            bundles, again = read(partial(collect_ready, client=served, seconds=seconds, now=epoch_seconds()))
+        unfinished = self._unfinished.get(client, ())
+        plan = read(partial(plan_attempts, client=served, bundles=bundles, unfinished=unfinished))
+        return plan, PAUSE_SECONDS_MIN if bundles else again
 
-    async def _send(self, send_lot: _SendLot, batch: list[OutgoingBundle], *, is_news: bool) -> int:
-        """Send bundles in order while the client is reachable; return how many were delivered.
+    async def _send(self, link: Link, batch: Sequence[SendAttempt], *, is_news: bool) -> int:
+        """Send a batch in order until an attempt fails; return how many were delivered.
 
         is_news: whether to log an unreachable client.
         """
-        sent: list[tuple[int, OutgoingBundle]] = []
-        waiting = iter(batch)
-
-        def taken() -> None:
-            sent.append((epoch_microseconds(), next(waiting)))
-
+        progress, client = _Progress(batch), batch[0].client
+        is_recorded = not client.settings.link.has_session_store
         try:
-            send = through_alliance(send_lot, self._clients, self._store)
-            await send([self._marked(going.delivery) for going in batch], taken)
+            if is_recorded:
+                await self._store.write(progress.record_start)
+            await self._hand_over(link, progress)
+            self._unfinished.pop(client.name, None)
+        except DeliveryInDoubtError as error:
+            self._note_doubt(progress, error)
         except ClientUnreachableError as error:
-            if is_news or sent:
-                log.info(
-                    "client is away, its deliveries wait", client=batch[0].delivery.client, reason=str(error)
-                )
+            progress.exposed = 0
+            if is_news or progress.taken:
+                log.info("client is away, its deliveries wait", client=client.name, reason=str(error))
         except Exception as error:  # noqa: BLE001 - an alarm is raised; other clients must not suffer
-            stuck = batch[min(len(sent), len(batch) - 1)].delivery
-            subject = f"sending delivery {stuck.id} to client {stuck.client}"
+            subject = f"sending delivery {progress.current.delivery.id} to client {client.name}"
             await self._raise_alarm(subject, "It is tried again, and that client's later answers wait", error)
+            if not any(attempt.is_instruction for attempt in batch):
+                progress.exposed = 0  # a bug must not use up the copies of one answer after another
         finally:
-            if sent:
-                await asyncio.shield(self._finish(batch[0].delivery.client, sent))
-        return len(sent)
+            await asyncio.shield(self._finish(client.name, progress, is_recorded=is_recorded))
+        return len(progress.taken)
 
-    def _marked(self, delivery: Delivery) -> Delivery:
-        is_marked = delivery.may_be_known and self.replication.marks_duplicates
-        return replace(delivery, is_marked=True) if is_marked else delivery
-
-    async def _finish(self, client: str, sent: list[tuple[int, OutgoingBundle]]) -> None:
-        with suppress(OSError):  # the replication raises an alarm
-            await self.replication.copy_files(client)
-        await self._store.write(partial(_mark, sent=sent))
-
-    async def _send_each(self, link: Link, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
-        """As BatchLink.send_batch, one delivery at a time, each with OpenPGP if the client uses that."""
-        for delivery in lot:
+    async def _hand_over(self, link: Link, progress: _Progress) -> None:
+        """Give the link a batch: at once, or one by one and with OpenPGP if the client uses that."""
+        deliveries = [attempt.encode() for attempt in progress.batch]
+        if isinstance(link, BatchLink) and not self.keyrings.protects_answers(deliveries[0].client):
+            self._check_lease()
+            progress.exposed = len(deliveries)
+            await link.send_batch(deliveries, progress.take)
+            return
+        for delivery in deliveries:
             protected = await self.keyrings.protect(delivery)
             self._check_lease()
+            progress.exposed += 1
             await link.send(protected)
-            taken()
+            progress.take()
 
-    async def _send_batch(self, link: BatchLink, lot: Sequence[Delivery], taken: Callable[[], None]) -> None:
-        self._check_lease()
-        await link.send_batch(lot, taken)
+    def _note_doubt(self, progress: _Progress, error: DeliveryInDoubtError) -> None:
+        attempt, delivery = progress.current, progress.current.delivery
+        if not delivery.resumes:
+            log.warning("a delivery is in doubt", client=delivery.client, id=delivery.id, reason=str(error))
+        self._unfinished.pop(delivery.client, None)
+        if isinstance(error, DeliveryUnfinishedError):
+            self._unfinished[delivery.client] = [row.id for row in attempt.rows]
+        elif isinstance(error, DeliveryCollectedError) and attempt.is_instruction:
+            progress.state = AttemptState.HELD
+        elif isinstance(error, DeliveryCollectedError):
+            progress.take()  # the link raises an alarm
+
+    async def _finish(self, client: str, progress: _Progress, *, is_recorded: bool) -> None:
+        if progress.taken:
+            with suppress(OSError):  # the replication raises an alarm
+                await self.replication.copy_files(client)
+            await self._store.write(progress.record_taken)
+        if is_recorded and len(progress.taken) < len(progress.batch):
+            await self._store.write(progress.record_failures)
 
     def _check_lease(self) -> None:
         """Raise ClientUnreachableError without the lease: the host may have been frozen since any await."""
@@ -187,15 +252,10 @@ class DeliverySender:
 
 def _queued(connection: sqlite3.Connection, client: str) -> list[OutgoingBundle]:
     rows = delivery_table.next_waiting(connection, client, BATCH_MAX)
-    return [
-        OutgoingBundle((number,), Delivery(name, to, kind, raw, origin, bool(may_be_known)))
-        for number, name, to, kind, raw, origin, may_be_known in rows
-    ]
+    return [OutgoingBundle((number,), Delivery(*columns)) for number, *columns in rows]
 
 
-def _mark(connection: sqlite3.Connection, sent: list[tuple[int, OutgoingBundle]]) -> None:
-    """Mark bundles as delivered. sent: when the link took each, in microseconds since 1970."""
-    delivery_table.mark_delivered(
-        connection, [(at, number) for at, going in sent for number in going.numbers]
-    )
-    touch_instructions(connection, (going.delivery.id for _, going in sent))
+def _resolve(connection: sqlite3.Connection, plan: SendPlan) -> None:
+    """Hold the doubtful deliveries that need a person, and close those that a custodian has answered."""
+    attempt_table.save(connection, plan.to_hold)
+    record_delivered(connection, [(epoch_microseconds(), row) for row in plan.answered])

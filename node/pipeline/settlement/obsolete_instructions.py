@@ -2,9 +2,13 @@
 
 import sqlite3
 
+from adapters.clock import epoch_microseconds
 from canonical.contracts.facade import account_key
 from canonical.settlement.next_step import Standing
+from node.core.store import attempt_table
+from node.core.store.attempt_table import QueuedDelivery
 from node.core.store.delivery_table import queue_again
+from node.pipeline.outbound.attempt import record_delivered
 from node.pipeline.settlement.instructor import is_fund_agreed
 from node.pipeline.settlement.records import find_instruction, load_instructions
 
@@ -12,7 +16,15 @@ from node.pipeline.settlement.records import find_instruction, load_instructions
 def resend_current(
     connection: sqlite3.Connection, client: str, since: int, reference: str, *, as_new: bool
 ) -> tuple[int, list[str]]:
-    """Requeue past deliveries as `queue_again` does; return their count, and the instructions left out."""
+    """Requeue past deliveries as `queue_again` does; return their count, and the instructions left out.
+
+    If the reference names a delivery in doubt that waits for a person, that one is released instead.
+    """
+    if held := _find_held(connection, client, reference):
+        if is_obsolete(connection, reference):
+            return 0, [reference]
+        attempt_table.approve(connection, held)
+        return len(held), []
     left_out = set[str]()
 
     def leave_out(instruction: str) -> bool:
@@ -22,6 +34,17 @@ def resend_current(
 
     count = queue_again(connection, client, since, reference, as_new=as_new, is_obsolete=leave_out)
     return count, sorted(left_out)
+
+
+def confirm_arrival(connection: sqlite3.Connection, client: str, reference: str) -> bool:
+    """Count a delivery that waits for a person as delivered; return False if there is none."""
+    held = _find_held(connection, client, reference)
+    record_delivered(connection, [(epoch_microseconds(), one) for one in held])
+    return bool(held)
+
+
+def _find_held(connection: sqlite3.Connection, client: str, reference: str) -> list[QueuedDelivery]:
+    return [one for one in attempt_table.list_held(connection, client) if one.reference == reference]
 
 
 def is_obsolete(connection: sqlite3.Connection, reference: str) -> bool:

@@ -303,7 +303,9 @@ def _queues_of(view: StoreReader, counts: Counts) -> tuple[DeliveryQueue, ...]:
             waiting=waiting[name][0] if name in waiting else 0,
             delivered=counts["delivered", name],
             held_back=counts["held_back", name],
-            oldest=from_microseconds(waiting[name][1]) if name in waiting else None,
+            oldest=from_microseconds(waiting[name][1])
+            if name in waiting and waiting[name][1] is not None
+            else None,
             known=name in configured,
         )
         for name in sorted(names)

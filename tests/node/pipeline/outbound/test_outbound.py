@@ -14,6 +14,7 @@ from scene import Node, Scene, in_folder, outcomes, running, until
 from adapters.link import Delivery
 from node.core.store.store import StoreError
 from node.pipeline.clients.client import Client
+from node.pipeline.outbound.attempt import SendPlan
 from node.pipeline.outbound.sender import DeliverySender
 
 QUOTING = "quotes 56910000"
@@ -159,7 +160,7 @@ async def test_a_client_is_released_at_any_moment(monkeypatch: pytest.MonkeyPatc
     changed, links = asyncio.Event(), {"investor": MemoryLink()}
     store: Any = None
     outbound = DeliverySender(links, {}, store, changed)
-    monkeypatch.setattr(outbound, "_next", lambda *_: ([], 3_600.0))
+    monkeypatch.setattr(outbound, "_next", lambda *_: (SendPlan((), (), ()), 3_600.0))
     running = asyncio.create_task(outbound.run())
     for steps in range(10):
         await asyncio.sleep(0.001)

@@ -1,5 +1,6 @@
 """Running nodes whose clients and custodians are reached through SWIFT Alliance."""
 
+import asyncio
 import re
 import sqlite3
 from collections.abc import AsyncIterator
@@ -30,7 +31,7 @@ from native_messages import amended, broker_cancellation, split
 from network_setup import INVESTOR, client
 from scene import PACE, Node, Scene, in_folder, running, until
 
-from adapters.link import ClientUnreachableError
+from adapters.link import DeliveryInDoubtError
 from node.core.store.delivery_table import queue_again
 from node.core.store.store import STORE_FILE
 from node.pipeline.settlement.obsolete_instructions import resend_current
@@ -278,7 +279,7 @@ async def test_reports_about_answers_are_never_answered_and_a_nak_raises_an_alar
 
 async def test_only_the_message_whose_transfer_failed_is_a_possible_duplicate(tmp_path: Path):
     async with running(manager(tmp_path)) as scene:
-        faults = [ClientUnreachableError("the connection broke")]
+        faults = [DeliveryInDoubtError("the connection broke")]
 
         def fail_once() -> None:
             if faults:
@@ -308,3 +309,26 @@ async def test_without_alliance_a_signature_is_not_checked_and_answers_are_as_be
         reference = re.search(rb"SEME//(\S+)", before[0])[1].decode()
         await alarms_become(scene.sp2, f"mt/rejected/{reference}")
         assert sent(scene.sp2, "mt") == before
+
+
+async def test_attempts_during_an_outage_are_not_copies(tmp_path: Path):
+    async with running(manager(tmp_path)) as scene:
+        scene.sp2.link.away.add("mt")
+        asyncio.get_running_loop().call_later(2, scene.sp2.link.away.clear)
+        await answered(scene, signed(ALLOCATION), client="mt")
+        assert {b"PDE" in raw for raw in sent(scene.sp2, "mt")} == {False}
+        assert scene.sp2.rows("SELECT DISTINCT attempts FROM swift_message") == [(1,)]
+
+
+async def test_a_delayed_nak_is_matched_by_its_input_reference_and_silence_raises_an_alarm(tmp_path: Path):
+    async with instructed(tmp_path) as (scene, reference):
+        head = system_message("015", "").partition(b"{4:")[0]
+        nak = head + b"{4:{405:V22}}{5:{CHK:0A1B2C3D4E5F}{SYS:1049261120YKJOJPJTAXXX0077000419}}"
+        await answered(scene, signed(ack(reference)), signed(nak))
+        assert [fund.state for fund in settled(scene.sp2)] == ["refused_by_network", "delivered"]
+        aborted, other = f"custodian/aborted/{reference}", settled(scene.sp2)[1].reference
+        await alarms_become(scene.sp2, aborted)
+        scene.sp2.change("UPDATE swift_message SET changed = changed - ?", 15 * 60_000_000)
+        await alarms_become(scene.sp2, aborted, f"custodian/unacknowledged/{other}")
+        await answered(scene, signed(ack(other)))
+        await alarms_become(scene.sp2, aborted)
