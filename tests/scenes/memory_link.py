@@ -37,3 +37,12 @@ class MemoryLink(Link):
     def to(self, name: str) -> list[Delivery]:
         """What a client was sent, each id once, in the order of the first sending."""
         return list({d.id: d for d in self.sent if d.client == name}.values())
+
+
+def unmarked(raw: bytes) -> bytes:
+    """A FIX message as it was before it got PossResend; any other message unchanged."""
+    if b"\x0197=Y\x01" not in raw:
+        return raw
+    version, _, body = raw[:-7].replace(b"\x0197=Y\x01", b"\x01").split(b"\x01", 2)
+    head = b"%b\x019=%d\x01%b" % (version, len(body), body)
+    return head + b"10=%03d\x01" % (sum(head) % 256)

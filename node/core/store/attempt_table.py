@@ -68,6 +68,12 @@ def mark_in_doubt(connection: sqlite3.Connection, delivery_id: str) -> None:
     save(connection, (one._replace(copies=1, state=AttemptState.IN_DOUBT) for one in found))
 
 
+def hold(connection: sqlite3.Connection, delivery_id: str) -> None:
+    """Leave a waiting delivery, which another host may have sent, to a person."""
+    found = _list_waiting(connection, "id", [delivery_id])
+    save(connection, (one._replace(copies=max(one.copies, 1), state=AttemptState.HELD) for one in found))
+
+
 def approve(connection: sqlite3.Connection, deliveries: Iterable[QueuedDelivery]) -> None:
     """Allow one more copy of deliveries, which is marked if their format has a mark."""
     state = AttemptState.APPROVED

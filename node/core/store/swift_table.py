@@ -5,6 +5,7 @@ Times are microseconds since 1970, UTC.
 
 import sqlite3
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from adapters.clock import epoch_microseconds
@@ -97,6 +98,8 @@ def _find_reference(connection: sqlite3.Connection, client: str, receipt: Networ
     """Return the reference of a report's message. Without one, each kind of report has one row."""
     if receipt.reference:
         return receipt.reference
+    if receipt.status in (ReportStatus.ACKNOWLEDGED, ReportStatus.REJECTED):
+        receipt = replace(receipt, input_reference="")  # these assign it, and session numbers recur
     for column, value in _network_names(receipt):
         query = f"""SELECT reference FROM swift_message WHERE +client = ? AND {column} = ? AND {column} <> ''
             AND reference NOT GLOB '(unnamed*' ORDER BY changed DESC LIMIT 1"""  # noqa: S608 - constants

@@ -11,6 +11,7 @@ import pytest
 from crashes import CrashPoint, Death, hand_over, kept_alive
 from forged_blocks import public_state
 from memory_ledger import Faults, MemoryLedger
+from memory_link import unmarked
 from messages import block, file, report
 from scene import Node, Scene, digest, first_answers, in_folder, outcomes
 
@@ -83,10 +84,11 @@ def assert_nothing_lost(scene: Scene) -> None:
 
 
 def assert_delivered_once(node: Node, name: str, refused_here: int) -> None:
-    """In the order in which it was queued; what was sent again was the same under the same id."""
+    """In the order in which it was queued; a repetition has the same id and content, and is marked."""
     queued = node.rows("SELECT id, bytes FROM delivery WHERE client = ? ORDER BY number", name)
-    assert [(d.id, d.raw) for d in node.link.to(name)] == queued
-    assert {(d.id, d.raw) for d in node.link.sent if d.client == name} == set(queued)
+    sent = [d for d in node.link.sent if d.client == name]
+    assert list(dict.fromkeys((d.id, unmarked(d.raw)) for d in sent)) == queued
+    assert all(d.is_marked for at, d in enumerate(sent) if d.id in {earlier.id for earlier in sent[:at]})
     refusals = [d for d in node.link.to(name) if "-refused-" in d.id]
     assert len(refusals) == refused_here
 
