@@ -21,6 +21,7 @@ PATTERNS = ("*/*.py", "adapters/**/*.py", "node/**/*.py")
 sys.path += sorted({str(path.parent) for each in PATTERNS for path in (ROOT / "tests").glob(each)})
 
 import fork_server  # noqa: E402 - one of them
+import sql_calls  # noqa: E402 - another
 import tiers  # noqa: E402 - another
 import virtual_time  # noqa: E402 - another
 
@@ -94,6 +95,7 @@ def refuse_to_open(event: str, arguments: tuple[object, ...]) -> None:
 
 
 sys.addaudithook(refuse_to_open)
+sql_calls.allow_plain_sql_in_tests()
 fork_server.begin()
 Store.__aenter__ = virtual_time.open_store_inline
 gc.disable()  # what is collected stays to the end: looking through it takes longer than many tests

@@ -87,7 +87,7 @@ def decide_twice(monkeypatch: pytest.MonkeyPatch) -> WorkerComparison:
         done = execute(self, query, values)
         if query not in decided.plans:
             known = self._known[query]
-            asked = [(known.fetch, values[known.which])] if known.writes else [(query, values)]
+            asked = [(known.fetch, values)] if known.writes else [(query, values)]
             decided.plans[query] = [
                 row[3]
                 for one, given in asked

@@ -9,6 +9,7 @@ write_lock                              the lock that lets one process write at 
 archived_days                           archived days in separate files, read as part of the store
 archived_keys                           old day secrets and announced keys, read from those files
 history                                 closed trades in those files, used as if still in the store
+statements                              how a statement declares the archived tables and keys that it uses
 bundles, bundle_*, locator              their rows, files, totals and keys, and the index that finds them
 slice_counts                            the counts of `yakujo status`, kept up to date in slices
 destroyed_rows                          which rows were destroyed on purpose rather than lost

@@ -11,6 +11,7 @@ from enum import StrEnum
 from typing import Final, NamedTuple
 
 from canonical.settlement.identifiers import cancellation_reference
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 _JOINED: Final = """delivery_attempt AS attempt
@@ -88,7 +89,8 @@ def revoke_approvals(connection: sqlite3.Connection) -> None:
 
 def delete_finished(connection: sqlite3.Connection) -> None:
     """Delete the rows of deliveries that no longer wait."""
-    connection.execute(f"DELETE FROM delivery_attempt WHERE id NOT IN (SELECT attempt.id FROM {_JOINED})")  # noqa: S608 - a constant
+    query = f"DELETE FROM delivery_attempt WHERE id NOT IN (SELECT attempt.id FROM {_JOINED})"  # noqa: S608 - a constant
+    connection.execute(declare(query, "delivery"))
 
 
 def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
@@ -105,13 +107,13 @@ def _list_waiting(connection: sqlite3.Connection, key: str, values: Sequence[obj
     query = f"""SELECT {_COLUMNS} FROM json_each(?) AS wanted
         CROSS JOIN delivery AS waiting ON waiting.{key} = wanted.value AND waiting.delivered IS NULL
         LEFT JOIN delivery_attempt AS attempt ON attempt.id = waiting.id"""  # noqa: S608 - constants
-    return _fetch(connection, query, json.dumps(values))
+    return _fetch(connection, declare(query, "delivery"), json.dumps(values))
 
 
 def list_held(connection: sqlite3.Connection, client: str | None = None) -> list[QueuedDelivery]:
     """List the deliveries that wait for a person, in order. client: None for all."""
     query = f"SELECT {_COLUMNS} {_HELD} AND attempt.client = IFNULL(?, attempt.client)"
-    return sorted(_fetch(connection, query, client))
+    return sorted(_fetch(connection, declare(query, "delivery"), client))
 
 
 def _fetch(connection: sqlite3.Connection, query: str, value: object) -> list[QueuedDelivery]:

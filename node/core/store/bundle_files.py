@@ -17,7 +17,7 @@ import cbor2
 
 from node.core.base.box_cipher import BoxCipher, BoxError
 from node.core.store.bundles import TABLES, Bundle, run_live
-from node.core.store.connections import connect_immutable
+from node.core.store.connections import StoreConnection, connect_immutable
 from node.core.store.errors import damaged_day_file, missing_day_file
 
 FOLDER: Final = "sealed_days_folder"  # the setting that names the archive folder
@@ -213,6 +213,8 @@ def record_file(connection: sqlite3.Connection, day: str, groups: Sequence[NewGr
 def mark_moved(connection: sqlite3.Connection, day: str, number: int) -> None:
     """Record that the rows of a file's bundles up to a number have left the live store."""
     connection.execute("UPDATE bundle_file SET moved = ? WHERE day = ?", (number, day))
+    if isinstance(connection, StoreConnection) and connection.history is not None:
+        connection.history.expire()
 
 
 def mark_recalled(connection: sqlite3.Connection, number: int) -> None:

@@ -1,15 +1,15 @@
 """Find the current bundles that have the keys of a statement, at a cost that no number of days changes."""
 
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from node.core.store.bundle_files import BundleGroup, find_group, find_newest_file
 from node.core.store.bundle_names import (
     NUMBER_MAX,
+    Key,
     Series,
-    StatementKeys,
     list_asking_parties,
     list_lookup_keys,
     name_text,
@@ -65,11 +65,11 @@ class BundleFinder:
             self._is_fresh = self._connection.in_transaction
         return self._digest is not None
 
-    def list_candidates(self, keys: StatementKeys, values: Any) -> set[int]:
+    def list_candidates(self, keys: Sequence[Key], values: Any) -> set[int]:
         """Return the bundles, current or not, that have a key of a statement. Raises StoreError."""
         return self.list_named(list_lookup_keys(keys, values)) if self.has_archive() else set()
 
-    def list_for_rows(self, keys: StatementKeys, rows: Iterable[Any]) -> set[int]:
+    def list_for_rows(self, keys: Sequence[Key], rows: Iterable[Any]) -> set[int]:
         """Return the candidates of a statement that runs for each of some rows. Call `has_archive` first."""
         return self.list_named([one for values in rows for one in list_lookup_keys(keys, values)])
 
@@ -106,7 +106,7 @@ class BundleFinder:
         """Return the highest number of a series in any bundle; -1 if there is none."""
         return self._highest[series] - series.name_of(0) if self.has_archive() else -1
 
-    def find(self, keys: StatementKeys, values: Any) -> list[FoundBundle]:
+    def find(self, keys: Sequence[Key], values: Any) -> list[FoundBundle]:
         """Return the current bundles that a statement may read or change. Raises StoreError."""
         if not (numbers := self.list_candidates(keys, values)):
             return []

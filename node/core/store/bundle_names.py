@@ -6,18 +6,14 @@ Both functions must agree: a key by which any query selects rows is a name of th
 
 import hashlib
 import json
-import re
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
 from enum import IntEnum
-from functools import lru_cache
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
-from node.core.store.bundles import HALF_KEY, TABLES, Bundle
+from node.core.store.bundles import HALF_KEY, Bundle
 
 NUMBER_MAX: Final = (1 << 56) - 1
 MINUTE: Final = 60_000_000  # in the store's unit of time
-TEXT_MAX: Final = 4_096  # characters; a longer value is content, not a key
 SHORT_PREFIX: Final = 13  # the fewest hexadecimal digits by which an alias names a reference's digest
 
 
@@ -51,42 +47,37 @@ _NUMBER_COLUMNS: Final = (
     ("delivery", "number", Series.DELIVERY),
     ("outcome", "rowid", Series.OUTCOME),
 )
-_INSERTED_KEYS: Final = {
-    "raw": (1,),
-    "submission": (0,),
-    "delivery": (0, 5),
-    "said": (2,),
-    "decided": (),
-    "reference": (),
-    "outcome": (0, 3),
-    "state": (0,),
+
+
+class KeyKind(NamedTuple):
+    """What a parameter holds. names: a series, or the kind of text. is_list: a JSON list of such values."""
+
+    names: Series | Literal["text", "reference", "alias", "key_id", "party"]
+    is_list: bool = False
+
+
+KEY_KINDS: Final = {
+    "position": KeyKind(Series.POSITION),
+    "positions": KeyKind(Series.POSITION, is_list=True),
+    "arrival": KeyKind(Series.ARRIVAL),  # raw.id
+    "arrivals": KeyKind(Series.ARRIVAL, is_list=True),
+    "delivery": KeyKind(Series.DELIVERY),  # delivery.number
+    "outcome_row": KeyKind(Series.OUTCOME),
+    "text": KeyKind("text"),  # a value of _TEXT_COLUMNS, such as a source, a trade or an id
+    "texts": KeyKind("text", is_list=True),
+    "reference": KeyKind("reference"),  # of a client's message
+    "alias": KeyKind("alias"),  # the start of a reference's digest
+    "key_id": KeyKind("key_id"),
+    "party": KeyKind("party"),  # an LEI; it finds nothing, but limits the other keys to this firm's trades
 }
-"""The parameters of an INSERT that may tie the new row to a bundle; those of other tables all may."""
-_COMPARED: Final = {
-    "position": Series.POSITION,
-    "raw": Series.ARRIVAL,
-    "id": Series.ARRIVAL,
-    "number": Series.DELIVERY,
-    "rowid": Series.OUTCOME,
-}
-_TABLE: Final = re.compile(rf"(?:\b(?:FROM|JOIN|INTO|UPDATE)|,)\s+({'|'.join(TABLES)})\b")
-_INSERT: Final = re.compile(r"\s*INSERT (?:OR \w+ )?INTO (\w+)(?: \([^)]*\))?\s+VALUES")
-_COLUMN_BEFORE: Final = re.compile(r"(\w+)\s*(?:=|IN \(SELECT value FROM json_each\()\s*$")
-_LEI: Final = re.compile(r"[0-9A-Z]{18}[0-9]{2}")
+"""The keys that a statement can declare."""
 
 
-class StatementKeys(NamedTuple):
-    """Where a statement has its keys. tables: the archived tables that it uses.
+class Key(NamedTuple):
+    """A parameter by which a statement finds archived trades. place: its index among the values."""
 
-    places: the parameters to look at; None for all. series: of those that are compared with a numeric key.
-    """
-
-    tables: frozenset[str]
-    places: tuple[int, ...] | None
-    series: Mapping[int, Series]
-    has_lists: bool = False
-    has_references: bool = False
-    has_aliases: bool = False
+    place: int
+    kind: KeyKind
 
 
 def list_bundle_names(bundle: Bundle) -> set[int]:
@@ -116,62 +107,33 @@ def name_text(text: str) -> int:
     return int.from_bytes(hashlib.blake2b(content, digest_size=7).digest())
 
 
-@lru_cache(maxsize=4_096)
-def parse_statement(query: str) -> StatementKeys | None:
-    """Find the parameters of a statement that may be keys; None if it uses no archived table."""
-    tables = frozenset(_TABLE.findall(query))
-    if not tables:
-        return None
-    if (insert := _INSERT.match(query)) and insert[1] in TABLES:
-        first = {0: Series.POSITION} if insert[1] == "attested" else {}
-        return StatementKeys(tables, (0,) if first else _INSERTED_KEYS.get(insert[1]), first)
-    series, highest = {}, 0
-    for mark in re.finditer(r"\?(\d*)", query):
-        place = int(mark[1] or highest + 1)
-        highest = max(highest, place)
-        column = _COLUMN_BEFORE.search(query, 0, mark.start())
-        if column and column[1] in _COMPARED:
-            series[place - 1] = _COMPARED[column[1]]
-    has_aliases = re.search(r"\bshort\b", query) is not None
-    return StatementKeys(tables, None, series, "json_each(?" in query, "reference" in query, has_aliases)
-
-
-def list_lookup_keys(keys: StatementKeys, values: Sequence[Any] | Mapping[str, Any]) -> list[str | int]:
-    """Return the keys that a statement looks up: its text parameters, and the names of its numbers."""
-    listed: Any = list(values.values()) if isinstance(values, dict) else values
+def list_lookup_keys(keys: Sequence[Key], values: Sequence[Any]) -> list[str | int]:
+    """Return what a statement looks up: the texts among its keys, and the names of its numbers."""
     found: list[str | int] = []
-    for place in range(len(listed)) if keys.places is None else keys.places:
-        for value in _unpack(listed[place]) if keys.has_lists else listed[place : place + 1]:
-            if isinstance(value, str):
-                if 0 < len(value) <= TEXT_MAX:
+    for place, (names, is_list) in keys:
+        for value in _unpack(values[place]) if is_list else (values[place],):
+            match names, value:
+                case "text", str():
                     found.append(value)
-                    if keys.has_references:
-                        found.append(f"reference {value}")
-                    if keys.has_aliases:
-                        found.append(f"reference {value[:SHORT_PREFIX]}")
-            elif isinstance(value, int) and place in keys.series:
-                found.append(keys.series[place].name_of(value))
-            elif isinstance(value, bytes) and len(value) <= TEXT_MAX and keys.tables & {"said", "decided"}:
-                found.append(value.hex())
+                case Series() as series, int():
+                    found.append(series.name_of(value))
+                case "reference", str():
+                    found.append(f"reference {value}")
+                case "alias", str():
+                    found.append(f"reference {value[:SHORT_PREFIX]}")
+                case "key_id", bytes():
+                    found.append(value.hex())
+                case _:  # a party, NULL, or another column of a list's rows
+                    pass
     return found
 
 
-def list_asking_parties(keys: StatementKeys, values: Sequence[Any] | Mapping[str, Any]) -> list[str]:
+def list_asking_parties(keys: Sequence[Key], values: Sequence[Any]) -> list[str]:
     """Return the LEIs to which a query limits its search for a reference, which others may have used too."""
-    if "reference" not in keys.tables:
-        return []
-    texts = [value for value in values if isinstance(value, str)]
-    return [text for text in texts if _LEI.fullmatch(text) and _has_lei_checksum(text)]
+    return [values[place] for place, kind in keys if kind.names == "party" and values[place]]
 
 
-def _has_lei_checksum(text: str) -> bool:
-    return int("".join(str(int(character, 36)) for character in text)) % 97 == 1
-
-
-def _unpack(value: object) -> Iterator[object]:
-    """Yield a parameter and, if it is a JSON list, all that it contains."""
-    yield value
-    if isinstance(value, str) and value.startswith("["):
-        with suppress(ValueError, RecursionError):
-            for item in json.loads(value):
-                yield from item if isinstance(item, list) else (item,)
+def _unpack(listed: str) -> Iterator[object]:
+    """Yield the items of a JSON list, or the columns of its rows."""
+    for item in json.loads(listed):
+        yield from item if isinstance(item, list) else (item,)

@@ -42,6 +42,9 @@ class StatementRunner(Protocol):
         """Run a statement for each row."""
         ...
 
+    def expire(self) -> None:
+        """Note that the list of days' files may have changed."""
+
     def close(self) -> None:
         """Close what it has opened."""
 

@@ -11,6 +11,7 @@ from canonical.contracts.facade import Half
 from canonical.submission import SUBMISSION, Submission
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.history import fetch_named, iter_range, last_archived_position
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 _WITH_REFERENCE = "position IN (SELECT position FROM reference WHERE reference = ?1 AND sender = ?2)"
@@ -33,12 +34,14 @@ class DecryptedRow(NamedTuple):
 
 def insert(connection: sqlite3.Connection, row: DecryptedRow) -> None:
     """Store a decrypted submission."""
-    connection.execute("INSERT INTO said VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+    query = "INSERT INTO main.said VALUES (?, ?, ?, ?, ?, ?, ?)"
+    connection.execute(declare(query, "said", text=3, only_at=1), row)
 
 
 def insert_references(connection: sqlite3.Connection, rows: Iterable[tuple[object, ...]]) -> None:
     """Index a submission by its references. rows: reference, position, sender, kind, counterparty, short."""
-    connection.executemany("INSERT INTO reference VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING", rows)
+    query = "INSERT INTO main.reference VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING"
+    connection.executemany(declare(query, "reference", only_at=2), rows)
 
 
 def set_last_provider(connection: sqlite3.Connection, lei: str, sp: str, position: int) -> None:
@@ -48,7 +51,7 @@ def set_last_provider(connection: sqlite3.Connection, lei: str, sp: str, positio
 
 def delete_at(connection: sqlite3.Connection, position: int) -> None:
     """Delete the submission at a position."""
-    connection.execute("DELETE FROM said WHERE position = ?", (position,))
+    connection.execute(declare("DELETE FROM said WHERE position = ?", "said", position=1), (position,))
 
 
 def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
@@ -56,31 +59,39 @@ def list_destroyed(connection: sqlite3.Connection, key_id: bytes) -> None:
 
     See node.pipeline.replica.day_shredder.
     """
-    connection.execute("INSERT INTO gone SELECT position, source FROM said WHERE key_id = ?", (key_id,))
+    query = "INSERT INTO gone SELECT position, source FROM said WHERE key_id = ?"
+    connection.execute(declare(query, "said", key_id=1), (key_id,))
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the submissions listed in `gone`, and their references."""
-    connection.execute("DELETE FROM reference WHERE position IN (SELECT position FROM gone)")
-    connection.execute("DELETE FROM said WHERE position IN (SELECT position FROM gone)")
+    query = "DELETE FROM reference WHERE position IN (SELECT position FROM gone)"
+    connection.execute(declare(query, "reference"))
+    connection.execute(declare("DELETE FROM said WHERE position IN (SELECT position FROM gone)", "said"))
 
 
 def rows_at(connection: sqlite3.Connection, position: int) -> list[DecryptedRow]:
     """Return the row at a position, if there is one."""
     return [
-        DecryptedRow(*row) for row in fetch_all(connection, "SELECT * FROM said WHERE position = ?", position)
+        DecryptedRow(*row)
+        for row in fetch_all(
+            connection,
+            declare("SELECT * FROM said WHERE position = ?", "said", position=1, only_at=1),
+            position,
+        )
     ]
 
 
 def rows_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[DecryptedRow]:
     """Return the rows under a day secret, in ledger order."""
     query = "SELECT * FROM said WHERE key_id = ? ORDER BY position"
-    return [DecryptedRow(*row) for row in fetch_all(connection, query, key_id)]
+    return [DecryptedRow(*row) for row in fetch_all(connection, declare(query, "said", key_id=1), key_id)]
 
 
 def key_at(connection: sqlite3.Connection, position: int | None) -> bytes | None:
     """Return the key id of the day secret that sealed the submission at a position."""
-    row = connection.execute("SELECT key_id FROM said WHERE position = ?", (position,)).fetchone()
+    query = "SELECT key_id FROM said WHERE position = ?"
+    row = connection.execute(declare(query, "said", position=1, only_at=1), (position,)).fetchone()
     return row[0] if row is not None else None
 
 
@@ -88,8 +99,8 @@ def last_position(connection: sqlite3.Connection, key_id: bytes | None = None) -
     """Return the position of the last submission, of all or under one day secret; -1 if there is none."""
     query = "SELECT COALESCE(MAX(position), -1) FROM main.said"
     if not key_id:  # the last submission is among the newest outcomes, which stay live
-        return int(fetch_all(connection, query)[0][0])
-    [(live,)] = fetch_all(connection, f"{query} WHERE key_id = ?", key_id)
+        return int(fetch_all(connection, declare(query, "said"))[0][0])
+    [(live,)] = fetch_all(connection, declare(f"{query} WHERE key_id = ?", "said"), key_id)
     return max(int(live), last_archived_position(connection, key_id))
 
 
@@ -103,19 +114,21 @@ def has_submitted_after(connection: sqlite3.Connection, lei: str, position: int)
     """Return whether an institution has a submission after a position."""
     query = """SELECT 1 FROM spoke WHERE institution = ?1 AND since > ?2
         UNION ALL SELECT 1 FROM said WHERE position > ?2 AND sender = ?1 LIMIT 1"""
-    return bool(fetch_all(connection, query, lei, position))
+    return bool(fetch_all(connection, declare(query, "said"), lei, position))
 
 
 def submissions_at(connection: sqlite3.Connection, position: int) -> Iterator[Submission]:
     """Return the submission at a position, if there is one."""
-    return _submissions(connection, "SELECT submission FROM said WHERE position = ?", position)
+    query = "SELECT submission FROM said WHERE position = ?"
+    return _submissions(connection, declare(query, "said", position=1, only_at=1), position)
 
 
 def submissions_of(
     connection: sqlite3.Connection, source: str, *, distinct: bool = False
 ) -> Iterator[Submission]:
     """Return the valid submissions of a client's message. distinct: once, though several SPs carried it."""
-    rows = fetch_all(connection, "SELECT submission FROM said WHERE source = ? AND fault IS NULL", source)
+    query = "SELECT submission FROM said WHERE source = ? AND fault IS NULL"
+    rows = fetch_all(connection, declare(query, "said", text=1), source)
     return (SUBMISSION.validate_json(text) for (text,) in (dict.fromkeys(rows) if distinct else rows))
 
 
@@ -124,20 +137,21 @@ def submission_carried(
 ) -> Submission | None:
     """Return the submission of a client's message that `sp` carried, or without `by_sp` another SP."""
     query = "SELECT submission FROM said WHERE source = ? AND (sp = ?) = ? AND fault IS NULL LIMIT 1"
-    return next(_submissions(connection, query, source, sp, by_sp), None)
+    return next(_submissions(connection, declare(query, "said", text=1), source, sp, by_sp), None)
 
 
 def accepted_submissions(connection: sqlite3.Connection, key_id: bytes) -> Iterator[Submission]:
     """Return the submissions under a day secret that the matching accepted, in ledger order."""
     query = """SELECT submission FROM said JOIN outcome USING (position)
         WHERE key_id = ? AND outcome.kind = 'receipt' ORDER BY position"""
-    return _submissions(connection, query, key_id)
+    return _submissions(connection, declare(query, "said outcome", key_id=1), key_id)
 
 
 def submissions_with(connection: sqlite3.Connection, reference: str, sender: str) -> Iterator[Submission]:
     """Return a sender's valid submissions that contain a reference, the latest first."""
     query = "SELECT submission, position FROM said WHERE {} AND fault IS NULL ORDER BY position DESC"
-    return _submissions(connection, query.format(_WITH_REFERENCE), reference, sender)
+    statement = declare(query.format(_WITH_REFERENCE), "said reference", reference=1, party=2)
+    return _submissions(connection, statement, reference, sender)
 
 
 def submissions_not_in(
@@ -146,7 +160,8 @@ def submissions_not_in(
     """Return a sender's valid submissions with a reference, except those that an outcome answers."""
     query = """SELECT submission FROM said WHERE {} AND fault IS NULL
         AND NOT EXISTS (SELECT 1 FROM outcome WHERE id = ?3 AND instr(outcome, said.source))"""
-    return _submissions(connection, query.format(_WITH_REFERENCE), reference, sender, outcome)
+    statement = declare(query.format(_WITH_REFERENCE), "said reference outcome", reference=1, party=2, text=3)
+    return _submissions(connection, statement, reference, sender, outcome)
 
 
 def broker_submissions_with(
@@ -156,7 +171,8 @@ def broker_submissions_with(
     query = """SELECT submission FROM said WHERE position IN (SELECT position FROM reference
         WHERE reference = ? AND sender = (SELECT json_extract(outcome, '$.broker') FROM outcome WHERE id = ?))
         AND fault IS NULL ORDER BY position DESC"""
-    return _submissions(connection, query, reference, outcome)
+    statement = declare(query, "said reference outcome", reference=1, text=2)
+    return _submissions(connection, statement, reference, outcome)
 
 
 def confirmations_with(
@@ -165,7 +181,7 @@ def confirmations_with(
     """Return a broker's valid submissions in which a confirmation has a reference."""
     query = """SELECT submission FROM said JOIN reference USING (position)
         WHERE reference.reference = ? AND reference.sender = ? AND kind = 'confirmation' AND fault IS NULL"""
-    return _submissions(connection, query, reference, broker)
+    return _submissions(connection, declare(query, "said reference", reference=1, party=2), reference, broker)
 
 
 def earlier_submissions(
@@ -176,7 +192,8 @@ def earlier_submissions(
         AND position IN (SELECT position FROM outcome WHERE trade IN (
             SELECT value FROM json_each(?3) UNION SELECT trade FROM outcome JOIN reference USING (position)
             WHERE reference = ?1 AND sender <> ?2 AND trade IS NOT NULL))"""
-    return _submissions(connection, query, reference, sender, json.dumps(trades), before)
+    statement = declare(query, "said outcome reference", reference=1, party=2, texts=3)
+    return _submissions(connection, statement, reference, sender, json.dumps(trades), before)
 
 
 def changes_against(connection: sqlite3.Connection, sender: str, theirs: Half) -> Iterator[Submission]:
@@ -193,7 +210,8 @@ def changes_against(connection: sqlite3.Connection, sender: str, theirs: Half) -
     terms, security = theirs.terms, theirs.terms.instrument
     alike = (terms.trade_date.isoformat(), terms.side.value, security.isin, security.japan_code)
     trade = (theirs.id, theirs.opened, theirs.broker, theirs.investor)
-    rows = fetch_named(connection, f"cancelled {alike[0]}", query, sender, *trade, *alike)
+    statement = declare(query, "said outcome", text=2, index="outcome_cancelled")
+    rows = fetch_named(connection, f"cancelled {alike[0]}", statement, sender, *trade, *alike)
     return (SUBMISSION.validate_json(text) for (text,) in rows)
 
 
@@ -203,7 +221,7 @@ def list_accounts(connection: sqlite3.Connection, source: str) -> frozenset[str]
         FROM said, json_each(said.submission, '$.messages') AS message,
             json_each(COALESCE(message.value -> '$.allocations', message.value -> '$.funds')) AS fund
         WHERE said.source = ? AND said.fault IS NULL"""
-    return frozenset(account for (account,) in fetch_all(connection, query, source))
+    return frozenset(account for (account,) in fetch_all(connection, declare(query, "said", text=1), source))
 
 
 def last_echo(
@@ -214,7 +232,8 @@ def last_echo(
         position FROM said WHERE position IN (
             SELECT position FROM reference WHERE reference = ?1 AND sender = ?2 AND counterparty = ?4)
         AND echo IS NOT NULL ORDER BY position DESC LIMIT 1"""
-    rows = fetch_all(connection, query, reference, sender, client, counterparty)
+    statement = declare(query, "submission said reference", reference=1, party=(2, 4))
+    rows = fetch_all(connection, statement, reference, sender, client, counterparty)
     return json.loads(rows[0][0]) if rows else None
 
 
@@ -226,7 +245,15 @@ def has_reference(
     rejected = "SELECT 1 FROM outcome WHERE outcome.position = reference.position AND kind = 'rejection'"
     return bool(
         fetch_all(
-            connection, f"{query} AND NOT EXISTS ({rejected})" if accepted else query, reference, sender
+            connection,
+            declare(
+                f"{query} AND NOT EXISTS ({rejected})" if accepted else query,
+                "reference outcome",
+                reference=1,
+                party=2,
+            ),
+            reference,
+            sender,
         )
     )
 
@@ -235,7 +262,8 @@ def has_reference_after(connection: sqlite3.Connection, reference: str, sender: 
     """Return whether a message that arrived after arrival `raw` has put a reference on the ledger."""
     query = """SELECT 1 FROM reference JOIN said USING (position) JOIN submission USING (source)
         WHERE reference.reference = ? AND reference.sender = ? AND submission.raw > ? LIMIT 1"""
-    return bool(fetch_all(connection, query, reference, sender, raw))
+    statement = declare(query, "reference said submission", reference=1, party=2)
+    return bool(fetch_all(connection, statement, reference, sender, raw))
 
 
 def dependent_entries(
@@ -252,7 +280,7 @@ def dependent_entries(
         ORDER BY said.position"""
     connection.execute("CREATE TEMP TABLE leaning (name PRIMARY KEY)")
     connection.executemany("INSERT INTO leaning VALUES (?)", [(name,) for name in dict.fromkeys(names)])
-    rows = fetch_all(connection, query)
+    rows = fetch_all(connection, declare(query, "said decided outcome reference"))
     connection.execute("DROP TABLE leaning")
     return rows
 
@@ -260,7 +288,7 @@ def dependent_entries(
 def rows_for_message(connection: sqlite3.Connection, source: str) -> list[DecryptedRow]:
     """Return the rows of a client's message in ledger order: several SPs may have carried it."""
     query = "SELECT * FROM said WHERE source = ? ORDER BY position"
-    return [DecryptedRow(*row) for row in fetch_all(connection, query, source)]
+    return [DecryptedRow(*row) for row in fetch_all(connection, declare(query, "said", text=1), source)]
 
 
 def submissions_by(
@@ -270,7 +298,7 @@ def submissions_by(
     query = """SELECT position, submission FROM said WHERE source = ? AND sender = ? AND fault IS NULL
         AND NOT (? AND EXISTS (
             SELECT 1 FROM outcome WHERE position = said.position AND kind = 'rejection'))"""
-    rows = fetch_all(connection, query, source, sender, accepted)
+    rows = fetch_all(connection, declare(query, "said outcome", text=1), source, sender, accepted)
     return [(position, SUBMISSION.validate_json(text)) for position, text in rows]
 
 
@@ -280,7 +308,7 @@ def texts_from(
     """Return position and JSON of a sender's valid submissions from a position on, up to `last`."""
     query = """SELECT position, submission FROM said
         WHERE position BETWEEN ? AND ? AND sender = ? AND fault IS NULL"""
-    return list(iter_range(connection, Series.POSITION, (position, last), query, sender))
+    return list(iter_range(connection, Series.POSITION, (position, last), declare(query, "said"), sender))
 
 
 def messages_before(connection: sqlite3.Connection, before: int, limit: int) -> list[Any]:
@@ -298,10 +326,12 @@ def messages_before(connection: sqlite3.Connection, before: int, limit: int) -> 
         "SELECT position FROM said WHERE position BETWEEN ? AND ? AND fault IS NULL ORDER BY 1 DESC LIMIT ?"
     )
     with closing(
-        iter_range(connection, Series.POSITION, (0, before - 1), last, limit, descending=True)
+        iter_range(
+            connection, Series.POSITION, (0, before - 1), declare(last, "said"), limit, descending=True
+        )
     ) as rows:
         positions = [position for (position,) in islice(rows, limit)]
-    return fetch_all(connection, query, json.dumps(positions))
+    return fetch_all(connection, declare(query, "said", positions=1), json.dumps(positions))
 
 
 def last_of_day(
@@ -317,7 +347,8 @@ def last_of_day(
         JOIN said USING (position)
         WHERE latest.sender = ? AND instr(said.submission, '"kind":"reminder"') = 0
         ORDER BY latest.position DESC LIMIT 1"""
-    return next(iter(fetch_all(connection, query, position, limit, sender)), None)
+    statement = declare(query, "said", position=1)
+    return next(iter(fetch_all(connection, statement, position, limit, sender)), None)
 
 
 def list_recent_currencies(connection: sqlite3.Connection, institution: str, limit: int) -> list[str]:
@@ -327,13 +358,14 @@ def list_recent_currencies(connection: sqlite3.Connection, institution: str, lim
             json_tree(recent.submission) AS field
         WHERE instr(recent.submission, ?) AND field.key IN ('currency', 'settlement_currency')
         AND field.type = 'text' ORDER BY 1"""
-    return [currency for (currency,) in fetch_all(connection, query, limit, institution)]
+    return [currency for (currency,) in fetch_all(connection, declare(query, "said"), limit, institution)]
 
 
 def find_sources(connection: sqlite3.Connection, name: str) -> list[str]:
     """Return the sources of the messages with a reference or its short form."""
     query = "SELECT source FROM reference JOIN said USING (position) WHERE reference = ?1 OR short = ?1"
-    return [source for (source,) in fetch_all(connection, query, name)]
+    statement = declare(query, "reference said", reference=1, alias=1)
+    return [source for (source,) in fetch_all(connection, statement, name)]
 
 
 def arrivals_with(connection: sqlite3.Connection, reference: str, sender: str) -> list[Any]:
@@ -342,7 +374,8 @@ def arrivals_with(connection: sqlite3.Connection, reference: str, sender: str) -
         FROM reference JOIN said USING (position)
         JOIN submission USING (source) JOIN raw ON raw.id = submission.raw
         WHERE reference.reference = ? AND reference.sender = ? ORDER BY position DESC"""
-    return fetch_all(connection, query, reference, sender)
+    statement = declare(query, "reference said submission raw", reference=1, party=2)
+    return fetch_all(connection, statement, reference, sender)
 
 
 def search_undecided(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
@@ -350,14 +383,15 @@ def search_undecided(connection: sqlite3.Connection, text: bytes, limit: int) ->
     query = """SELECT source FROM raw JOIN submission ON raw.id = raw
         WHERE state = 'ordered' AND names(bytes, ?) AND source NOT IN (SELECT source FROM said)
         ORDER BY raw.id DESC LIMIT ?"""
-    return [source for (source,) in fetch_all(connection, query, text, limit)]
+    return [source for (source,) in fetch_all(connection, declare(query, "raw submission said"), text, limit)]
 
 
 def list_first_references(connection: sqlite3.Connection, sources: Iterable[str]) -> list[str]:
     """List the reference of each submission's first message, in ledger order."""
     query = """SELECT submission ->> '$.messages[0].reference' FROM said
         WHERE source IN (SELECT value FROM json_each(?)) ORDER BY position"""
-    return [name for (name,) in fetch_all(connection, query, json.dumps(list(sources)))]
+    statement = declare(query, "said", texts=1)
+    return [name for (name,) in fetch_all(connection, statement, json.dumps(list(sources)))]
 
 
 def list_accepted_texts(connection: sqlite3.Connection, sources: Iterable[str], sender: str) -> list[str]:
@@ -366,7 +400,8 @@ def list_accepted_texts(connection: sqlite3.Connection, sources: Iterable[str], 
         AND fault IS NULL AND NOT EXISTS (
             SELECT 1 FROM outcome WHERE position = said.position AND kind = 'rejection')
         ORDER BY position"""
-    return [text for (text,) in fetch_all(connection, query, json.dumps(sorted(sources)), sender)]
+    statement = declare(query, "said outcome", texts=1)
+    return [text for (text,) in fetch_all(connection, statement, json.dumps(sorted(sources)), sender)]
 
 
 def _submissions(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Submission]:

@@ -20,6 +20,7 @@ from node.core.store.archived_days import ArchivedDayReader
 from node.core.store.bundle_names import MINUTE, NUMBER_MAX, Series
 from node.core.store.destroyed_rows import destroy_rows
 from node.core.store.history import fetch_range, iter_range, recall_answers
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 HELD_BACK = "delivered IS queued - 1"
@@ -56,23 +57,25 @@ def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
     """Queue a delivery unless its id is known. row: the table's columns from `id` to `delivered`."""
     query = """INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)
         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"""
-    connection.execute(query, row)
+    connection.execute(declare(query, "delivery", text=(1, 6)), row)
 
 
 def mark_delivered(connection: sqlite3.Connection, rows: Iterable[tuple[int, int]]) -> None:
     """Mark deliveries as done. rows: the time and the number of each."""
-    connection.executemany("UPDATE delivery SET delivered = ? WHERE number = ?", rows)
+    query = "UPDATE delivery SET delivered = ? WHERE number = ?"
+    connection.executemany(declare(query, "delivery", delivery=2), rows)
 
 
 def acknowledge(connection: sqlite3.Connection, client: str, number: int) -> None:
     """Mark a client's deliveries up to a number as done."""
     query = "UPDATE delivery SET delivered = ? WHERE client = ? AND delivered IS NULL AND number <= ?"
-    connection.execute(query, (epoch_microseconds(), client, number))
+    connection.execute(declare(query, "delivery"), (epoch_microseconds(), client, number))
 
 
 def mark_all_delivered(connection: sqlite3.Connection) -> None:
     """Mark all waiting deliveries as done, without sending them."""
-    connection.execute("UPDATE delivery SET delivered = ? WHERE delivered IS NULL", (epoch_microseconds(),))
+    query = "UPDATE delivery SET delivered = ? WHERE delivered IS NULL"
+    connection.execute(declare(query, "delivery"), (epoch_microseconds(),))
 
 
 def held_back_at(queued: int) -> int:
@@ -85,7 +88,7 @@ def hold_back(connection: sqlite3.Connection, clients: Sequence[str]) -> None:
     query = """UPDATE delivery SET delivered = queued - 1
         WHERE client IN (SELECT value FROM json_each(?)) AND delivered IS NULL AND source NOT IN (
             SELECT source FROM submission WHERE submission.client = delivery.client)"""
-    connection.execute(query, (json.dumps(clients),))
+    connection.execute(declare(query, "delivery submission"), (json.dumps(clients),))
 
 
 def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], key_id: bytes) -> None:
@@ -96,7 +99,10 @@ def release_held_back(connection: sqlite3.Connection, clients: Sequence[str], ke
     # Renumber each, so that a client that resumes after its last answer still finds it.
     release = """UPDATE delivery SET delivered = NULL, number = (SELECT MAX(number) + 1 FROM delivery)
         WHERE number = ?"""
-    connection.executemany(release, fetch_all(connection, held, json.dumps(clients), key_id))
+    connection.executemany(
+        declare(release, "delivery", delivery=1),
+        fetch_all(connection, declare(held, "delivery said", key_id=2), json.dumps(clients), key_id),
+    )
 
 
 def release_restored(connection: sqlite3.Connection, after: int) -> None:
@@ -104,28 +110,28 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
     # Skip the node's own rejections, which were delivered immediately.
     query = """UPDATE delivery SET delivered = NULL
         WHERE number > ? AND delivered = queued AND (kind = 'copy' OR outcome <> '')"""
-    connection.execute(query, (after,))
+    connection.execute(declare(query, "delivery"), (after,))
 
 
 def list_queued(connection: sqlite3.Connection, status: str) -> list[tuple[str, str]]:
     """Return the reference and outcome id of each undelivered message to a custodian with this status."""
     query = """SELECT DISTINCT substr(id, 1, instr(id, '-') - 1), outcome FROM delivery
         WHERE delivered IS NULL AND status = ?"""
-    return fetch_all(connection, query, status)
+    return fetch_all(connection, declare(query, "delivery"), status)
 
 
 def skip_repetition(connection: sqlite3.Connection, reference: str) -> None:
     """Count a replayed message to a custodian as delivered by the former host."""
     query = """UPDATE delivery SET delivered = queued WHERE id > ?1 || '-' AND id < ?1 || '.'
         AND delivered IS NULL"""
-    connection.execute(query, (reference,))
+    connection.execute(declare(query, "delivery", text=1), (reference,))
 
 
 def delete_never_sent(connection: sqlite3.Connection, reference: str) -> None:
     """Delete the deliveries that a replay has made of a message to a custodian that never left."""
     query = """DELETE FROM delivery WHERE id > ?1 || '-' AND id < ?1 || '.'
         AND (delivered IS NULL OR delivered = queued)"""
-    connection.execute(query, (reference,))
+    connection.execute(declare(query, "delivery", text=1), (reference,))
 
 
 def delete_restored_copies(connection: sqlite3.Connection, client: str, after: int, position: int) -> None:
@@ -133,7 +139,7 @@ def delete_restored_copies(connection: sqlite3.Connection, client: str, after: i
     query = """DELETE FROM delivery WHERE number > ? AND client = ? AND kind = 'copy' AND delivered = queued
         AND COALESCE((SELECT position FROM outcome WHERE id = delivery.outcome),
             (SELECT MAX(position) FROM said WHERE source = delivery.source)) < ?"""
-    connection.execute(query, (after, client, position))
+    connection.execute(declare(query, "delivery outcome said"), (after, client, position))
 
 
 def queue_again(
@@ -154,7 +160,8 @@ def queue_again(
     _bring_back(connection, client, since, reference)
     which = f"client = ?1 AND delivered >= ?2 AND NOT {HELD_BACK} AND (?3 = '' OR {_ABOUT})"
     query = f"SELECT id FROM delivery WHERE {which} AND status = 'new instruction'"  # noqa: S608 - constants
-    instructions = fetch_all(connection, query, client, since, reference)
+    statement = declare(query, "delivery said reference", reference=3, text=3)
+    instructions = fetch_all(connection, statement, client, since, reference)
     left_out = [name for (name,) in instructions if is_obsolete(name.partition("-")[0])]
     which += " AND id NOT IN (SELECT value FROM json_each(?4))"
     values: tuple[object, ...] = (client, since, reference, json.dumps(left_out))
@@ -168,7 +175,8 @@ def queue_again(
     else:
         query = f"UPDATE delivery SET delivered = NULL WHERE {which}"  # noqa: S608 - constants
     attempt_table.delete_finished(connection)
-    numbers = [number for (number,) in fetch_all(connection, f"{query} RETURNING number", *values)]
+    statement = declare(f"{query} RETURNING number", "delivery said reference", reference=3, text=3)
+    numbers = [number for (number,) in fetch_all(connection, statement, *values)]
     queued = attempt_table.list_by_number(connection, numbers)
     attempt_table.approve(connection, (one for one in queued if one.is_instruction))
     return len(numbers)
@@ -183,52 +191,59 @@ def _bring_back(connection: sqlite3.Connection, client: str, since: int, referen
     if not reference:  # with one, the query itself recalls the trade
         recall_answers(connection, client, since)
     with closing(ArchivedDayReader(connection)) as days:
-        for number, key in fetch_all(connection, query, client, since, reference):
+        statement = declare(query, "delivery said reference", reference=3, text=3)
+        for number, key in fetch_all(connection, statement, client, since, reference):
             row = (days.content("delivery", number, key), number)
-            connection.execute("UPDATE delivery SET bytes = ?, sealed_key = NULL WHERE number = ?", row)
+            statement = declare(
+                "UPDATE delivery SET bytes = ?, sealed_key = NULL WHERE number = ?", "delivery", delivery=2
+            )
+            connection.execute(statement, row)
 
 
 def empty_sealed(connection: sqlite3.Connection, rows: Iterable[tuple[bytes | None, int]]) -> int:
     """Drop bytes that a sealed day's file holds, except those to be sent again. rows: key and number."""
     query = "UPDATE delivery SET bytes = x'', sealed_key = ? WHERE number = ? AND delivered IS NOT NULL"
-    return connection.executemany(query, rows).rowcount
+    return connection.executemany(declare(query, "delivery", delivery=2), rows).rowcount
 
 
 def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
     """Move a client's deliveries to another client name."""
-    connection.execute("UPDATE delivery SET client = ? WHERE client = ?", (new, old))
+    connection.execute(declare("UPDATE delivery SET client = ? WHERE client = ?", "delivery"), (new, old))
     connection.execute("UPDATE unwritten SET client = ? WHERE client = ?", (new, old))
     attempt_table.rename_client(connection, old, new)
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the deliveries about the messages listed in the temporary table `gone`."""
-    destroy_rows(connection, "delivery", "DELETE FROM delivery WHERE source IN (SELECT source FROM gone)")
+    query = "DELETE FROM delivery WHERE source IN (SELECT source FROM gone)"
+    destroy_rows(connection, "delivery", declare(query, "delivery"))
     destroy_rows(connection, "unwritten", "DELETE FROM unwritten WHERE source IN (SELECT source FROM gone)")
     attempt_table.delete_finished(connection)
 
 
 def exists(connection: sqlite3.Connection, delivery_id: str) -> bool:
     """Return whether a delivery with an id was ever queued."""
-    return bool(fetch_all(connection, "SELECT 1 FROM delivery WHERE id = ?", delivery_id))
+    query = "SELECT 1 FROM delivery WHERE id = ?"
+    return bool(fetch_all(connection, declare(query, "delivery", text=1), delivery_id))
 
 
 def has_result_for(connection: sqlite3.Connection, source: str) -> bool:
     """Return whether a result was queued as an answer to a client's message."""
     query = """SELECT 1 FROM delivery JOIN outcome ON outcome.id = delivery.outcome
         WHERE source = ? AND delivery.kind = 'result' AND outcome.kind = 'result' LIMIT 1"""
-    return bool(fetch_all(connection, query, source))
+    return bool(fetch_all(connection, declare(query, "delivery outcome", text=1), source))
 
 
 def last_number(connection: sqlite3.Connection) -> int:
     """Return the number of the last delivery; 0 if there is none."""
-    return int(connection.execute("SELECT COALESCE(MAX(number), 0) FROM delivery").fetchone()[0])
+    query = "SELECT COALESCE(MAX(number), 0) FROM delivery"
+    return int(connection.execute(declare(query, "delivery")).fetchone()[0])
 
 
 def count_waiting(connection: sqlite3.Connection) -> dict[str, int]:
     """Return how many deliveries wait for each client."""
     query = "SELECT client, COUNT(*) FROM delivery WHERE delivered IS NULL GROUP BY client"
-    return dict(fetch_all(connection, query))
+    return dict(fetch_all(connection, declare(query, "delivery")))
 
 
 def next_waiting(connection: sqlite3.Connection, client: str, limit: int) -> list[Any]:
@@ -237,7 +252,7 @@ def next_waiting(connection: sqlite3.Connection, client: str, limit: int) -> lis
         IFNULL((SELECT origin FROM submission JOIN raw ON raw.id = submission.raw
             WHERE submission.source = delivery.source AND submission.client = delivery.client), '')
         FROM delivery WHERE client = ? AND {_WAITING} ORDER BY number LIMIT ?"""  # noqa: S608 - constants
-    return fetch_all(connection, query, client, limit)
+    return fetch_all(connection, declare(query, "submission raw delivery"), client, limit)
 
 
 def waiting_without_file(connection: sqlite3.Connection, client: str) -> list[Any]:
@@ -246,19 +261,20 @@ def waiting_without_file(connection: sqlite3.Connection, client: str) -> list[An
         AND (kind = 'copy' OR NOT EXISTS (
             SELECT 1 FROM submission WHERE source = delivery.source AND client = delivery.client))
         ORDER BY number LIMIT 64"""  # noqa: S608 - a constant
-    return fetch_all(connection, query, client)
+    return fetch_all(connection, declare(query, "delivery submission"), client)
 
 
 def files_with_answers(connection: sqlite3.Connection, client: str) -> list[tuple[int, int, int]]:
     """Return each arrival with waiting answers, and when the first and the last of them were queued."""
     query = f"SELECT submission.raw, MIN(queued), MAX(queued) {_ANSWERS}"
-    return fetch_all(connection, f"{query} GROUP BY submission.raw ORDER BY MIN(number)", client)
+    statement = declare(f"{query} GROUP BY submission.raw ORDER BY MIN(number)", "delivery submission")
+    return fetch_all(connection, statement, client)
 
 
 def answers_to_file(connection: sqlite3.Connection, client: str, raw: int) -> list[Any]:
     """Return kind, mapping, number, id and bytes of the waiting answers to an arrival."""
     query = f"SELECT kind, mapping, number, id, bytes {_ANSWERS} AND submission.raw = ? ORDER BY number"
-    return fetch_all(connection, query, client, raw)
+    return fetch_all(connection, declare(query, "delivery submission", arrival=2), client, raw)
 
 
 def lacks_answers(connection: sqlite3.Connection, raw: int) -> bool:
@@ -266,14 +282,15 @@ def lacks_answers(connection: sqlite3.Connection, raw: int) -> bool:
     query = """SELECT 1 FROM submission WHERE raw = ? AND NOT EXISTS (
         SELECT 1 FROM delivery WHERE source = submission.source AND client = submission.client
         AND kind <> 'copy' AND status NOT LIKE '%received') LIMIT 1"""
-    return bool(fetch_all(connection, query, raw))
+    return bool(fetch_all(connection, declare(query, "submission delivery", arrival=1), raw))
 
 
 def newest_first(connection: sqlite3.Connection, client: str) -> Iterator[Any]:
     """Iterate over a client's deliveries: time sent or else queued, time queued, waiting, id, bytes."""
     query = f"""SELECT coalesce(delivered, queued), queued, delivered IS NULL, id, bytes FROM delivery
         WHERE number BETWEEN ? AND ? AND client = ? AND NOT {HELD_BACK} ORDER BY number DESC"""  # noqa: S608 - a constant
-    return iter_range(connection, Series.DELIVERY, (0, NUMBER_MAX), query, client, descending=True)
+    statement = declare(query, "delivery")
+    return iter_range(connection, Series.DELIVERY, (0, NUMBER_MAX), statement, client, descending=True)
 
 
 def queued_between(connection: sqlite3.Connection, client: str, since: int, until: int) -> list[Any]:
@@ -282,13 +299,15 @@ def queued_between(connection: sqlite3.Connection, client: str, since: int, unti
         "SELECT queued, bytes FROM delivery WHERE client = ? AND queued >= ? AND queued < ? ORDER BY number"
     )
     minutes = (since // MINUTE, until // MINUTE)
-    return fetch_range(connection, Series.MINUTE, minutes, query, client, since, until)
+    return fetch_range(connection, Series.MINUTE, minutes, declare(query, "delivery"), client, since, until)
 
 
 def find(connection: sqlite3.Connection, delivery_id: str) -> DeliveryKeys | None:
     """Return the keys of the delivery with an id."""
     rows = fetch_all(
-        connection, "SELECT number, client, outcome, source FROM delivery WHERE id = ?", delivery_id
+        connection,
+        declare("SELECT number, client, outcome, source FROM delivery WHERE id = ?", "delivery", text=1),
+        delivery_id,
     )
     return DeliveryKeys(*rows[0]) if rows else None
 
@@ -296,7 +315,9 @@ def find(connection: sqlite3.Connection, delivery_id: str) -> DeliveryKeys | Non
 def read_content(connection: sqlite3.Connection, number: int) -> tuple[str, str, bytes]:
     """Return id, kind and bytes of the delivery with a number."""
     ((name, kind, raw),) = fetch_all(
-        connection, "SELECT id, kind, bytes FROM delivery WHERE number = ?", number
+        connection,
+        declare("SELECT id, kind, bytes FROM delivery WHERE number = ?", "delivery", delivery=1),
+        number,
     )
     return name, kind, raw
 
@@ -304,20 +325,20 @@ def read_content(connection: sqlite3.Connection, number: int) -> tuple[str, str,
 def first_waiting(connection: sqlite3.Connection, client: str) -> int | None:
     """Return the number of a client's first delivery that is not done."""
     query = "SELECT number FROM delivery WHERE client = ? AND delivered IS NULL ORDER BY number LIMIT 1"
-    return next((number for (number,) in fetch_all(connection, query, client)), None)
+    return next((number for (number,) in fetch_all(connection, declare(query, "delivery"), client)), None)
 
 
 def waiting_after(connection: sqlite3.Connection, client: str, number: int, limit: int) -> list[Any]:
     """Return id, client, kind and bytes of a client's deliveries after a number that are not done."""
     query = """SELECT id, client, kind, bytes FROM delivery
         WHERE client = ? AND delivered IS NULL AND number > ? ORDER BY number LIMIT ?"""
-    return fetch_all(connection, query, client, number, limit)
+    return fetch_all(connection, declare(query, "delivery"), client, number, limit)
 
 
 def last_numbers_after(connection: sqlite3.Connection, number: int) -> dict[str, int]:
     """Return the last number of each client that has a delivery after a number."""
     query = "SELECT client, MAX(number) FROM delivery WHERE number > ? GROUP BY client"
-    return dict(fetch_all(connection, query, number))
+    return dict(fetch_all(connection, declare(query, "delivery"), number))
 
 
 def list_with_trades(
@@ -328,7 +349,12 @@ def list_with_trades(
         FROM delivery WHERE number BETWEEN ? AND ? AND client IN (SELECT value FROM json_each(?))
         ORDER BY number LIMIT ?"""
     rows = iter_range(
-        connection, Series.DELIVERY, (after + 1, until), query, json.dumps(sorted(clients)), limit
+        connection,
+        Series.DELIVERY,
+        (after + 1, until),
+        declare(query, "outcome delivery"),
+        json.dumps(sorted(clients)),
+        limit,
     )
     with closing(rows):
         return list(islice(rows, limit))
@@ -338,20 +364,20 @@ def answers_to(connection: sqlite3.Connection, source: str, client: str) -> list
     """Return id, kind, status and whether it is done, of the first 1,000 answers to a client's message."""
     query = """SELECT id, kind, status, delivered IS NOT NULL FROM delivery
         WHERE source = ? AND client = ? AND kind <> 'copy' ORDER BY number LIMIT 1000"""
-    return fetch_all(connection, query, source, client)
+    return fetch_all(connection, declare(query, "delivery", text=1), source, client)
 
 
 def list_for_message(connection: sqlite3.Connection, source: str) -> list[Any]:
     """Return id, client, kind, status, both times, bytes and HELD_BACK of the deliveries about a message."""
     query = f"""SELECT id, client, kind, status, queued, delivered, bytes, {HELD_BACK} FROM delivery
         WHERE source = ? ORDER BY number"""  # noqa: S608 - a constant
-    return fetch_all(connection, query, source)
+    return fetch_all(connection, declare(query, "delivery", text=1), source)
 
 
 def has_rejection(connection: sqlite3.Connection, source: str, client: str) -> bool:
     """Return whether a rejection of a client's message was queued."""
     query = "SELECT 1 FROM delivery WHERE source = ? AND client = ? AND kind = 'refusal' LIMIT 1"
-    return bool(fetch_all(connection, query, source, client))
+    return bool(fetch_all(connection, declare(query, "delivery", text=1), source, client))
 
 
 def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, raw: int) -> bool:
@@ -359,7 +385,7 @@ def has_direct_answer(connection: sqlite3.Connection, source: str, client: str, 
     # Such an answer's id contains the arrival's id.
     query = """SELECT 1 FROM delivery WHERE source = ? AND client = ?
         AND (kind = 'refusal' OR id GLOB '*-noted-*') AND id GLOB '*-' || ? || '-[0-9]*' LIMIT 1"""
-    return bool(fetch_all(connection, query, source, client, raw))
+    return bool(fetch_all(connection, declare(query, "delivery", text=1), source, client, raw))
 
 
 def search_rejections(connection: sqlite3.Connection, text: bytes, limit: int) -> list[str]:
@@ -367,25 +393,26 @@ def search_rejections(connection: sqlite3.Connection, text: bytes, limit: int) -
     query = (
         "SELECT source FROM delivery WHERE kind = 'refusal' AND names(bytes, ?) ORDER BY number DESC LIMIT ?"
     )
-    return [source for (source,) in fetch_all(connection, query, text, limit)]
+    return [source for (source,) in fetch_all(connection, declare(query, "delivery"), text, limit)]
 
 
 def search_answers(connection: sqlite3.Connection, text: bytes, raw: int) -> list[str]:
     """Return the sources in an arrival whose answers contain a text. Needs the SQL function `names`."""
     query = """SELECT DISTINCT source FROM delivery WHERE names(bytes, ?)
         AND source IN (SELECT source FROM submission WHERE raw = ?)"""
-    return [source for (source,) in fetch_all(connection, query, text, raw)]
+    statement = declare(query, "delivery submission", arrival=2)
+    return [source for (source,) in fetch_all(connection, statement, text, raw)]
 
 
 def count_from(connection: sqlite3.Connection, number: int) -> list[tuple[str, int]]:
     """Return how many deliveries each client has from a number on, except those held back."""
     # The unary + makes SQLite scan by number instead of using the index by client.
     query = f"SELECT client, COUNT(*) FROM delivery WHERE number >= ? AND NOT {HELD_BACK} GROUP BY +client"  # noqa: S608 - a constant
-    return fetch_all(connection, query, number)
+    return fetch_all(connection, declare(query, "delivery"), number)
 
 
 def count_waiting_queues(connection: sqlite3.Connection) -> list[Any]:
     """Return each client with waiting deliveries, their count, and the time of the oldest not held."""
     query = f"""SELECT client, COUNT(*), MIN(queued) FILTER (WHERE {attempt_table.NOT_HELD})
         FROM delivery WHERE delivered IS NULL GROUP BY client"""  # noqa: S608 - a constant
-    return fetch_all(connection, query)
+    return fetch_all(connection, declare(query, "delivery"))

@@ -3,6 +3,7 @@
 import sqlite3
 from collections.abc import Iterable
 
+from node.core.store.statements import DeclaredStatement, declare
 from node.core.store.store import fetch_all, read_setting, save_setting
 
 RowSpan = tuple[int, int]
@@ -13,10 +14,10 @@ SETTINGS = tuple(f"destroyed/{table}" for table in TABLES)
 
 
 def destroy_rows(connection: sqlite3.Connection, table: str, delete: str) -> None:
-    """Run a DELETE statement on a table, and record that its rows were destroyed on purpose."""
-    record_destroyed(
-        connection, table, (number for (number,) in fetch_all(connection, f"{delete} RETURNING rowid"))
-    )
+    """Run a DELETE statement on a table's live rows, and record that they were destroyed on purpose."""
+    tables = " ".join(sorted(delete.tables)) if isinstance(delete, DeclaredStatement) else table
+    rows = fetch_all(connection, declare(f"{delete} RETURNING rowid", tables))
+    record_destroyed(connection, table, (number for (number,) in rows))
 
 
 def record_destroyed(connection: sqlite3.Connection, table: str, numbers: Iterable[int]) -> None:

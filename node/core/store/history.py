@@ -1,12 +1,11 @@
 """Archived trades, read and changed as if they were still in the live store.
 
-A connection looks up the parameters of each statement in the locator. If a bundle has one of them as a key,
-the writer recalls the bundle into the live store first, and a reader runs the query on the live rows and the
-bundle's together. A statement without such a key sees live rows only: use `fetch_range` or `iter_range` for
-a range of numbers, and `include_archived` for whole tables.
+A connection looks up the declared keys of each statement (see `statements`) in the locator. If a bundle has
+one of them, the writer recalls the bundle into the live store first, and a reader runs the query on the live
+rows and the bundle's together. A statement without keys sees live rows only: use `fetch_range` or
+`iter_range` for a range of numbers, and `include_archived` for whole tables.
 """
 
-import re
 import sqlite3
 from collections import Counter
 from collections.abc import Generator, Iterable, Iterator, Mapping
@@ -20,14 +19,14 @@ from node.core.store import bundle_files
 from node.core.store.bundle_counts import add_counts
 from node.core.store.bundle_files import BundleReader
 from node.core.store.bundle_finder import BundleFinder, FoundBundle
-from node.core.store.bundle_names import MINUTE, NUMBER_MAX, Series, parse_statement
+from node.core.store.bundle_names import MINUTE, NUMBER_MAX, Series
 from node.core.store.bundles import TABLES, Bundle, Row, insert_rows, restore_bundle, run_live
 from node.core.store.connections import StoreConnection
+from node.core.store.statements import DeclaredStatement, reject_undeclared
 
 RANGE_AT_ONCE: Final = 1_000  # numbers whose bundles `iter_range` reads for one query
 
 _BEGINS: Final = ("BEGIN", "SAVEPOINT", "ROLLBACK")
-_READS: Final = re.compile(r"\s*(?:(WITH(?: RECURSIVE)?)\s|(?=SELECT\b))")
 _NUMBERED: Final = {"raw": Series.ARRIVAL, "delivery": Series.DELIVERY, "outcome": Series.OUTCOME}
 _execute = sqlite3.Connection.execute
 
@@ -59,12 +58,19 @@ class HistoryAccess:
         """Close the locator."""
         self.finder.close()
 
+    def expire(self) -> None:
+        """Note that the list of days' files may have changed."""
+        self.finder.expire()
+
     def execute(self, query: str, values: Any) -> sqlite3.Cursor:
         """Run a statement with the archived rows that it asks for. Raises StoreError."""
-        connection, keys = self.connection, parse_statement(query) if values else None
-        if keys is None or self.is_included:
-            if query.startswith(_BEGINS) or "bundle_file" in query:
-                self.finder.expire()
+        connection = self.connection
+        if not isinstance(query, DeclaredStatement):
+            reject_undeclared(connection, query)
+            if query.startswith(_BEGINS):
+                self.expire()
+            return _execute(connection, query, values)
+        if not (keys := query.keys) or self.is_included:
             return _execute(connection, query, values)
         if connection.is_writer:
             if self.finder.has_archive() and (found := self.finder.find(keys, values)):
@@ -80,10 +86,11 @@ class HistoryAccess:
 
     def executemany(self, query: str, rows: Iterable[Any]) -> sqlite3.Cursor:
         """Run a statement for each row, after recalling the bundles that they ask for. Raises StoreError."""
-        keys = parse_statement(query)
-        if keys is not None and self.connection.is_writer and self.finder.has_archive():
+        if not isinstance(query, DeclaredStatement):
+            reject_undeclared(self.connection, query)
+        elif query.keys and self.connection.is_writer and self.finder.has_archive():
             rows = list(rows)
-            self.recall(self.finder.keep_current(self.finder.list_for_rows(keys, rows)))
+            self.recall(self.finder.keep_current(self.finder.list_for_rows(query.keys, rows)))
         return sqlite3.Connection.executemany(self.connection, query, rows)
 
     def recall(self, found: list[FoundBundle]) -> None:
@@ -94,24 +101,22 @@ class HistoryAccess:
                     _bring_back(self.connection, self.reader.read(group, number))
                     bundle_files.mark_recalled(self.connection, number)
 
-    def run_with(self, found: list[FoundBundle], query: str, values: Any) -> sqlite3.Cursor:
+    def run_with(self, found: list[FoundBundle], query: DeclaredStatement, values: Any) -> sqlite3.Cursor:
         """Run a query on the live rows and those of some bundles, within a snapshot."""
-        keys, start = parse_statement(query), _READS.match(query)
         if self.connection.is_writer:
             self.recall(found)
-        elif found and keys is not None and not self.is_included:
-            assert start is not None, "a reader's statement with the key of an archived row is a query"
+        elif found and not self.is_included:
             for number, group in found:
                 bundle = self.reader.read(group, number)
-                for table in keys.tables:
+                for table in query.tables:
                     insert_rows(self.connection, f"temp.archived_{table}", bundle[table])
             unions = ", ".join(
-                self._union(table, with_rowid="rowid" in query) for table in sorted(keys.tables)
+                self._union(table, with_rowid="rowid" in query) for table in sorted(query.tables)
             )
-            rest = re.sub(r"INDEXED BY \w+", "", query[start.end() :])
+            unindexed = query.replace(f"INDEXED BY {query.index_name}", "")  # a union has no index
             cursor = self.connection.cursor(_FetchedCursor)
-            cursor.fetch(f"{start[1] or 'WITH'} {unions}{',' if start[1] else ''} {rest}", values)
-            for table in keys.tables:
+            cursor.fetch(f"WITH {unions} SELECT * FROM ({unindexed})", values)  # noqa: S608 - constants
+            for table in query.tables:
                 run_live(self.connection, f"DELETE FROM temp.archived_{table}")  # noqa: S608 - a constant
             return cursor
         return self.connection.cursor(_FetchedCursor).fetch(query, values)
@@ -180,7 +185,11 @@ class _FetchedCursor(sqlite3.Cursor):
 
 
 def fetch_range(
-    connection: sqlite3.Connection, series: Series, bounds: tuple[int, int], query: str, *values: object
+    connection: sqlite3.Connection,
+    series: Series,
+    bounds: tuple[int, int],
+    query: DeclaredStatement,
+    *values: object,
 ) -> list[Any]:
     """Run a query with the bundles that have a number within the inclusive bounds. Raises StoreError."""
     history = _access(connection)
@@ -195,7 +204,7 @@ def iter_range(
     connection: sqlite3.Connection,
     series: Series,
     bounds: tuple[int, int],
-    query: str,
+    query: DeclaredStatement,
     *values: object,
     descending: bool = False,
 ) -> Generator[Any, None, None]:
@@ -224,13 +233,15 @@ def _iter_live(connection: sqlite3.Connection, query: str, values: tuple[object,
         cursor.close()
 
 
-def fetch_named(connection: sqlite3.Connection, name: str, query: str, *values: object) -> list[Any]:
+def fetch_named(
+    connection: sqlite3.Connection, name: str, query: DeclaredStatement, *values: object
+) -> list[Any]:
     """Run a query with the bundles that its parameters ask for, and those with one more name."""
-    history, keys = _access(connection), parse_statement(query)
-    if history is None or keys is None or not history.finder.has_archive():
+    history = _access(connection)
+    if history is None or not history.finder.has_archive():
         return connection.execute(query, values).fetchall()
     with history.snapshot():
-        numbers = history.finder.list_candidates(keys, values) | history.finder.list_named([name])
+        numbers = history.finder.list_candidates(query.keys, values) | history.finder.list_named([name])
         return history.run_with(history.finder.keep_current(numbers), query, values).fetchall()
 
 

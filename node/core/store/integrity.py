@@ -15,6 +15,7 @@ from node.core.store.connections import open_raw
 from node.core.store.seal import ProgressCallback, no_progress, wal_path
 from node.core.store.sqlite_pages import PageReader
 from node.core.store.sqlite_rows import ROWID_MAX
+from node.core.store.statements import declare
 
 # Checking a store takes 1.7 s per GB where the disk gives 1 GB per second: 4 GiB within the 10 s of a node's
 # start. In a larger one only the newest blocks and messages are checked, 256 MiB of each: they lie scattered,
@@ -103,7 +104,7 @@ def find_digest_mismatches(
     last = ROWID_MAX
     while newest > 0:
         try:
-            found = connection.execute(query, (last, _CHUNK_ROWS)).fetchall()
+            found = connection.execute(declare(query, rows.table), (last, _CHUNK_ROWS)).fetchall()
         except sqlite3.DatabaseError as error:
             yield f"SQLite: {error}"
             return
@@ -126,10 +127,10 @@ def _is_sealed(connection: sqlite3.Connection, rows: DigestedTable, number: int,
         return False
     try:  # a store of an earlier release has no archived days
         if rows is BLOCKS:
-            query, value = "SELECT 1 FROM sealed_day WHERE blocks >= ?", number
+            query = "SELECT 1 FROM sealed_day WHERE blocks >= ?"
         else:
-            query, value = "SELECT 1 FROM main.raw WHERE id = ? AND sealed_key IS NOT NULL", number
-        return connection.execute(query, (value,)).fetchone() is not None
+            query = declare("SELECT 1 FROM main.raw WHERE id = ? AND sealed_key IS NOT NULL", "raw")
+        return connection.execute(query, (number,)).fetchone() is not None
     except sqlite3.DatabaseError:
         return False
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from canonical.result import OUTCOME, AnyOutcome, FundState, Result
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.history import iter_range
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 NO_REVISION = ""
@@ -23,42 +24,56 @@ def insert(
     """Store an outcome. text: its canonical bytes. agreed: of a result, see the schema."""
     of_trade = (outcome.trade, outcome.status.value) if isinstance(outcome, Result) else (None, None)
     # A member's statement about a destroyed day may already have used this id.
-    query = "INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
-    connection.execute(query, (outcome.id, outcome.position, outcome.kind, *of_trade, text.decode(), agreed))
+    query = "INSERT INTO main.outcome VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO NOTHING"
+    statement = declare(query, "outcome", text=(1, 4), only_at=2, changes="id = ?1")
+    connection.execute(
+        statement, (outcome.id, outcome.position, outcome.kind, *of_trade, text.decode(), agreed)
+    )
 
 
 def set_agreed(connection: sqlite3.Connection, result_id: str, agreed: str) -> None:
     """Add the record of an agreed trade to a result that an earlier release stored."""
-    connection.execute("UPDATE outcome SET agreed = ? WHERE id = ?", (agreed, result_id))
+    query = "UPDATE main.outcome SET agreed = ? WHERE id = ?"
+    connection.execute(declare(query, "outcome", text=2, changes="id = ?2"), (agreed, result_id))
 
 
 def list_agreed(connection: sqlite3.Connection, trade: str, upto: int) -> list[tuple[str | None, str]]:
     """List a trade's records up to a position, the latest first; of earlier releases, the results instead."""
     query = """SELECT agreed, IIF(agreed IS NULL, outcome, ''), position, rowid FROM outcome
         WHERE trade = ? AND position <= ? AND agreed IS NOT '' ORDER BY position DESC, rowid DESC"""
-    return [(record, text) for record, text, *_ in fetch_all(connection, query, trade, upto)]
+    statement = declare(query, "outcome", text=1)
+    return [(record, text) for record, text, *_ in fetch_all(connection, statement, trade, upto)]
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the outcomes of the submissions in the temporary table `gone`, and records of their figures."""
-    connection.execute("DELETE FROM outcome WHERE position IN (SELECT position FROM gone)")
+    statement = declare("DELETE FROM outcome WHERE position IN (SELECT position FROM gone)", "outcome")
+    connection.execute(statement)
     query = f"""UPDATE outcome SET agreed = '{NO_RECORD}' WHERE position > (SELECT MIN(position) FROM gone)
         AND EXISTS (
             SELECT 1 FROM json_each(NULLIF(agreed, ''), '$.groups') AS parts,
                 json_each(parts.value, '$.sources') AS message
             WHERE message.value ->> 'raw' IN (SELECT source FROM gone))"""  # noqa: S608 - a constant
-    connection.execute(query)
+    connection.execute(declare(query, "outcome"))
 
 
 def find(connection: sqlite3.Connection, outcome_id: str) -> AnyOutcome | None:
     """Return the outcome with an id."""
-    return next(_outcomes(connection, "SELECT outcome FROM outcome WHERE id = ?", outcome_id), None)
+    query = "SELECT outcome FROM outcome WHERE id = ?"
+    return next(_outcomes(connection, declare(query, "outcome", text=1), outcome_id), None)
 
 
 def find_text(connection: sqlite3.Connection, outcome_id: str) -> tuple[int, str] | None:
     """Return an outcome's position and its unparsed JSON."""
     return next(
-        iter(fetch_all(connection, "SELECT position, outcome FROM outcome WHERE id = ?", outcome_id)), None
+        iter(
+            fetch_all(
+                connection,
+                declare("SELECT position, outcome FROM outcome WHERE id = ?", "outcome", text=1),
+                outcome_id,
+            )
+        ),
+        None,
     )
 
 
@@ -67,25 +82,29 @@ def find_with_finality(
 ) -> list[tuple[AnyOutcome, bytes, str]]:
     """Return the outcome with an id, if there is one, with the key id and finality of its entry."""
     query = "SELECT outcome, key_id, finality FROM outcome JOIN decided USING (position) WHERE id = ?"
-    return [(OUTCOME.validate_json(text), *rest) for text, *rest in fetch_all(connection, query, outcome_id)]
+    statement = declare(query, "outcome decided", text=1)
+    return [
+        (OUTCOME.validate_json(text), *rest) for text, *rest in fetch_all(connection, statement, outcome_id)
+    ]
 
 
 def outcomes_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome]:
     """Return the outcomes of an entry, in order."""
     query = "SELECT outcome FROM outcome WHERE position = ? ORDER BY rowid"
-    return list(_outcomes(connection, query, position))
+    return list(_outcomes(connection, declare(query, "outcome", position=1, only_at=1), position))
 
 
 def results_at(connection: sqlite3.Connection, position: int) -> list[AnyOutcome]:
     """Return the results of an entry, in order."""
     query = "SELECT outcome FROM outcome WHERE position = ? AND kind = 'result' ORDER BY rowid"
-    return list(_outcomes(connection, query, position))
+    return list(_outcomes(connection, declare(query, "outcome", position=1, only_at=1), position))
 
 
 def trade_at(connection: sqlite3.Connection, position: int) -> str:
     """Return the id of a trade that an entry has a result for; empty if it has none."""
     query = "SELECT trade FROM outcome WHERE position = ? AND trade IS NOT NULL LIMIT 1"
-    return next((trade for (trade,) in fetch_all(connection, query, position)), "")
+    statement = declare(query, "outcome", position=1, only_at=1)
+    return next((trade for (trade,) in fetch_all(connection, statement, position)), "")
 
 
 def released_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[tuple[AnyOutcome, bool]]:
@@ -94,7 +113,10 @@ def released_with_key(connection: sqlite3.Connection, key_id: bytes) -> list[tup
         FROM outcome JOIN decided USING (position)
         WHERE key_id = ? AND (kind <> 'result' OR finality IN ('final', 'provisional'))
         ORDER BY position, outcome.rowid"""
-    return [(OUTCOME.validate_json(text), bool(flag)) for text, flag in fetch_all(connection, query, key_id)]
+    statement = declare(query, "outcome decided", key_id=1)
+    return [
+        (OUTCOME.validate_json(text), bool(flag)) for text, flag in fetch_all(connection, statement, key_id)
+    ]
 
 
 def released_results(
@@ -110,7 +132,10 @@ def released_results(
         WHERE trade IN (?, ?) AND kind = 'result' AND position > ?
         AND (SELECT finality FROM decided WHERE position = outcome.position) IN ('final', ?)
         ORDER BY position, rowid"""
-    return list(_results(connection, query, trade, other, after, "provisional" if provisional else "final"))
+    statement = declare(query, "outcome decided", text=(1, 2))
+    return list(
+        _results(connection, statement, trade, other, after, "provisional" if provisional else "final")
+    )
 
 
 def released_naming(
@@ -124,14 +149,17 @@ def released_naming(
             UNION ALL SELECT id FROM outcome WHERE position IN (SELECT position FROM said WHERE source = ?2))
         AND kind = 'result' AND instr(outcome, ?2) AND finality IN ('final', 'provisional')
         ORDER BY position DESC, rowid DESC"""
-    return ((OUTCOME.validate_json(row[0]), row[1]) for row in fetch_all(connection, query, trade, source))
+    statement = declare(query, "decided outcome said", text=(1, 2))
+    return (
+        (OUTCOME.validate_json(row[0]), row[1]) for row in fetch_all(connection, statement, trade, source)
+    )
 
 
 def previous_result(connection: sqlite3.Connection, result: Result) -> Result | None:
     """Return the last result of the same trade at an earlier position."""
     query = """SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
         ORDER BY position DESC LIMIT 1"""
-    return next(_results(connection, query, result.trade, result.position), None)
+    return next(_results(connection, declare(query, "outcome", text=1), result.trade, result.position), None)
 
 
 def last_result_naming(
@@ -143,7 +171,8 @@ def last_result_naming(
             WHERE json_extract(value, '$.account.code') IN (SELECT value FROM json_each(?)))
         ORDER BY position DESC LIMIT 1"""
     codes = json.dumps(sorted(accounts))
-    return next(_results(connection, query, result.trade, result.position, codes), None)
+    statement = declare(query, "outcome", text=1)
+    return next(_results(connection, statement, result.trade, result.position, codes), None)
 
 
 def change_request_before(connection: sqlite3.Connection, trade: str, source: str) -> Result | None:
@@ -155,7 +184,7 @@ def change_request_before(connection: sqlite3.Connection, trade: str, source: st
             ORDER BY position DESC, rowid DESC LIMIT 1)
         WHERE status = 'CREQ'
     """
-    return next(_results(connection, query, trade, source), None)
+    return next(_results(connection, declare(query, "outcome said", text=(1, 2)), trade, source), None)
 
 
 def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[FundState]:
@@ -164,7 +193,7 @@ def funds_before(connection: sqlite3.Connection, result: Result) -> Iterator[Fun
     query = """SELECT fund.value, MAX(position) FROM outcome, json_each(outcome.outcome, '$.funds') AS fund
         WHERE trade = ? AND outcome.kind = 'result' AND position < ?
         GROUP BY json_extract(fund.value, '$.account') ORDER BY json_extract(fund.value, '$.account')"""
-    rows = fetch_all(connection, query, result.trade, result.position)
+    rows = fetch_all(connection, declare(query, "outcome", text=1), result.trade, result.position)
     return (FundState.model_validate_json(text) for text, _ in rows)
 
 
@@ -172,7 +201,7 @@ def was_agreed_before(connection: sqlite3.Connection, result: Result) -> bool:
     """Return whether both sides agreed on the trade before a result, with or without its third party."""
     query = """SELECT 1 FROM outcome WHERE trade = ? AND kind = 'result' AND position < ?
         AND (status = 'MAGR' OR json_extract(outcome, '$.waiting') IS NOT NULL) LIMIT 1"""
-    return bool(fetch_all(connection, query, result.trade, result.position))
+    return bool(fetch_all(connection, declare(query, "outcome", text=1), result.trade, result.position))
 
 
 def agreeing_positions(
@@ -181,7 +210,8 @@ def agreeing_positions(
     """Return where a trade was agreed under either id, or a client's message stands, the latest first."""
     query = """SELECT position FROM outcome WHERE trade IN (?, ?) AND status = 'MAGR'
         UNION SELECT position FROM said WHERE source = ? ORDER BY position DESC"""
-    return [position for (position,) in fetch_all(connection, query, trade, other, source)]
+    statement = declare(query, "outcome said", text=(1, 2, 3))
+    return [position for (position,) in fetch_all(connection, statement, trade, other, source)]
 
 
 def last_block_reference(connection: sqlite3.Connection, trade: str, author: str) -> list[str]:
@@ -190,7 +220,7 @@ def last_block_reference(connection: sqlite3.Connection, trade: str, author: str
         FROM outcome JOIN json_each(outcome.outcome, '$.block.sources') AS source
         WHERE trade = ? AND outcome.kind = 'result' AND source.value ->> '$.author' = ?
         AND source.value ->> '$.reference' <> source.value ->> '$.raw' ORDER BY position DESC LIMIT 1"""
-    return [name for (name,) in fetch_all(connection, query, trade, author)]
+    return [name for (name,) in fetch_all(connection, declare(query, "outcome", text=1), trade, author)]
 
 
 def filter_assigned_trades(connection: sqlite3.Connection, institution: str, trades: set[str]) -> list[str]:
@@ -206,13 +236,13 @@ def released_mismatches(connection: sqlite3.Connection, trades: list[str]) -> It
         WHERE trade IN (SELECT value FROM json_each(?)) AND kind = 'result' AND status = 'MISM'
         AND (SELECT finality FROM decided WHERE position = outcome.position) IN ('final', 'provisional')
         ORDER BY position"""
-    return _results(connection, query, json.dumps(trades))
+    return _results(connection, declare(query, "outcome decided", texts=1), json.dumps(trades))
 
 
 def list_cancellations(connection: sqlite3.Connection, trade: str) -> list[int]:
     """List the positions at which one side alone has cancelled its messages about a trade."""
     query = "SELECT position FROM outcome WHERE trade = ? AND status = 'CANC'"
-    return [position for (position,) in fetch_all(connection, query, trade)]
+    return [position for (position,) in fetch_all(connection, declare(query, "outcome", text=1), trade)]
 
 
 def list_cancellations_naming(connection: sqlite3.Connection, source: str, before: int) -> list[Result]:
@@ -220,7 +250,7 @@ def list_cancellations_naming(connection: sqlite3.Connection, source: str, befor
     query = """SELECT outcome FROM outcome WHERE status IN ('CANC', 'CANA') AND status <> 'CANA'
         AND +position > (SELECT MIN(position) FROM said WHERE source = ?1) AND +position < ?2
         AND instr(outcome, ?1)"""  # the first condition is that of a small partial index
-    return list(_results(connection, query, source, before))
+    return list(_results(connection, declare(query, "outcome said", text=1), source, before))
 
 
 def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
@@ -229,7 +259,8 @@ def cancelled_at(connection: sqlite3.Connection, position: int) -> list[str]:
         AND NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || told.trade)
         AND NOT EXISTS (SELECT 1 FROM outcome AS later WHERE later.trade = told.trade
             AND later.position > told.position AND later.status IN ('CANC', 'CANA'))"""
-    return [trade for (trade,) in fetch_all(connection, query, position)]
+    statement = declare(query, "outcome state", position=1)
+    return [trade for (trade,) in fetch_all(connection, statement, position)]
 
 
 def list_unreleased(connection: sqlite3.Connection, *, disputed: bool) -> list[tuple[str, int]]:
@@ -244,26 +275,27 @@ def list_unreleased(connection: sqlite3.Connection, *, disputed: bool) -> list[t
         AND NOT EXISTS (SELECT 1 FROM outcome AS later
             WHERE later.trade = outcome.trade AND later.position > outcome.position)
     """  # noqa: S608 - constants
-    return fetch_all(connection, query)
+    return fetch_all(connection, declare(query, "decided outcome"))
 
 
 def iter_answers(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
     """Iterate over receipts and rejections up to a position: position, JSON, whether the entry replaces."""
     query = f"""SELECT position, outcome, {_REPLACES} FROM said JOIN outcome USING (position)
         WHERE outcome.kind <> 'result' AND position <= ? ORDER BY position"""  # noqa: S608 - a constant
-    return connection.execute(query, (upto,))
+    return connection.execute(declare(query, "said outcome"), (upto,))
 
 
 def iter_results_by_trade(connection: sqlite3.Connection, upto: int) -> sqlite3.Cursor:
     """Iterate over results up to a position: position, JSON, the entry's sender, whether it replaces."""
     query = f"""SELECT position, outcome, sender, {_REPLACES} FROM outcome JOIN said USING (position)
         WHERE trade IS NOT NULL AND position <= ? ORDER BY trade, position, outcome.rowid"""  # noqa: S608 - a constant
-    return connection.execute(query, (upto,))
+    return connection.execute(declare(query, "outcome said"), (upto,))
 
 
 def last_position(connection: sqlite3.Connection, trade: str) -> int | None:
     """Return the position of a trade's last outcome."""
-    [(position,)] = fetch_all(connection, "SELECT MAX(position) FROM outcome WHERE trade = ?", trade)
+    query = "SELECT MAX(position) FROM outcome WHERE trade = ?"
+    [(position,)] = fetch_all(connection, declare(query, "outcome", text=1), trade)
     return None if position is None else int(position)
 
 
@@ -271,7 +303,7 @@ def results_with_finality(connection: sqlite3.Connection, trade: str) -> list[tu
     """Return JSON and finality of a trade's results, the latest first."""
     query = """SELECT outcome, (SELECT finality FROM decided WHERE position = outcome.position) FROM outcome
         WHERE trade = ? AND kind = 'result' ORDER BY position DESC, outcome.rowid DESC"""
-    return fetch_all(connection, query, trade)
+    return fetch_all(connection, declare(query, "decided outcome", text=1), trade)
 
 
 def result_texts_before(
@@ -280,7 +312,8 @@ def result_texts_before(
     """Return the JSON of a trade's results before a position, in order. other: a second id of the trade."""
     query = """SELECT outcome, position, rowid FROM outcome
         WHERE trade IN (?, ?) AND kind = 'result' AND position < ? ORDER BY position, rowid"""
-    return [row[0] for row in fetch_all(connection, query, trade, other, position)]
+    statement = declare(query, "outcome", text=(1, 2))
+    return [row[0] for row in fetch_all(connection, statement, trade, other, position)]
 
 
 def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: int) -> list[str]:
@@ -288,7 +321,7 @@ def agreed_texts_before(connection: sqlite3.Connection, trade: str, position: in
     query = (
         "SELECT outcome FROM outcome WHERE trade = ? AND kind = 'result' AND status = 'MAGR' AND position < ?"
     )
-    return [text for (text,) in fetch_all(connection, query, trade, position)]
+    return [text for (text,) in fetch_all(connection, declare(query, "outcome", text=1), trade, position)]
 
 
 def trades_final_since(connection: sqlite3.Connection, position: int) -> list[str]:
@@ -296,19 +329,26 @@ def trades_final_since(connection: sqlite3.Connection, position: int) -> list[st
     query = """SELECT DISTINCT trade FROM outcome JOIN decided USING (position)
         WHERE kind = 'result' AND finality = 'final' AND position BETWEEN ? AND ?"""
     return sorted(
-        {trade for (trade,) in iter_range(connection, Series.POSITION, (position, NUMBER_MAX), query)}
+        {
+            trade
+            for (trade,) in iter_range(
+                connection, Series.POSITION, (position, NUMBER_MAX), declare(query, "outcome decided")
+            )
+        }
     )
 
 
 def last_status(connection: sqlite3.Connection, trade: str) -> str | None:
     """Return the status of a trade's last result, released or not."""
     query = "SELECT status FROM outcome WHERE trade = ? AND kind = 'result' ORDER BY position DESC LIMIT 1"
-    return next((status for (status,) in fetch_all(connection, query, trade)), None)
+    statement = declare(query, "outcome", text=1)
+    return next((status for (status,) in fetch_all(connection, statement, trade)), None)
 
 
 def last_row(connection: sqlite3.Connection) -> int:
     """Return the row id of the live store's newest outcome; 0 if it has none."""
-    return int(fetch_all(connection, "SELECT COALESCE(MAX(rowid), 0) FROM main.outcome")[0][0])
+    query = "SELECT COALESCE(MAX(rowid), 0) FROM main.outcome"
+    return int(fetch_all(connection, declare(query, "outcome"))[0][0])
 
 
 def _results(connection: sqlite3.Connection, query: str, *values: object) -> Iterator[Result]:

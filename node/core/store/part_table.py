@@ -6,6 +6,7 @@ import sqlite3
 from collections.abc import Collection
 from dataclasses import dataclass
 
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 PARTS_MAX = 1_000
@@ -74,7 +75,7 @@ def list_held(connection: sqlite3.Connection, group: PartGroup, number: int | No
         " WHERE part.client = ? AND mapping = ? AND key = ? AND number BETWEEN ? AND ? ORDER BY number"
     )
     span = (0, PARTS_MAX) if number is None else (number, number)
-    return [HeldPart(*row) for row in fetch_all(connection, query, *group, *span)]
+    return [HeldPart(*row) for row in fetch_all(connection, declare(query, "raw"), *group, *span)]
 
 
 def find_held(connection: sqlite3.Connection, raw: int, item: int) -> tuple[PartGroup, int] | None:
@@ -103,7 +104,7 @@ def list_incomplete(connection: sqlite3.Connection) -> list[tuple[PartGroup, int
         "SELECT part.client, mapping, key, MAX(received) FROM part JOIN raw ON raw.id = part.raw"
         " GROUP BY part.client, mapping, key"
     )
-    return [((row[0], row[1], row[2]), row[3]) for row in fetch_all(connection, query)]
+    return [((row[0], row[1], row[2]), row[3]) for row in fetch_all(connection, declare(query, "raw"))]
 
 
 def drop(connection: sqlite3.Connection, group: PartGroup, numbers: Collection[int]) -> None:
@@ -129,7 +130,13 @@ def is_held(connection: sqlite3.Connection, raw: int) -> bool:
 def drop_ordered(connection: sqlite3.Connection, raw: int, source: str) -> None:
     """Drop a part that a restored store still holds, although its whole message is on the ledger."""
     held = fetch_all(
-        connection, "SELECT part.rowid, item, digest FROM part JOIN raw ON raw.id = raw WHERE raw = ?", raw
+        connection,
+        declare(
+            "SELECT part.rowid, item, digest FROM part JOIN raw ON raw.id = raw WHERE raw = ?",
+            "raw",
+            arrival=1,
+        ),
+        raw,
     )
     for number, item, digest in held:
         if source in (digest, hashlib.sha256(f"{digest}/{item}".encode()).hexdigest()):

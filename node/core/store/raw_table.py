@@ -13,6 +13,7 @@ from node.core.store.archived_days import ArchivedDayReader
 from node.core.store.bundle_names import NUMBER_MAX, Series
 from node.core.store.destroyed_rows import destroy_rows
 from node.core.store.history import iter_range
+from node.core.store.statements import declare
 from node.core.store.store import OneStatement, fetch_all, save_setting
 
 BATCH_MAX = 64
@@ -40,7 +41,8 @@ def receive_job(client: str, origin: str, received: int, digest: str, content: b
         VALUES (?, ?, ?, ?, ?, 'stored') ON CONFLICT (client, origin) DO UPDATE
         SET digest = excluded.digest, bytes = excluded.bytes, state = 'stored'
         WHERE raw.state = 'ordered' AND raw.digest = ? AND excluded.digest <> ?"""
-    return OneStatement(query, (client, origin, received, digest, content, NOTHING, NOTHING))
+    statement = declare(query, "raw", text=2)
+    return OneStatement(statement, (client, origin, received, digest, content, NOTHING, NOTHING))
 
 
 def insert(
@@ -56,32 +58,36 @@ def insert(
     """Store an arrival and return its number; None if its origin is stored already."""
     query = """INSERT INTO raw (client, origin, received, digest, bytes, state) VALUES (?, ?, ?, ?, ?, ?)
         ON CONFLICT (client, origin) DO NOTHING"""
-    cursor = connection.execute(query, (client, origin, received, digest, content, state))
+    statement = declare(query, "raw", text=2)
+    cursor = connection.execute(statement, (client, origin, received, digest, content, state))
     return cursor.lastrowid if cursor.rowcount else None
 
 
 def set_state(connection: sqlite3.Connection, raw: int, state: str) -> None:
     """Set the state of an arrival."""
-    connection.execute("UPDATE raw SET state = ? WHERE id = ?", (state, raw))
+    connection.execute(declare("UPDATE raw SET state = ? WHERE id = ?", "raw", arrival=2), (state, raw))
 
 
 def release_held(connection: sqlite3.Connection, state: str, raw: int | None = None) -> None:
     """Set the state of held arrivals, or of one, if none of their parts is held any more."""
     query = "UPDATE raw SET state = ? WHERE state = 'held' AND id NOT IN (SELECT raw FROM part)"
     if raw is None:
-        connection.execute(query, (state,))
+        connection.execute(declare(query, "raw"), (state,))
     else:
-        connection.execute(f"{query} AND id = ?", (state, raw))
+        connection.execute(declare(f"{query} AND id = ?", "raw", arrival=2), (state, raw))
 
 
 def read_again(connection: sqlite3.Connection, raw: int) -> None:
     """Queue an arrival to be read again, with its bytes from a sealed day's file if need be."""
     for (key,) in fetch_all(
-        connection, "SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", raw
+        connection,
+        declare("SELECT sealed_key FROM raw WHERE id = ? AND sealed_key IS NOT NULL", "raw", arrival=1),
+        raw,
     ):
         with closing(ArchivedDayReader(connection)) as days:
             row = (days.content("raw", raw, key), raw)
-        connection.execute("UPDATE raw SET bytes = ?, sealed_key = NULL WHERE id = ?", row)
+        query = "UPDATE raw SET bytes = ?, sealed_key = NULL WHERE id = ?"
+        connection.execute(declare(query, "raw", arrival=2), row)
     set_state(connection, raw, "stored")
 
 
@@ -89,17 +95,18 @@ def read_lost_again(connection: sqlite3.Connection) -> None:
     """Queue the arrivals of the messages listed in the temporary table `lost` to be read again."""
     query = """UPDATE raw SET state = 'stored' WHERE state = 'ordered' AND sealed_key IS NULL AND id IN (
         SELECT raw FROM submission WHERE (source, client) IN (SELECT source, client FROM lost))"""
-    connection.execute(query)
+    connection.execute(declare(query, "raw submission"))
 
 
 def empty_sealed(connection: sqlite3.Connection, rows: Iterable[tuple[bytes | None, int]]) -> int:
     """Drop bytes that a sealed day's file holds. rows: the key and number of each arrival."""
-    return connection.executemany("UPDATE raw SET bytes = x'', sealed_key = ? WHERE id = ?", rows).rowcount
+    query = "UPDATE raw SET bytes = x'', sealed_key = ? WHERE id = ?"
+    return connection.executemany(declare(query, "raw", arrival=2), rows).rowcount
 
 
 def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
     """Move a client's arrivals, and its rows in archived trades, to another client name."""
-    connection.execute("UPDATE raw SET client = ? WHERE client = ?", (new, old))
+    connection.execute(declare("UPDATE raw SET client = ? WHERE client = ?", "raw"), (new, old))
     save_setting(connection, bundle_files.RENAMED, bundle_files.list_renames(connection, old, new))
     bundle_counts.rename_client(connection, old, new)
 
@@ -107,7 +114,8 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the arrivals listed in the temporary table `gone_raw`, unless other messages still use them."""
     unused = "id NOT IN (SELECT raw FROM submission) AND id NOT IN (SELECT raw FROM part)"
-    destroy_rows(connection, "raw", f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}")  # noqa: S608 - a constant
+    query = f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}"  # noqa: S608 - a constant
+    destroy_rows(connection, "raw", declare(query, "raw submission"))
 
 
 def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[StoredArrival]:
@@ -117,7 +125,7 @@ def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[Stor
         " AND +client IN (SELECT value FROM json_each(?)) ORDER BY id LIMIT ?"
     )
     found, size = list[StoredArrival](), 0
-    with closing(connection.execute(query, (json.dumps(clients), BATCH_MAX))) as rows:
+    with closing(connection.execute(declare(query, "raw"), (json.dumps(clients), BATCH_MAX))) as rows:
         for row in rows:
             size += len(row[3])
             if found and size > BATCH_BYTES_MAX:
@@ -128,7 +136,7 @@ def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[Stor
 
 def last_raw(connection: sqlite3.Connection) -> int:
     """Return the number of the latest arrival; 0 if there is none."""
-    return int(connection.execute("SELECT COALESCE(MAX(id), 0) FROM raw").fetchone()[0])
+    return int(connection.execute(declare("SELECT COALESCE(MAX(id), 0) FROM raw", "raw")).fetchone()[0])
 
 
 def is_unread(
@@ -136,15 +144,18 @@ def is_unread(
 ) -> bool:
     """Return whether some of a client's arrivals, up to number `last`, are not read yet."""
     query = "SELECT 1 FROM raw WHERE state = 'stored' AND +client = ? AND id <= ? LIMIT 1 OFFSET ?"
-    return bool(fetch_all(connection, query, client, last, more_than))
+    return bool(fetch_all(connection, declare(query, "raw"), client, last, more_than))
 
 
 def count_unserved(connection: sqlite3.Connection, clients: list[str]) -> list[tuple[str, int]]:
     """Return the number of unread arrivals of each client that is not in `clients`."""
     return fetch_all(
         connection,
-        "SELECT client, COUNT(*) FROM raw WHERE state = 'stored'"
-        " AND +client NOT IN (SELECT value FROM json_each(?)) GROUP BY +client",
+        declare(
+            "SELECT client, COUNT(*) FROM raw WHERE state = 'stored'"
+            " AND +client NOT IN (SELECT value FROM json_each(?)) GROUP BY +client",
+            "raw",
+        ),
         json.dumps(clients),
     )
 
@@ -152,21 +163,23 @@ def count_unserved(connection: sqlite3.Connection, clients: list[str]) -> list[t
 def find(connection: sqlite3.Connection, client: str, origin: str) -> int | None:
     """Return the number of a client's arrival with an origin."""
     query = "SELECT id FROM raw WHERE client = ? AND origin = ?"
-    return next((raw for (raw,) in fetch_all(connection, query, client, origin)), None)
+    statement = declare(query, "raw", text=2)
+    return next((raw for (raw,) in fetch_all(connection, statement, client, origin)), None)
 
 
 def read_column(
     connection: sqlite3.Connection, raw: int, column: Literal["bytes", "length(bytes)", "digest"]
 ) -> Any:
     """Return the bytes of an arrival, their length or their digest."""
-    return connection.execute(f"SELECT {column} FROM raw WHERE id = ?", (raw,)).fetchone()[0]  # noqa: S608 - a literal
+    query = f"SELECT {column} FROM raw WHERE id = ?"  # noqa: S608 - a literal
+    return connection.execute(declare(query, "raw", arrival=1), (raw,)).fetchone()[0]
 
 
 def read_contents(connection: sqlite3.Connection, source: str, client: str) -> list[tuple[str, bytes]]:
     """Return digest and bytes of the arrival that held a client's message, if the bytes are still there."""
     query = """SELECT digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
         WHERE source = ? AND submission.client = ? AND length(bytes) > 0"""
-    return fetch_all(connection, query, source, client)
+    return fetch_all(connection, declare(query, "submission raw", text=1), source, client)
 
 
 def contents_with_parts(
@@ -178,7 +191,7 @@ def contents_with_parts(
         UNION ALL SELECT source, digest, bytes FROM submission JOIN raw ON raw.id = submission.raw
         WHERE fate = 'part' AND json_extract(echo, '$."@whole"') = ?1 AND +submission.client = ?2
         AND length(bytes) > 0"""
-    return fetch_all(connection, query, source, client)
+    return fetch_all(connection, declare(query, "submission raw", text=1), source, client)
 
 
 def rejections_by_origin(
@@ -188,7 +201,7 @@ def rejections_by_origin(
     query = """SELECT origin, state = 'answered' OR EXISTS (
             SELECT 1 FROM said JOIN outcome USING (position) WHERE source = raw.digest AND kind = 'rejection'
         ) FROM raw WHERE client = ? AND origin >= ? AND origin < ?"""
-    return fetch_all(connection, query, client, first, end)
+    return fetch_all(connection, declare(query, "said outcome raw"), client, first, end)
 
 
 def find_containing(
@@ -197,22 +210,24 @@ def find_containing(
     """Return number, digest and bytes of arrival `first` and later read ones, if they contain a text."""
     query = """SELECT id, digest, bytes FROM raw WHERE id >= ?1 AND +client = ?2
         AND (id = ?1 OR state <> 'stored') AND origin NOT GLOB 'unread:*' AND instr(bytes, ?3) ORDER BY id"""
-    return fetch_all(connection, query, first, client, text)
+    return fetch_all(connection, declare(query, "raw", arrival=1), first, client, text)
 
 
 def newest_first(connection: sqlite3.Connection, client: str) -> Iterator[Any]:
     """Iterate over a client's arrivals, with the columns of `newest_first` for deliveries."""
     query = """SELECT received, received, 0, 'raw:' || id, bytes FROM raw
         WHERE id BETWEEN ? AND ? AND +client = ? ORDER BY id DESC"""
-    return iter_range(connection, Series.ARRIVAL, (0, NUMBER_MAX), query, client, descending=True)
+    statement = declare(query, "raw")
+    return iter_range(connection, Series.ARRIVAL, (0, NUMBER_MAX), statement, client, descending=True)
 
 
 def last_origin(connection: sqlite3.Connection, client: str, raw: int) -> str:
     """Return the name under which the bytes of an arrival were sent last."""
-    ((origin, digest),) = fetch_all(connection, "SELECT origin, digest FROM raw WHERE id = ?", raw)
+    statement = declare("SELECT origin, digest FROM raw WHERE id = ?", "raw", arrival=1)
+    ((origin, digest),) = fetch_all(connection, statement, raw)
     query = (
         "SELECT origin FROM raw WHERE id > (SELECT MAX(id) FROM raw) - ? AND +client = ? AND digest = ?"
         " ORDER BY id DESC LIMIT 1"
     )
-    last = fetch_all(connection, query, LOOKED_THROUGH_MAX, client, digest)
+    last = fetch_all(connection, declare(query, "raw", text=3), LOOKED_THROUGH_MAX, client, digest)
     return str(last[0][0] if last else origin)

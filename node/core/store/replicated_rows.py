@@ -13,6 +13,7 @@ from itertools import takewhile
 from typing import Any, Final, NamedTuple
 
 from node.core.store.delivery_table import HELD_BACK
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 
@@ -88,7 +89,8 @@ class ChangeRecorder:
     def note_open_rows(self, connection: sqlite3.Connection) -> None:
         """Note all unfinished work as changed: see `discard_open_rows`."""
         for kind, query in _OPEN.items():
-            self._keys[kind].update(dict.fromkeys(fetch_all(connection, query)))
+            statement = declare(query, "raw submission delivery")
+            self._keys[kind].update(dict.fromkeys(fetch_all(connection, statement)))
 
     def take(self, connection: sqlite3.Connection) -> list[RowChange]:
         """Return the changes since the last call. A change that was rolled back gives the row as it was."""
@@ -119,13 +121,14 @@ def _read(connection: sqlite3.Connection, kind: str, found: tuple[Any, ...]) -> 
     rule = _RULES[kind]
     key = dict(zip(rule.key, found, strict=True))
     query = f"SELECT {rule.columns} FROM main.{rule.table} WHERE {_equal(key)} AND {rule.copied_if}"  # noqa: S608 - constants
-    cursor = connection.execute(query, found)
+    cursor = connection.execute(declare(query, rule.table), found)
     rows = cursor.fetchall()
     if not rows:
         return RowChange(kind, found[0], key, None) if "DELETE" in rule.events else None
     values = {column[0]: value for column, value in zip(cursor.description, rows[0], strict=True)}
     if "raw" in values:
-        [(values["raw"],)] = fetch_all(connection, "SELECT origin FROM raw WHERE id = ?", values["raw"])
+        statement = declare("SELECT origin FROM raw WHERE id = ?", "raw", arrival=1)
+        [(values["raw"],)] = fetch_all(connection, statement, values["raw"])
     if kind == "delivery":
         values["after"] = _waiting_before(connection, found[0], values.pop("number"))
     return RowChange(kind, found[0], key, values)
@@ -134,7 +137,7 @@ def _read(connection: sqlite3.Connection, kind: str, found: tuple[Any, ...]) -> 
 def _waiting_before(connection: sqlite3.Connection, client: str, number: int) -> str | None:
     query = """SELECT id FROM delivery WHERE client = ? AND delivered IS NULL AND number < ?
         ORDER BY number DESC LIMIT 1"""
-    return next((name for (name,) in fetch_all(connection, query, client, number)), None)
+    return next((name for (name,) in fetch_all(connection, declare(query, "delivery"), client, number)), None)
 
 
 def _equal(columns: dict[str, Any], joint: str = " AND ") -> str:
@@ -145,24 +148,31 @@ def apply_change(connection: sqlite3.Connection, change: RowChange) -> None:
     """Make a change of the active host in the standby's store."""
     table, key = _RULES[change.kind].table, change.key
     if change.values is None:
-        connection.execute(f"DELETE FROM {table} WHERE {_equal(key)}", tuple(key.values()))  # noqa: S608 - column names
+        connection.execute(declare(f"DELETE FROM {table} WHERE {_equal(key)}", table), tuple(key.values()))  # noqa: S608 - column names
         return
     values = dict(change.values)
     after = values.pop("after", None)
     if "raw" in values:
         query = "SELECT id FROM raw WHERE client = ? AND origin = ?"
-        if not (arrivals := fetch_all(connection, query, change.client, values["raw"])):
+        statement = declare(query, "raw", text=2)
+        if not (arrivals := fetch_all(connection, statement, change.client, values["raw"])):
             return  # its day is destroyed
         values["raw"] = arrivals[0][0]
     query = f"UPDATE {table} SET {_equal(values, ', ')} WHERE {_equal(key)}"  # noqa: S608 - column names
-    is_known = connection.execute(query, (*values.values(), *key.values())).rowcount
+    statement = declare(query, table, text=len(values) + 2)
+    is_known = connection.execute(statement, (*values.values(), *key.values())).rowcount
     if is_known or change.kind in ("state", "sent"):
         return
     row = {**key, **values}
     query = f"INSERT INTO {table} ({', '.join(row)}) VALUES ({', '.join('?' * len(row))})"  # noqa: S608 - column names
-    connection.execute(query, tuple(row.values()))
+    connection.execute(declare(query, table, text=_number_keys(row)), tuple(row.values()))
     if change.kind == "delivery" and values["delivered"] is None:
         _move_up(connection, change.client, after)
+
+
+def _number_keys(row: dict[str, Any]) -> tuple[int, ...]:
+    """Return the numbers of the columns that may tie a new row to an archived trade."""
+    return tuple(number for number, name in enumerate(row, 1) if name in ("origin", "id", "source"))
 
 
 def _move_up(connection: sqlite3.Connection, client: str, after: str | None) -> None:
@@ -172,10 +182,12 @@ def _move_up(connection: sqlite3.Connection, client: str, after: str | None) -> 
     """
     query = """SELECT number FROM delivery WHERE client = ? AND delivered IS NULL
         AND number > IFNULL((SELECT number FROM delivery WHERE id = ?), 0) ORDER BY number"""
-    numbers = [number for (number,) in fetch_all(connection, query, client, after)]
+    statement = declare(query, "delivery", text=2)
+    numbers = [number for (number,) in fetch_all(connection, statement, client, after)]
     if len(numbers) > 1:
         moves = [(0, numbers[-1]), *zip(numbers[:0:-1], numbers[-2::-1], strict=True), (numbers[0], 0)]
-        connection.executemany("UPDATE delivery SET number = ? WHERE number = ?", moves)
+        statement = declare("UPDATE delivery SET number = ? WHERE number = ?", "delivery", delivery=(1, 2))
+        connection.executemany(statement, moves)
 
 
 def discard_open_rows(connection: sqlite3.Connection, institution: str, clients: list[str]) -> None:
@@ -195,14 +207,16 @@ def discard_open_rows(connection: sqlite3.Connection, institution: str, clients:
         "UPDATE raw SET state = 'answered' WHERE state = 'held' AND {}",
         f"UPDATE delivery SET delivered = queued + 1 WHERE delivered IS NULL AND {{}} AND {_LOCAL}",  # noqa: S608 - a constant
     ):
-        connection.execute(statement.format(_OF_CLIENTS), (json.dumps(clients),))
+        connection.execute(
+            declare(statement.format(_OF_CLIENTS), "submission said raw delivery"), (json.dumps(clients),)
+        )
 
 
 def queue_replayed(connection: sqlite3.Connection, after: int, clients: list[str] | None) -> None:
     """Queue the deliveries after a number that a replay has marked as done. clients: None for all."""
     query = f"""UPDATE delivery SET delivered = NULL WHERE ({_OF_CLIENTS} OR ?1 = 'null') AND number > ?2
         AND delivered = queued AND NOT ({_LOCAL})"""  # noqa: S608 - constants
-    connection.execute(query, (json.dumps(clients), after))
+    connection.execute(declare(query, "delivery"), (json.dumps(clients), after))
 
 
 def list_last_arrivals(connection: sqlite3.Connection, sp: str, before: int, seconds: int) -> list[Any]:
@@ -213,5 +227,5 @@ def list_last_arrivals(connection: sqlite3.Connection, sp: str, before: int, sec
     query = "SELECT time FROM archive WHERE sp = ? AND seq < ? AND fault IS NULL ORDER BY seq DESC LIMIT 1"
     since = next((time for (time,) in fetch_all(connection, query, sp, before)), 0) - seconds * 1_000_000
     query = "SELECT received, state, client, digest FROM raw ORDER BY id DESC"
-    with closing(connection.execute(query)) as rows:
+    with closing(connection.execute(declare(query, "raw"))) as rows:
         return [row[2:] for row in takewhile(lambda row: row[0] >= since, rows) if row[1] != "answered"]

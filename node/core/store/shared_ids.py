@@ -6,6 +6,7 @@ from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from canonical.trade_ids import plain_id, qualify_id
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 # The relationship, as "broker/investor", of each live or removed half and each result with one of some ids.
@@ -31,7 +32,8 @@ def find_taken(connection: sqlite3.Connection, halves: Collection[HalfId]) -> li
     """Return the halves whose id another relationship uses in the store. Raises ArchivedDayError."""
     if not halves:
         return []
-    held = set(fetch_all(connection, _HOLDERS, json.dumps([one.id for one in halves])))
+    statement = declare(_HOLDERS, "state outcome", texts=1)
+    held = set(fetch_all(connection, statement, json.dumps([one.id for one in halves])))
     return [
         one
         for name, holder in held

@@ -28,6 +28,7 @@ from node.core.store.bundles import (
     run_live,
 )
 from node.core.store.history import has_archived_submission
+from node.core.store.statements import declare
 
 PACK_SUBMISSIONS: Final = 32  # a pack is full with this many
 LINKED_MAX: Final = 20_000  # trades whose messages tie more keys than this together stay in the live store
@@ -184,7 +185,7 @@ def _assign_indexes(store: sqlite3.Connection, pause: Callable[[], None]) -> Non
     """
     query = """SELECT seed, secrets FROM json_each(?) AS half
         LEFT JOIN visited ON visited.key = 'h' || half.value LEFT JOIN leaving ON seed = leaves_with"""
-    for key, value in store.execute(_INDEXES):
+    for key, value in store.execute(declare(_INDEXES, "state")):
         listed = dict(run_live(store, query, json.dumps(_HALF_ID.findall(value))))
         if None not in listed and len(set(listed.values())) == 1:
             run_live(store, "INSERT INTO carried VALUES (?, ?)", max(listed), key)

@@ -45,6 +45,7 @@ from node.core.store.bundle_files import NewGroup, last_bundle, record_file
 from node.core.store.bundles import Bundle
 from node.core.store.connections import connect
 from node.core.store.locator import LOCATOR_FILE, Locator
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, Store, fetch_all, read_store
 from node.operations.backup.background_work import ThrottledRunner
 from node.operations.backup.closed_trades import move_bundles, read_next_bundles, write_closed_trades
@@ -231,7 +232,7 @@ def _next_day(connection: sqlite3.Connection, zone: ZoneInfo, oldest: date) -> D
 def _time_after(connection: sqlite3.Connection, kind: str, after: int) -> int | None:
     number, at = NUMBERS[kind], _TIMES[kind]  # ledger time is 0 until most members have published
     query = f"SELECT {at} FROM main.{kind} WHERE {number} > ? AND {at} > 0"  # noqa: S608 - constants
-    row = connection.execute(f"{query} ORDER BY {number} LIMIT 1", (after,)).fetchone()
+    row = connection.execute(declare(f"{query} ORDER BY {number} LIMIT 1", kind), (after,)).fetchone()
     return row[0] if row is not None else None
 
 
@@ -239,10 +240,10 @@ def _last_before(connection: sqlite3.Connection, kind: str, after: int, ends: in
     """Return the last row number after `after` that precedes the time `ends`."""
     number = NUMBERS[kind]
     query = f"SELECT {number} FROM main.{kind} WHERE {number} > ? AND {_TIMES[kind]} >= ?"  # noqa: S608 - constants
-    row = connection.execute(f"{query} ORDER BY {number} LIMIT 1", (after, ends)).fetchone()
+    row = connection.execute(declare(f"{query} ORDER BY {number} LIMIT 1", kind), (after, ends)).fetchone()
     if row is not None:
         return int(row[0]) - 1
-    (last,) = connection.execute(f"SELECT MAX({number}) FROM main.{kind}").fetchone()  # noqa: S608 - constants
+    (last,) = connection.execute(declare(f"SELECT MAX({number}) FROM main.{kind}", kind)).fetchone()  # noqa: S608 - constants
     return int(last or 0)
 
 
@@ -257,13 +258,19 @@ def _numbers(connection: sqlite3.Connection, kind: str, after: int, upto: int) -
     query = f"SELECT {number} FROM main.{kind} WHERE {number} > ? AND {number} <= ? AND {_MAY_GO[kind]}"  # noqa: S608 - constants
     return [
         row[0]
-        for row in fetch_all(connection, f"{query} ORDER BY {number} LIMIT ?", after, upto, ROWS_AT_ONCE)
+        for row in fetch_all(
+            connection,
+            declare(f"{query} ORDER BY {number} LIMIT ?", f"{kind} submission said"),
+            after,
+            upto,
+            ROWS_AT_ONCE,
+        )
     ]
 
 
 def _content(connection: sqlite3.Connection, kind: str, number: int) -> bytes:
     query = f"SELECT {CONTENTS[kind]} FROM main.{kind} WHERE {NUMBERS[kind]} = ?"  # noqa: S608 - constants
-    row = connection.execute(query, (number,)).fetchone()
+    row = connection.execute(declare(query, kind), (number,)).fetchone()
     return row[0] if row is not None else b""  # destroyed in the meantime
 
 

@@ -16,6 +16,7 @@ from node.consortium.encryption.day_secrets import empty_day_keys
 from node.core.ledger.entry import EntryKind
 from node.core.store.archived_days import ArchivedDayError
 from node.core.store.archived_keys import LedgerKeys
+from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all, read_store
 from node.operations.backup.background_work import ThrottledRunner
 from node.pipeline.replica.governance import empty_announced_keys
@@ -54,7 +55,8 @@ def _find_old_keys(path: Path, last_day: str, pause: Callable[[], None]) -> OldK
     found = OldKeys([], [])
     with closing(read_store(path)) as connection:
         ledger = LedgerKeys(connection)
-        for key_id, position in fetch_all(connection, _SECRETS, last_day, bytes([EntryKind.KEY])):
+        statement = declare(_SECRETS, "said")
+        for key_id, position in fetch_all(connection, statement, last_day, bytes([EntryKind.KEY])):
             with suppress(ArchivedDayError):
                 if ledger.read_entry(position) == ledger.find_secret(key_id):
                     found.secrets.append(key_id)

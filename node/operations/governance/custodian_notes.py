@@ -17,6 +17,7 @@ from node.consortium.encryption.institution_secrets import encrypt_for_instituti
 from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.setup.cards import SetupError
 from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.operations.governance.key_grants import KeyOfDay
 from node.pipeline.replica.replica import read_ledger_head
@@ -104,7 +105,7 @@ def _list_handover_instructions(
     view: StoreReader, lei: str
 ) -> Iterator[tuple[datetime.date, HandoverInstruction]]:
     for raw, trade, account, number, position, latest, standing, text in fetch_all(
-        view.connection, _TOLD, lei
+        view.connection, declare(_TOLD, "instruction decided"), lei
     ):
         entry = decode_entry(raw)
         assert isinstance(entry, KeyEntry | GrantEntry), "the store keeps nothing else there"

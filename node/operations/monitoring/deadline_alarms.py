@@ -11,6 +11,7 @@ from node.consortium.network_state.market_rules import clock_for_market, list_tr
 from node.consortium.network_state.state import NetworkState
 from node.core.store.alarms import is_alarm_active
 from node.core.store.archive_table import count_entries
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.versions import MatchingVersion
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -70,7 +71,8 @@ def _deadlines(
 ) -> list[tuple[datetime.datetime, str]]:
     """Return a pair's deadlines for a day, in each market traded, with their display texts."""
     key = traded_key((relationship(*sides), day))
-    row = connection.execute("SELECT value FROM state WHERE key = ?", (key,)).fetchone()
+    query = "SELECT value FROM state WHERE key = ?"
+    row = connection.execute(declare(query, "state", text=1), (key,)).fetchone()
     names = TradedIn.model_validate_json(row[0]).markets if row is not None else ("",)
     found = []
     for name in names:
@@ -94,7 +96,8 @@ def _open_days(
 ) -> Iterator[tuple[datetime.date, str, str]]:
     reminding = contract.reminding
     query = "SELECT key FROM state WHERE key >= ? AND key < ?"
-    for (key,) in fetch_all(connection, query, reminding.days_from(first), reminding.days_end):
+    statement = declare(query, "state")
+    for (key,) in fetch_all(connection, statement, reminding.days_from(first), reminding.days_end):
         yield reminding.day_of_key(key)
 
 

@@ -13,6 +13,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.consortium.network_state.market_rules import TradingClock, clock_for_market
 from node.consortium.setup.settings import NodeSettings
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all, read_store
 
 DAYS = 5  # past days with traffic to compare with
@@ -104,7 +105,7 @@ class _SendingHistory:
             self._today, self._spoke = today, set()
             self._looked_at = _first_id(connection, today, clock) - 1
         query = "SELECT client, MAX(id) FROM raw WHERE id > ? GROUP BY +client"
-        for client, last in fetch_all(connection, query, self._looked_at):
+        for client, last in fetch_all(connection, declare(query, "raw"), self._looked_at):
             self._spoke.add(client)
             self._looked_at = max(self._looked_at, last)
         return frozenset(self._spoke)
@@ -124,7 +125,7 @@ def _traded(connection: sqlite3.Connection, since: datetime.date) -> dict[str, s
     """Return the markets in which each institution has traded since a day."""
     found = defaultdict[str, set[str]](set)
     upto = TRADED_BEGIN[:-1] + chr(ord(TRADED_BEGIN[-1]) + 1)
-    for key, value in fetch_all(connection, _TRADED, TRADED_BEGIN, upto, since.isoformat()):
+    for key, value in fetch_all(connection, declare(_TRADED, "state"), TRADED_BEGIN, upto, since.isoformat()):
         for lei in key.split("/")[1:3]:
             found[lei].update(TradedIn.model_validate_json(value).markets)
     return dict(found)
@@ -143,18 +144,19 @@ def _first(connection: sqlite3.Connection, day: datetime.date, clock: TradingClo
         "SELECT client, MIN(received) FROM"
         " (SELECT client, received FROM raw WHERE id >= ? AND id < ? ORDER BY id LIMIT ?) GROUP BY client"
     )
-    rows = fetch_all(connection, query, begins, ends, MESSAGES_MAX)
+    rows = fetch_all(connection, declare(query, "raw"), begins, ends, MESSAGES_MAX)
     return {client: clock.at(from_microseconds(received)).time() for client, received in rows}
 
 
 def _first_id(connection: sqlite3.Connection, day: datetime.date, clock: TradingClock) -> int:
     """Find the first raw message id from `day` on, by bisection: ids follow arrival order."""
     at = to_microseconds(clock.moment(day, datetime.time()))
-    low, high = 0, connection.execute("SELECT COALESCE(MAX(id), 0) + 1 FROM raw").fetchone()[0]
+    query = "SELECT COALESCE(MAX(id), 0) + 1 FROM raw"
+    low, high = 0, connection.execute(declare(query, "raw")).fetchone()[0]
     while low < high:
         middle = (low + high) // 2
         row = connection.execute(
-            "SELECT id, received FROM raw WHERE id >= ? ORDER BY id LIMIT 1", (middle,)
+            declare("SELECT id, received FROM raw WHERE id >= ? ORDER BY id LIMIT 1", "raw"), (middle,)
         ).fetchone()
         if row is None or row[1] >= at:
             high = middle

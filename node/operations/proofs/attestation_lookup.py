@@ -22,6 +22,7 @@ from node.core.ledger.entry import (
     decode_entry,
 )
 from node.core.store.archived_keys import LedgerKeys
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.attestation import read_attestation
 
@@ -40,8 +41,10 @@ def find_attestations(
 
     The list is empty if there are none, or their day was destroyed.
     """
-    waiting = {sp for (sp,) in fetch_all(connection, "SELECT sp FROM attested WHERE position = ?", position)}
-    keys = fetch_all(connection, "SELECT key_id FROM decided WHERE position = ?", position)
+    query = "SELECT sp FROM attested WHERE position = ?"
+    waiting = {sp for (sp,) in fetch_all(connection, declare(query, "attested", position=1), position)}
+    query = "SELECT key_id FROM decided WHERE position = ?"
+    keys = fetch_all(connection, declare(query, "decided", position=1), position)
     secret = stored_secret(connection, register.id, ring, keys[0][0]) if keys else None
     found: list[AttestationLocation] = []
     if secret is None:

@@ -16,6 +16,7 @@ from node.core.store.connections import connect
 from node.core.store.file import as_store_error
 from node.core.store.history import iter_bundles
 from node.core.store.migrations import FIRST_VERSION
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import WriteLock
 from node.operations.recovery.restore import move_store_aside
@@ -81,13 +82,14 @@ def _write(new: Path, store: Path) -> None:
         reading.execute("BEGIN")
         for table in KEPT:
             names = ", ".join(row[1] for row in reading.execute(f"PRAGMA older.table_info({table})"))
-            reading.execute(f"INSERT INTO older.{table} ({names}) SELECT {names} FROM {table}")  # noqa: S608 - the schema's own names
+            query = f"INSERT INTO older.{table} ({names}) SELECT {names} FROM {table}"  # noqa: S608 - the schema's own names
+            reading.execute(declare(query, table))
         _add_archived(reading)
         reading.execute("DELETE FROM older.flight")
-        reading.execute(f"INSERT INTO older.flight {FIRST}")
+        reading.execute(declare(f"INSERT INTO older.flight {FIRST}", ""))
         reading.execute("DELETE FROM older.setting WHERE name <> ?", (NETWORK,))
         reading.execute("DELETE FROM older.outbox WHERE kind = 'standing'")  # others publish it too
-        reading.execute(_DEALT_WITH)
+        reading.execute(declare(_DEALT_WITH, "raw submission"))
         reading.execute("COMMIT")
 
 

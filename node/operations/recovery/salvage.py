@@ -30,6 +30,7 @@ from node.core.store.sqlite_rows import (
     iter_leaves,
     read_page_rows,
 )
+from node.core.store.statements import declare
 from node.core.store.store import drop_setting, save_setting
 from node.operations.recovery.table_roots import TableRoots
 from node.pipeline.history.client_starts import CLIENT_STARTS
@@ -161,14 +162,17 @@ def salvage(damaged: Path, fresh: sqlite3.Connection, days: ArchivedDayFiles | N
         for name in BUNDLES:  # a row that is lost here shows as lost arrivals
             _of_tree(pages, fresh, read_table_shape(fresh, name), roots)
     _keep_archived(fresh, found, days or ArchivedDayFiles())
-    dropped = fresh.execute("DELETE FROM part WHERE raw NOT IN (SELECT id FROM raw)").rowcount
+    dropped = fresh.execute(declare("DELETE FROM part WHERE raw NOT IN (SELECT id FROM raw)", "raw")).rowcount
     report = SalvageReport(
         tables=tuple(_build_report(fresh, one) for one in found),
         lost_arrivals=tuple(arrivals[:NAMED_MAX]),
         altered=tuple(_altered(fresh)),
         parts_dropped=dropped,
         submissions_without_raw=_all(
-            fresh, "SELECT COUNT(*) FROM submission WHERE raw NOT IN (SELECT id FROM raw)"
+            fresh,
+            declare(
+                "SELECT COUNT(*) FROM submission WHERE raw NOT IN (SELECT id FROM raw)", "submission raw"
+            ),
         )[0][0],
         settings=settings,
     )
@@ -245,7 +249,7 @@ def _keeping(fresh: sqlite3.Connection, shape: TableShape) -> Iterator[Callable[
             values[shape.own_id] = row.id
         places = ", ".join("?" * len(names))
         insert = f"INSERT OR IGNORE INTO {shape.table} ({', '.join(names)}) VALUES ({places})"  # noqa: S608 - the schema's own names
-        return fresh.execute(insert, values).rowcount > 0
+        return fresh.execute(declare(insert, shape.table), values).rowcount > 0
 
     fresh.execute("BEGIN")
     yield keep
@@ -286,7 +290,7 @@ def _lost_by_index(
     for *names, number in index_entries(pages, roots.find_index(index)):
         if not isinstance(number, int) or list(map(type, names)) != kinds:
             continue
-        if _all(fresh, f"SELECT 1 FROM {table} WHERE {named}", *names):  # noqa: S608 - the schema's own names
+        if _all(fresh, declare(f"SELECT 1 FROM {table} WHERE {named}", table), *names):  # noqa: S608 - the schema's own names
             continue
         found.highest_lost = max(found.highest_lost, number)
         if table == "raw":
@@ -310,11 +314,12 @@ def _build_report(fresh: sqlite3.Connection, found: TableScan) -> TableSalvageRe
     """Report on a table. Missing ids count as lost rows only in append-only tables."""
     table = found.shape.table
     spans: list[tuple[int, int]] = []
-    [(kept,)] = _all(fresh, f"SELECT COUNT(*) FROM {table}")  # noqa: S608 - the schema's own names
+    [(kept,)] = _all(fresh, declare(f"SELECT COUNT(*) FROM {table}", table))  # noqa: S608 - the schema's own names
     if table in APPEND_ONLY:
         before = f"SELECT rowid AS id, LAG(rowid, 1, 0) OVER (ORDER BY rowid) AS before FROM {table}"  # noqa: S608 - as above
-        spans = _all(fresh, f"SELECT before + 1, id - 1 FROM ({before}) WHERE id > before + 1")  # noqa: S608 - as above
-        [(highest,)] = _all(fresh, f"SELECT COALESCE(MAX(rowid), 0) FROM {table}")  # noqa: S608 - as above
+        query = f"SELECT before + 1, id - 1 FROM ({before}) WHERE id > before + 1"  # noqa: S608 - as above
+        spans = _all(fresh, declare(query, table))
+        [(highest,)] = _all(fresh, declare(f"SELECT COALESCE(MAX(rowid), 0) FROM {table}", table))  # noqa: S608 - as above
         if found.highest_lost > highest:
             spans.append((highest + 1, found.highest_lost))
         spans = without_destroyed(fresh, table, spans)
@@ -331,7 +336,8 @@ def _build_report(fresh: sqlite3.Connection, found: TableScan) -> TableSalvageRe
 
 def _altered(fresh: sqlite3.Connection) -> Iterator[int]:
     """Yield the ids of the raw messages that fail their digest."""
-    with closing(fresh.execute("SELECT id, digest, bytes FROM raw WHERE sealed_key IS NULL")) as rows:
+    query = "SELECT id, digest, bytes FROM raw WHERE sealed_key IS NULL"
+    with closing(fresh.execute(declare(query, "raw"))) as rows:
         for number, digest, raw in rows:
             if hashlib.sha256(raw).hexdigest() != digest:
                 yield number

@@ -11,6 +11,7 @@ from typing import Final
 from canonical.base import Canonical
 from canonical.contracts import RECORDS, is_list
 from canonical.result import AnyOutcome
+from node.core.store.statements import declare
 from node.pipeline.contracts.colliding_ids import HalfIds
 
 RECENT_MAX = 6_000  # plus as many older ones; about 3 KiB each, 60 for 100 funds; reused minutes later
@@ -21,7 +22,7 @@ RESULTS_MAX = 1_000  # entries whose results are cached: nodes mostly confirm th
 ONE_RECORD: Final = "SELECT class, value FROM state WHERE key = ?"
 NO_RECORD: Final = "SELECT 1 FROM state WHERE key IN (SELECT value FROM json_each(?)) LIMIT 0"
 _PUT = (
-    "INSERT INTO state VALUES (?, ?, ?)"
+    "INSERT INTO main.state VALUES (?, ?, ?)"
     " ON CONFLICT (key) DO UPDATE SET class = excluded.class, value = excluded.value"
 )
 
@@ -49,7 +50,7 @@ class MatchStateCache:
             return record
         if key in self._written:
             return self._written[key]
-        row = connection.execute(ONE_RECORD, (key,)).fetchone()
+        row = connection.execute(declare(ONE_RECORD, "state", text=1), (key,)).fetchone()
         record = RECORDS[row[0]].model_validate_json(row[1]) if row is not None else None
         if row is None or len(row[1]) <= HELD_CHARACTERS_MAX:
             self._recent[key] = record
@@ -80,8 +81,8 @@ class MatchStateCache:
             if record is not None
         ]
         gone = [(key,) for key, record in self._changed.items() if record is None]
-        connection.executemany(_PUT, rows)
-        connection.executemany("DELETE FROM state WHERE key = ?", gone)
+        connection.executemany(declare(_PUT, "state", text=1), rows)
+        connection.executemany(declare("DELETE FROM main.state WHERE key = ?", "state", text=1), gone)
         self._recent.update(self._changed)
         for key, _, text in rows:
             if text is not None and len(text) > HELD_CHARACTERS_MAX:
@@ -132,16 +133,16 @@ def recall_archived(connection: sqlite3.Connection, keys: Sequence[str]) -> None
     A cached record hides that its trade has been archived since. Raises ArchivedDayError.
     """
     if keys:
-        connection.execute(NO_RECORD, (json.dumps(keys),))
+        connection.execute(declare(NO_RECORD, "state", texts=1), (json.dumps(keys),))
 
 
 def load_record(connection: sqlite3.Connection, key: str) -> Canonical | None:
     """Return the stored record at a key, without any cache."""
-    row = connection.execute(ONE_RECORD, (key,)).fetchone()
+    row = connection.execute(declare(ONE_RECORD, "state", text=1), (key,)).fetchone()
     return RECORDS[row[0]].model_validate_json(row[1]) if row is not None else None
 
 
 def keys_between(connection: sqlite3.Connection, first: str, end: str) -> list[str]:
     """Return the stored keys from `first` up to, and without, `end`, in order."""
     query = "SELECT key FROM state WHERE key >= ? AND key < ? ORDER BY key"
-    return [key for (key,) in connection.execute(query, (first, end))]
+    return [key for (key,) in connection.execute(declare(query, "state"), (first, end))]

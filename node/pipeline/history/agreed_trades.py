@@ -14,6 +14,7 @@ from canonical.base import Canonical
 from canonical.contracts import RECORDS
 from canonical.result import Result, TradeStatus
 from node.core.store import decrypted_table, outcome_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.agreed_encoding import decode_agreed, encode_agreed
 from node.pipeline.history.trade_results import gives_trade_state, is_reply_only, iter_results
@@ -93,5 +94,6 @@ def _reconstruct(connection: sqlite3.Connection, result: Result) -> AgreedTrade 
 
 
 def _read_state(connection: sqlite3.Connection, key: str) -> Canonical | None:
-    rows = fetch_all(connection, "SELECT class, value FROM state WHERE key = ?", key)
+    query = "SELECT class, value FROM state WHERE key = ?"
+    rows = fetch_all(connection, declare(query, "state", text=1), key)
     return next((RECORDS[name].model_validate_json(text) for name, text in rows), None)

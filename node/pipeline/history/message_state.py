@@ -13,6 +13,7 @@ from typing import Any
 
 from node.core.store import part_table, raw_table
 from node.core.store.destroyed_rows import destroy_rows
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 _OF_SOURCES = """
@@ -128,12 +129,16 @@ def record_message(
     raw: id of the received bytes. reference: the message's own, if it was answered only locally.
     """
     connection.execute(
-        "INSERT INTO submission (source, client, mapping, echo, raw, fate, reference)"
-        " VALUES (?, ?, ?, ?, ?, ?, ?)"
-        " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate,"
-        # A message that was rejected unread has neither.
-        " mapping = IIF(fate = 'answered', excluded.mapping, mapping),"
-        " echo = IIF(fate = 'answered', excluded.echo, echo) WHERE excluded.fate = 'under way'",
+        declare(
+            "INSERT INTO submission (source, client, mapping, echo, raw, fate, reference)"
+            " VALUES (?, ?, ?, ?, ?, ?, ?)"
+            " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate,"
+            # A message that was rejected unread has neither.
+            " mapping = IIF(fate = 'answered', excluded.mapping, mapping),"
+            " echo = IIF(fate = 'answered', excluded.echo, echo) WHERE excluded.fate = 'under way'",
+            "submission",
+            text=1,
+        ),
         (source, client, mapping, json.dumps(echo), raw, fate, reference),
     )
 
@@ -141,7 +146,10 @@ def record_message(
 def find_local_states(connection: sqlite3.Connection, client: str, reference: str) -> frozenset[MessageState]:
     """Return the states of a client's messages with this reference that never reached the ledger."""
     return frozenset(
-        MessageState(fate) for (fate,) in fetch_all(connection, _ANSWERED_ALONE, client, reference)
+        MessageState(fate)
+        for (fate,) in fetch_all(
+            connection, declare(_ANSWERED_ALONE, "submission", reference=2), client, reference
+        )
     )
 
 
@@ -152,19 +160,21 @@ def build_consent_echo(change: str, funds: Iterable[str]) -> dict[str, str]:
 
 def find_consented_funds(connection: sqlite3.Connection, client: str, change: str) -> frozenset[str]:
     """Return the funds for which a client has consented to a change that still awaits other funds."""
-    return frozenset(fund for (fund,) in fetch_all(connection, _CONSENTED, client, change))
+    statement = declare(_CONSENTED, "submission", text=2)
+    return frozenset(fund for (fund,) in fetch_all(connection, statement, client, change))
 
 
 def withdraw_consent(connection: sqlite3.Connection, client: str, reference: str) -> None:
     """Withdraw the partial consent to a change that a client gave under this reference."""
-    connection.execute(_WITHDRAW, (client, reference))
+    connection.execute(declare(_WITHDRAW, "submission", reference=2), (client, reference))
 
 
 def find_legacy_answered(
     connection: sqlite3.Connection, client: str, reference: str
 ) -> list[tuple[str, bytes]]:
     """Return digest and bytes of messages that an older release answered and that hold this reference."""
-    return fetch_all(connection, _ANSWERED_EARLIER, client, reference.encode(), LOOKED_THROUGH_MAX)
+    statement = declare(_ANSWERED_EARLIER, "raw submission")
+    return fetch_all(connection, statement, client, reference.encode(), LOOKED_THROUGH_MAX)
 
 
 def link_parts(
@@ -175,9 +185,13 @@ def link_parts(
     parts: the source, client and raw id of each. whole: the source of the assembled message.
     """
     connection.executemany(
-        "INSERT INTO submission (source, client, mapping, echo, raw, fate)"
-        " VALUES (?, ?, ?, json_object(?, ?), ?, 'part') ON CONFLICT (source, client)"
-        " DO UPDATE SET echo = json_set(echo, ?, ?), fate = 'part'",
+        declare(
+            "INSERT INTO submission (source, client, mapping, echo, raw, fate)"
+            " VALUES (?, ?, ?, json_object(?, ?), ?, 'part') ON CONFLICT (source, client)"
+            " DO UPDATE SET echo = json_set(echo, ?, ?), fate = 'part'",
+            "submission",
+            text=1,
+        ),
         [
             (source, client, mapping, WHOLE, whole, raw, f'$."{WHOLE}"', whole)
             for source, client, raw in parts
@@ -189,7 +203,8 @@ def link_parts(
 def mark_ordered(connection: sqlite3.Connection, submissions: Iterable[bytes]) -> None:
     """Record that submissions, given in canonical bytes, are on the ledger."""
     rows = [(extract_source(one),) for one in submissions]
-    connection.executemany("UPDATE submission SET fate = 'ordered' WHERE source = ?", rows)
+    query = "UPDATE submission SET fate = 'ordered' WHERE source = ?"
+    connection.executemany(declare(query, "submission", text=1), rows)
 
 
 def extract_source(submission: bytes) -> str:
@@ -200,23 +215,24 @@ def extract_source(submission: bytes) -> str:
 def find_processed_sources(connection: sqlite3.Connection, raws: Sequence[int]) -> dict[int, set[str]]:
     """Return the sources already processed for each raw message id; new raw messages are absent."""
     found: dict[int, set[str]] = {}
-    for raw, source in fetch_all(connection, _PROCESSED, json.dumps(raws)):
+    statement = declare(_PROCESSED, "submission delivery", arrivals=1)
+    for raw, source in fetch_all(connection, statement, json.dumps(raws)):
         found.setdefault(raw, set()).add(source)
     return found
 
 
 def requeue_lost_messages(connection: sqlite3.Connection) -> None:
     """Mark for reprocessing only those messages that left the outbox but never reached the ledger."""
-    connection.execute(f"CREATE TEMP TABLE lost AS {_LOST}")
-    connection.execute(f"INSERT INTO lost {_PARTS_OF_LOST}")
+    connection.execute(declare(f"CREATE TEMP TABLE lost AS {_LOST}", "submission said delivery"))
+    connection.execute(declare(f"INSERT INTO lost {_PARTS_OF_LOST}", "submission"))
     raw_table.read_lost_again(connection)
-    connection.execute(_FORGET)
+    connection.execute(declare(_FORGET, "submission raw"))
     connection.execute("DROP TABLE lost")
 
 
 def list_unpublished(connection: sqlite3.Connection) -> list[str]:
     """List, as "client: origin", the messages that only this store holds, up to NAMED_MAX."""
-    rows = fetch_all(connection, _LEFT_HERE, NAMED_MAX + 1)
+    rows = fetch_all(connection, declare(_LEFT_HERE, "raw submission"), NAMED_MAX + 1)
     named = [f"{client}: {format_origin(origin)}" for client, origin in rows[:NAMED_MAX]]
     return [*named, "and more"] if len(rows) > NAMED_MAX else named
 
@@ -237,11 +253,13 @@ def encode_origins(
     """
     told: dict[str, list[tuple[Any, ...]]] = {extract_source(one): [] for one in submissions}
     sources = json.dumps(list(told))
-    for source, client, mapping, echo, origin in fetch_all(connection, _OF_SOURCES, sources):
+    statement = declare(_OF_SOURCES, "submission raw", texts=1)
+    for source, client, mapping, echo, origin in fetch_all(connection, statement, sources):
         repeated = json.loads(echo).items()
         own = {name: text for name, text in repeated if name != WHOLE and not (in_short and "/" in name)}
         told[source].append((source, client, mapping, own, origin))
-    for source, part, client, mapping, origin in fetch_all(connection, _PARTS, sources):
+    statement = declare(_PARTS, "submission raw", texts=1)
+    for source, part, client, mapping, origin in fetch_all(connection, statement, sources):
         told[source].append((part, client, mapping, {WHOLE: source}, origin))
     rows = [row for own in told.values() for row in own]
     return json.dumps(rows, ensure_ascii=False, separators=(",", ":")).encode() if rows else None
@@ -260,40 +278,47 @@ def store_origins(connection: sqlite3.Connection, origins: bytes, at: int) -> No
             raw_table.release_held(connection, "ordered", raw)
             continue
         connection.execute(
-            "INSERT INTO submission (source, client, mapping, echo, raw, fate) VALUES (?, ?, ?, ?, ?, ?)"
-            " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate",
+            declare(
+                "INSERT INTO submission (source, client, mapping, echo, raw, fate) VALUES (?, ?, ?, ?, ?, ?)"
+                " ON CONFLICT (source, client) DO UPDATE SET fate = excluded.fate",
+                "submission",
+                text=1,
+            ),
             (source, client, mapping, json.dumps(echo), raw, MessageState.ORDERED),
         )
 
 
 def find_senders(connection: sqlite3.Connection, source: str) -> dict[str, tuple[str, str]]:
     """Return the mapping and echo of a message, for each client that has sent it to this node."""
-    rows = fetch_all(connection, "SELECT client, mapping, echo FROM submission WHERE source = ?", source)
+    query = "SELECT client, mapping, echo FROM submission WHERE source = ?"
+    rows = fetch_all(connection, declare(query, "submission", text=1), source)
     return {client: (mapping, echo) for client, mapping, echo in rows}
 
 
 def is_processed(connection: sqlite3.Connection, source: str, client: str) -> bool:
     """Return whether a client's message is known and came to more than an answer by this node alone."""
     query = "SELECT 1 FROM submission WHERE source = ? AND client = ? AND fate <> ?"
-    return bool(fetch_all(connection, query, source, client, MessageState.ANSWERED))
+    statement = declare(query, "submission", text=1)
+    return bool(fetch_all(connection, statement, source, client, MessageState.ANSWERED))
 
 
 def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
     """Move a client's messages to another client name."""
-    connection.execute("UPDATE submission SET client = ? WHERE client = ?", (new, old))
+    connection.execute(declare("UPDATE submission SET client = ? WHERE client = ?", "submission"), (new, old))
 
 
 def list_destroyed_parts(connection: sqlite3.Connection) -> None:
     """Add to the temporary table `gone` the parts of the messages that it lists."""
     query = """INSERT INTO gone SELECT NULL, source FROM submission
         WHERE instr(echo, ?) AND json_extract(echo, ?) IN (SELECT source FROM gone)"""
-    connection.execute(query, (WHOLE, f'$."{WHOLE}"'))
+    connection.execute(declare(query, "submission"), (WHOLE, f'$."{WHOLE}"'))
 
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the messages listed in `gone`, and the arrivals that held nothing else."""
     arrivals = "SELECT raw FROM submission WHERE source IN (SELECT source FROM gone)"
-    connection.execute(f"CREATE TEMP TABLE gone_raw AS {arrivals}")
-    destroy_rows(connection, "submission", "DELETE FROM submission WHERE source IN (SELECT source FROM gone)")
+    connection.execute(declare(f"CREATE TEMP TABLE gone_raw AS {arrivals}", "submission"))
+    query = "DELETE FROM submission WHERE source IN (SELECT source FROM gone)"
+    destroy_rows(connection, "submission", declare(query, "submission"))
     raw_table.delete_destroyed(connection)
     connection.execute("DROP TABLE gone_raw")

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from adapters.mapping.short_references import CHARACTERS, expand_alias, is_alias_of, parse_alias
 from canonical.message import Message
 from canonical.submission import Submission
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 _NAMING = ("replaces", "cancels", "answers", "about")
@@ -31,9 +32,11 @@ def _stored(
     found = parse_alias(alias)
     if found is None:
         return
+    query = f"SELECT DISTINCT {query} short >= ? AND short < ?"
+    statement = declare(query, "reference", party=(1,) if values else (), alias=len(values) + 1)
     rows = fetch_all(
         connection,
-        f"SELECT DISTINCT {query} short >= ? AND short < ?",
+        statement,
         *values,
         found.digest,
         f"{found.digest}g",  # sorts after all hex digits

@@ -26,6 +26,7 @@ from canonical.identifiers import LinkKind
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.result import Source
 from node.core.store import decrypted_table
+from node.core.store.statements import declare
 
 
 def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
@@ -104,9 +105,10 @@ def iter_open_sides(connection: sqlite3.Connection) -> Iterator[Half]:
     """Yield every side that is not agreed, or whose trade has a change that waits for consent."""
     query = """SELECT value FROM main.state WHERE class = 'Half'
         AND (value ->> 'waits' OR value ->> 'agreed' IS NOT TRUE)"""
-    return (Half.model_validate_json(kept) for (kept,) in connection.execute(query))
+    return (Half.model_validate_json(kept) for (kept,) in connection.execute(declare(query, "state")))
 
 
 def _record(connection: sqlite3.Connection, key: str) -> str | None:
-    row = connection.execute("SELECT value FROM state WHERE key = ?", (key,)).fetchone()
+    query = "SELECT value FROM state WHERE key = ?"
+    row = connection.execute(declare(query, "state", text=1), (key,)).fetchone()
     return row[0] if row is not None else None

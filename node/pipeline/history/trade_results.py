@@ -16,6 +16,7 @@ from pydantic import BaseModel
 from canonical.message import Role
 from canonical.result import ChangeState, FundState, Result, TradeStatus, result_id
 from canonical.trade_ids import plain_id
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 RELEASED = ("final", "provisional")
@@ -120,21 +121,23 @@ def find_last(connection: sqlite3.Connection, trade: str, *, unreleased: bool = 
 
 def iter_results(connection: sqlite3.Connection, trade: str, *, unreleased: bool = False) -> Iterator[str]:
     """Yield a trade's released results as JSON, newest first. unreleased: include the others."""
-    with closing(connection.execute(_RESULTS, (trade, unreleased))) as rows:
+    statement = declare(_RESULTS, "outcome decided", text=1)
+    with closing(connection.execute(statement, (trade, unreleased))) as rows:
         for (text,) in rows:
             yield text
 
 
 def read_history(connection: sqlite3.Connection, trade: str) -> list[tuple[Result, str]]:
     """Return all results of a trade, oldest first, each with its finality."""
-    rows = fetch_all(connection, _HISTORY, trade)
+    rows = fetch_all(connection, declare(_HISTORY, "decided outcome", text=1), trade)
     return [(Result.model_validate_json(text), finality) for text, finality, *_ in rows]
 
 
 def read_progress(connection: sqlite3.Connection, trades: Iterable[str]) -> dict[str, TradeProgress]:
     """Return the released progress of each trade that has a released result."""
     found = {}
-    for row in fetch_all(connection, _LAST_HEADERS, json.dumps(list(trades))):
+    statement = declare(_LAST_HEADERS, "outcome decided", texts=1)
+    for row in fetch_all(connection, statement, json.dumps(list(trades))):
         name, position, contract, trade, status, *counts = row
         if _is_reply(name, position, contract, trade, status):
             headers = map(ResultHeader.model_validate_json, iter_results(connection, trade))
@@ -146,13 +149,14 @@ def read_progress(connection: sqlite3.Connection, trades: Iterable[str]) -> dict
 
 def has_results(connection: sqlite3.Connection, trade: str) -> bool:
     """Return whether a trade has any result, released or not."""
-    return bool(fetch_all(connection, "SELECT 1 FROM outcome WHERE trade = ? LIMIT 1", trade))
+    query = "SELECT 1 FROM outcome WHERE trade = ? LIMIT 1"
+    return bool(fetch_all(connection, declare(query, "outcome", text=1), trade))
 
 
 def has_cancellation(connection: sqlite3.Connection, trade: str) -> bool:
     """Return whether any result of a trade, released or not, cancels it."""
     query = "SELECT 1 FROM outcome WHERE trade = ? AND status IN ('CANC', 'CANA') LIMIT 1"
-    return bool(fetch_all(connection, query, trade))
+    return bool(fetch_all(connection, declare(query, "outcome", text=1), trade))
 
 
 def has_changed_since(connection: sqlite3.Connection, trade: str, position: int) -> bool:
@@ -160,10 +164,11 @@ def has_changed_since(connection: sqlite3.Connection, trade: str, position: int)
     query = (
         "SELECT outcome FROM outcome WHERE trade = ? AND position > ? AND status IN ('MAGR', 'CANC', 'CANA')"
     )
-    rows = fetch_all(connection, query, trade, position)
+    rows = fetch_all(connection, declare(query, "outcome", text=1), trade, position)
     return any(gives_trade_state(ResultHeader.model_validate_json(text)) for (text,) in rows)
 
 
 def filter_differing_details(connection: sqlite3.Connection, trades: Iterable[str]) -> set[str]:
     """Return the trades that were ever agreed with differing settlement details, without parsing."""
-    return {trade for (trade,) in fetch_all(connection, _MAY_HAVE_UNLIKE_DETAILS, json.dumps(list(trades)))}
+    statement = declare(_MAY_HAVE_UNLIKE_DETAILS, "outcome", texts=1)
+    return {trade for (trade,) in fetch_all(connection, statement, json.dumps(list(trades)))}

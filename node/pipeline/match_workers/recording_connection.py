@@ -4,44 +4,43 @@ Inside `with connection.begun() as written:`, reads see earlier writes, as in a 
 previous batch's writes that the writer has yet to store. All are rolled back at the end. So code that applies
 an entry need not know where it runs. A query must select the columns that it orders by, or SQLite reads the
 whole table.
+
+A view of the same name overlays each table of _READ_AGAIN. So a write that workers make names its table as
+`main.TABLE`, and an update declares what it `changes`. Any other write is left to the writer.
 """
 
-import re
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from typing_extensions import override
 
 from node.core.store.bundle_finder import BundleFinder
-from node.core.store.bundle_names import parse_statement
+from node.core.store.bundle_names import Key
 from node.core.store.connections import BUSY_SECONDS
+from node.core.store.statements import (
+    DeclaredStatement,
+    TableUse,
+    compile_statement,
+    declare,
+    require_declared,
+)
 from node.pipeline.contracts.records import NO_RECORD, ONE_RECORD
 
-Statement: TypeAlias = tuple[str, tuple[Any, ...]]
-"""A write query and its parameters."""
+Statement: TypeAlias = tuple[str, str, tuple[Any, ...]]
+"""A write's table, query and parameters. It reads no other table, so the order of tables is free."""
 
 _READ_AGAIN: Final = ("said", "reference", "outcome", "state", "decided", "attested", "instruction")
 """Tables in which an entry may read the writes of an earlier entry of the batch."""
 _WRITTEN_ALONE: Final = ("delivery", "refused", "alarm")
-_FIRST_STAYS: Final = {"attested": ("position", "sp"), "outcome": ("id",)}
-"""Key columns (the leading values) of tables written with ON CONFLICT DO NOTHING."""
 _SELDOM_READ: Final = ("said", "reference", "outcome", "state", "decided", "attested")
 """Tables whose writes are buffered until a query may need them, which is rare within a batch."""
-_POSITION: Final = {"said": 0, "reference": 1, "outcome": 1, "decided": 0, "attested": 0}
-"""The index of the ledger position among a new row's values, by table."""
 _REACHED: Final = "SELECT COALESCE(MAX(sequence), 0) FROM store.archive"
 _IN_STORE: Final = {one: one.replace("FROM ", "FROM store.", 1) for one in (ONE_RECORD, NO_RECORD)}
 """Queries sent straight to the store, because their caller caches the batch's writes."""
 _LATE: Final = 1 << 40  # rowid offset: a batch's rows sort after the store's
-_WRITES: Final = re.compile(r"\s*(INSERT(?: OR \w+)? INTO|UPDATE|DELETE FROM) (\w+)\b(.*)", re.DOTALL)
-_READS: Final = re.compile(r"\b(?:FROM|JOIN) (\w+)")
-_OF_POSITION: Final = re.compile(
-    r"(?:SELECT [^()]* FROM (\w+)|UPDATE (\w+) SET [^()]*) WHERE position = \?[^()]*"
-)
 
 
 class LeftToWriterError(Exception):
@@ -98,10 +97,10 @@ class RecordingConnection(sqlite3.Connection):
             self.finder.expire()
         try:
             if before and super().execute(_REACHED).fetchone()[0] < upto:
-                for query, values in before:
+                for table, query, values in before:
                     known = self._known[query]
                     if known.in_lot:
-                        self._waiting.setdefault(known.names[0], _Waiting()).add(known, values)
+                        self._waiting.setdefault(table, _Waiting()).add(known, values)
             yield self._written
         finally:
             super().execute("ROLLBACK")
@@ -109,18 +108,13 @@ class RecordingConnection(sqlite3.Connection):
     @override
     def execute(self, query: str, values: Any = (), /) -> sqlite3.Cursor:
         """Run a query, and keep it if it writes. Raises LeftToWriterError."""
-        known = self._known.get(query) or self._learn(query)
-        if (
-            not known.writes
-            and self.finder
-            and (keys := parse_statement(query))
-            and self.finder.find(keys, values)
-        ):
+        known = self._known.get(query) or self._learn(query, len(values))
+        if known.keys and self.finder and self.finder.find(known.keys, values):
             raise LeftToWriterError("an archived trade")  # the writer recalls those that a write needs, too
         if known.writes:
-            self._written.append((query, tuple(values)))
+            self._written.append((known.writes, query, tuple(values)))
             if known.waits:
-                self._waiting.setdefault(known.names[0], _Waiting()).add(known, values)
+                self._waiting.setdefault(known.writes, _Waiting()).add(known, values)
                 return self._nothing
             if not known.in_lot:
                 return self._nothing
@@ -143,73 +137,62 @@ class RecordingConnection(sqlite3.Connection):
     def _write(self, known: "_Query", values: Sequence[Any]) -> sqlite3.Cursor:
         """Write to the batch's tables, first copying in the affected store rows."""
         if known.fetch:
-            super().execute(known.fetch, values[known.which])
+            super().execute(known.fetch, values)
         return super().execute(known.in_lot, values)
 
-    def _learn(self, query: str) -> "_Query":
-        """Translate a query for the batch's tables, and cache the result."""
-        found = _WRITES.match(query)
-        known = _writing(*found.groups()) if found is not None else _Query()
-        if query in _IN_STORE:
-            known = _Query(reads=_IN_STORE[query])
-        elif one := _OF_POSITION.fullmatch(query):
-            place = query[: query.index("position = ?")].count("?")
-            known = known._replace(names=(one[1] or one[2],), position=place)
+    def _learn(self, query: str, parameters: int) -> "_Query":
+        """Plan a query for the batch's tables, and cache the plan. Raises LeftToWriterError."""
+        try:
+            use = compile_statement(self, query)
+        except sqlite3.OperationalError as error:  # as for a write to a view
+            raise LeftToWriterError(str(error)) from error
+        require_declared(query, use.tables)
+        statement = query if isinstance(query, DeclaredStatement) else declare(query, "")
+        names = tuple(table for table in _READ_AGAIN if table in statement.tables | use.tables)
+        known = _Query(names=names, position=statement.only_at - 1 if statement.only_at else None)
+        if use.written:
+            known = _plan_write(known, statement, use, parameters)
+        elif query in _IN_STORE:
+            known = _Query(reads=_IN_STORE[query], keys=statement.keys)
         else:
-            others = (table for table in _READ_AGAIN if re.search(rf"\b{table}\b", query))
-            known = known._replace(names=tuple(dict.fromkeys((*known.names, *others))))
+            known = known._replace(keys=statement.keys)
         self._known[query] = known
         return known
 
 
 class _Query(NamedTuple):
-    """A query translated for the batch's tables. names: the tables that it uses, its target first.
+    """A query's plan. writes: the table that it writes, if any. names: the batch's tables that it uses.
 
     in_lot: the write to run there; empty if never read back. fetch: copies the affected store rows in first.
-    which: the values that `fetch` takes. waits: whether its rows are buffered. position: the index of the
-    value that is its ledger position, if any. reads: the query to run instead, if any.
+    waits: whether its rows are buffered. position: the index of the value that is its ledger position, if
+    any. reads: the query to run instead, if any. keys: by which it reads archived trades.
     """
 
-    writes: bool = False
+    writes: str = ""
     in_lot: str = ""
     fetch: str = ""
-    which: slice = slice(0)
     waits: bool = False
     names: tuple[str, ...] = ()
     position: int | None = None
     reads: str = ""
+    keys: tuple[Key, ...] = ()
 
 
-@cache
-def parse_table_name(query: str) -> str:
-    """Return the table that a recorded statement writes. It reads no other, so table order is free."""
-    found = _WRITES.match(query)
-    assert found is not None, "only what writes is kept"
-    return found[2]
-
-
-def _writing(verb: str, table: str, rest: str) -> _Query:
-    if set(_READS.findall(rest)) - {table}:
-        raise LeftToWriterError(f"{verb} {table}, by what another table says")
-    is_list = (verb, table) == ("DELETE FROM", "state")  # only lists are ever deleted from the state
+def _plan_write(known: _Query, statement: DeclaredStatement, use: TableUse, parameters: int) -> _Query:
+    table = use.written
+    if (use.tables | statement.tables) != {table}:
+        raise LeftToWriterError(f"a write to {table} that reads another table")
+    is_list = (use.action, table) == (sqlite3.SQLITE_DELETE, "state")  # only lists are ever deleted from it
     if table in _WRITTEN_ALONE or is_list:
-        return _Query(writes=True)
-    if table not in _READ_AGAIN or verb == "DELETE FROM" or (verb == "UPDATE" and "?1" in rest):
-        raise LeftToWriterError(f"{verb} {table}")
-    found = _Query(
-        writes=True, in_lot=f"{verb} main.{table}{rest}", waits=table in _SELDOM_READ, names=(table,)
+        return _Query(writes=table)
+    is_update = use.action == sqlite3.SQLITE_UPDATE and statement.changes
+    if table not in _READ_AGAIN or not (is_update or use.action == sqlite3.SQLITE_INSERT):
+        raise LeftToWriterError(f"a write to {table}")
+    fetch = statement.changes and (  # it names the last parameter, so that it takes the same values
+        f"INSERT OR IGNORE INTO main.{table} SELECT * FROM store.{table}"  # noqa: S608 - constants
+        f" WHERE ({statement.changes}) AND ?{parameters} IS ?{parameters}"
     )
-    fetch = f"INSERT OR IGNORE INTO main.{table} SELECT * FROM store.{table} WHERE "  # noqa: S608 - constants
-    if verb == "UPDATE":
-        change, _, which = rest.partition(" WHERE ")
-        return found._replace(fetch=fetch + which, which=slice(change.count("?"), None))
-    if "DO NOTHING" in rest and (keys := _FIRST_STAYS.get(table)):
-        found = found._replace(
-            fetch=fetch + " AND ".join(f"{key} = ?" for key in keys), which=slice(len(keys))
-        )
-    if rest.startswith(" VALUES"):
-        found = found._replace(position=_POSITION.get(table))
-    return found
+    return known._replace(writes=table, in_lot=statement, fetch=fetch, waits=table in _SELDOM_READ)
 
 
 def open_recording(store: Path) -> RecordingConnection:

@@ -20,6 +20,7 @@ from node.consortium.encryption.cipher import encrypt_entry
 from node.consortium.encryption.day_secrets import DaySecrets, PartyPair
 from node.core.ledger.block import count_fitting_entries
 from node.core.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.publishing.origins import CarriedSubmission, OriginRecorder
 from node.pipeline.publishing.unconfirmed_blocks import detach_rows
@@ -278,7 +279,7 @@ def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
     """Remove the submissions that a block of `sp` has already put on the ledger."""
     query = """DELETE FROM outbox WHERE kind = 'submission'
         AND CAST(body AS TEXT) IN (SELECT submission FROM said WHERE sp = ?)"""
-    connection.execute(query, (sp,))
+    connection.execute(declare(query, "said"), (sp,))
 
 
 def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:

@@ -10,6 +10,7 @@ from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.standing_details import StandingDetail
 from node.core.store import decrypted_table, instruction_table
+from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.ssi import find_former_ssis, find_ssis, list_ssis
@@ -40,7 +41,7 @@ def review_ssi_change(
     """Mark the sent instructions that a change of SSIs contradicts; return the trades of the unsent ones."""
     now, unsent = list_ssis(connection, lei), dict[str, None]()
     funds = {one.account for one in set(now) ^ set(before)}
-    for (reference,) in fetch_all(connection, _YET_TO_SETTLE, lei) if funds else ():
+    for (reference,) in fetch_all(connection, declare(_YET_TO_SETTLE, "instruction"), lei) if funds else ():
         record = find_instruction(connection, reference)
         if record is None or funds.isdisjoint((None, record.instruction.account.code)):
             continue

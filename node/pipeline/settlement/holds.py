@@ -21,6 +21,7 @@ from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
 from node.core.store.instruction_table import touch_instructions
 from node.core.store.set_aside import WorkItem, WorkKind
+from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting, settings_matching
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.settlement.instructing_range import load_instructing_range
@@ -157,7 +158,10 @@ def read_hold_reasons(connection: sqlite3.Connection) -> dict[str, str]:
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the holds of the instructions at the positions in the table `gone`: findings have figures."""
     query = "SELECT reference FROM instruction WHERE position IN (SELECT position FROM gone)"
-    for reference in read_hold_reasons(connection).keys() & {row[0] for row in fetch_all(connection, query)}:
+    statement = declare(query, "instruction")
+    for reference in read_hold_reasons(connection).keys() & {
+        row[0] for row in fetch_all(connection, statement)
+    }:
         clear_hold(connection, reference)
 
 
@@ -170,7 +174,7 @@ def raise_hold_alarms(
     for reference, lei, hold in waiting:
         if hold.reason is HoldReason.NO_CUSTODIAN:
             unfiled.setdefault(lei, set()).update(
-                code for (code,) in fetch_all(connection, _ACCOUNT, reference)
+                code for (code,) in fetch_all(connection, declare(_ACCOUNT, "instruction", text=1), reference)
             )
     _raise_missing_custodian_alarms(connection, sp, network, known, unfiled)
     unlisted = {lei for _, lei, hold in waiting if hold.doubt not in (None, KindDoubt.PRICE)}

@@ -12,6 +12,7 @@ from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, list_changes
 from node.core.store.instruction_table import touch_instructions
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.settlement.holds import HoldReason
@@ -109,7 +110,7 @@ def list_open_changes(connection: sqlite3.Connection, reference: str) -> tuple[s
 def list_differing(connection: sqlite3.Connection) -> list[tuple[str, str, str]]:
     """List reference, institution and trade of the instructions that await a person's decision."""
     query = f"SELECT reference, institution, trade FROM instruction WHERE {IS_LISTED}"  # noqa: S608 - a constant
-    return fetch_all(connection, query)
+    return fetch_all(connection, declare(query, "instruction"))
 
 
 def keep_instruction(connection: sqlite3.Connection, reference: str) -> bool:

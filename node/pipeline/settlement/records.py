@@ -10,6 +10,7 @@ from canonical.settlement.identifiers import cancellation_reference
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.lifecycle import Progress, State, progress_of
 from canonical.settlement.next_step import Instructed, Standing, standing_at
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.holds import HOLD, InstructionHold, parse_hold
 from node.pipeline.settlement.notes import RecordedResponse
@@ -74,14 +75,15 @@ def load_instructions(
 ) -> dict[str, list[InstructionRecord]]:
     """Load one side's instructions for a trade by `account_key`, the latest last."""
     found = dict[str, list[InstructionRecord]]()
-    for row in fetch_all(connection, _OF_TRADE, lei, trade):
+    for row in fetch_all(connection, declare(_OF_TRADE, "instruction", text=2), lei, trade):
         found.setdefault(row[0], []).append(_record(connection, row))
     return found
 
 
 def find_instruction(connection: sqlite3.Connection, reference: str) -> InstructionRecord | None:
     """Load an instruction by its reference, or by that of its cancellation."""
-    return next((_record(connection, row) for row in fetch_all(connection, _NAMED, reference)), None)
+    statement = declare(_NAMED, "instruction", text=1)
+    return next((_record(connection, row) for row in fetch_all(connection, statement, reference)), None)
 
 
 def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> list[RecordedResponse]:

@@ -14,6 +14,7 @@ from canonical.settlement.next_step import Instructed, Standing, next_instructio
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
 from canonical.trade import SettlementSide
 from node.consortium.network_state.ledger_time import to_local_time
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.settlement.ssi import find_ssis
 
@@ -105,7 +106,8 @@ def _lacks_only_bic(stated: SettlementSide, known: SettlementSide) -> bool:
 
 def list_disputes(connection: sqlite3.Connection, reference: str) -> tuple[Dispute, ...]:
     """List the settlement details on which the parties differ, for which an instruction is held."""
-    rows = fetch_all(connection, "SELECT instruction FROM instruction WHERE reference = ?", reference)
+    query = "SELECT instruction FROM instruction WHERE reference = ?"
+    rows = fetch_all(connection, declare(query, "instruction", text=1), reference)
     return tuple(
         one for (text,) in rows for one in find_disputes(SettlementInstruction.model_validate_json(text))
     )
@@ -120,6 +122,6 @@ def may_be_settled_manually(connection: sqlite3.Connection, last: Instructed, ti
     """Return whether an unsent or rejected instruction may have been settled manually by now."""
     if last.standing is Standing.REFUSED:
         return True
-    times = fetch_all(connection, _DAYS, last.instruction.reference)
+    times = fetch_all(connection, declare(_DAYS, "instruction", text=1), last.instruction.reference)
     days = [[to_local_time(time, time_zone).date() for time in row] for row in times]
     return any(today > max(since, last.instruction.terms.settlement_date) for today, since in days)

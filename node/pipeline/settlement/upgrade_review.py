@@ -17,6 +17,7 @@ from node.consortium.network.network_file import Network
 from node.core.store import instruction_table
 from node.core.store.alarms import sync_alarms
 from node.core.store.decrypted_table import last_provider
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.publishing.outbox import queue_custodian
 from node.pipeline.publishing.standby_updates import discard_replayed
@@ -74,7 +75,8 @@ def _publish(connection: sqlite3.Connection, last: InstructionRecord) -> None:
 
 
 def _describe(connection: sqlite3.Connection, record: InstructionRecord) -> HandoverInstruction:
-    [(number, position, latest)] = fetch_all(connection, _PLACE, record.instruction.reference)
+    statement = declare(_PLACE, "instruction", text=1)
+    [(number, position, latest)] = fetch_all(connection, statement, record.instruction.reference)
     return HandoverInstruction(
         trade=plain_id(record.trade),
         account=account_key(record.instruction.account),

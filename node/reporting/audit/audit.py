@@ -17,6 +17,7 @@ from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.core.store import shared_ids
 from node.core.store.history import include_archived
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.versions import installed_contracts
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -166,7 +167,8 @@ class _Audit:
             "SELECT position, key_id, sp, attested.contract FROM attested JOIN decided USING (position)"
             " WHERE attested.digest <> decided.digest AND position < ? ORDER BY position, sp"
         )
-        for position, key_id, sp, contract in fetch_all(self._scratch.connection, query, self._end):
+        statement = declare(query, "attested decided")
+        for position, key_id, sp, contract in fetch_all(self._scratch.connection, statement, self._end):
             if not reaches.is_comparable(key_id, position):
                 continue
             text = f"{sp} has attested another decision than the replay gives, with contract {contract}"
@@ -177,7 +179,7 @@ class _Audit:
         if not {"decided", "outcome", "attested"} & {one.subject for one in self.notes.findings}:
             return
         query = "SELECT DISTINCT contract FROM decided ORDER BY contract LIMIT 10"
-        for (contract,) in fetch_all(self._source.connection, query):
+        for (contract,) in fetch_all(self._source.connection, declare(query, "decided")):
             if contract not in installed_contracts():
                 self.notes.not_checked.append(
                     f"outcomes of contract {contract}, which this program does not have: they can be replayed"

@@ -14,6 +14,7 @@ from typing import Any
 from node.consortium.encryption.day_secrets import DaySecrets, PartyPair
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.audit.grants import GrantedSecrets
 from node.reporting.audit.keys import AuditKeys
@@ -163,7 +164,8 @@ class ReplayCoverage:
     def _key_at(self, position: int | None) -> bytes | None:
         """Return the key id of the submission at a position, from either store."""
         for connection in (self._own, self._stored):
-            rows = fetch_all(connection, "SELECT key_id FROM decided WHERE position = ?", position)
+            query = "SELECT key_id FROM decided WHERE position = ?"
+            rows = fetch_all(connection, declare(query, "decided", position=1), position)
             key_id = rows[0][0] if rows else decrypted_table.key_at(connection, position)
             if key_id is not None:
                 return bytes(key_id)
@@ -175,7 +177,8 @@ class ReplayCoverage:
         if kind == "half":
             for connection in (self._own, self._stored):
                 query = "SELECT value FROM state WHERE key = ?"
-                for (value,) in fetch_all(connection, query, f"half/{rest.partition('/')[0]}"):
+                statement = declare(query, "state", text=1)
+                for (value,) in fetch_all(connection, statement, f"half/{rest.partition('/')[0]}"):
                     if found := _parties(value):
                         return found
             return None

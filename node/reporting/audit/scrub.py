@@ -21,6 +21,7 @@ from node.core.store.archived_days import BLOCKS as BLOCK_TABLE
 from node.core.store.archived_days import ArchivedDay, ArchivedDayReader
 from node.core.store.day_rotation import pick_days_in_turn
 from node.core.store.integrity import BLOCKS, MESSAGES, find_digest_mismatches, find_structure_damage
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.replica.replica import LedgerHead, read_ledger_head
 from node.reporting.audit.locator_check import find_locator_faults
@@ -310,7 +311,7 @@ class _Scrub:
     def rest_of_store(self) -> None:
         """Check raw client messages against their digests, and run SQLite's integrity check."""
         try:
-            (self.messages,) = self.connection.execute("SELECT COUNT(*) FROM raw").fetchone()
+            (self.messages,) = self.connection.execute(declare("SELECT COUNT(*) FROM raw", "raw")).fetchone()
             tables = fetch_all(self.connection, "SELECT name FROM sqlite_master WHERE type = 'table'")
         except sqlite3.DatabaseError as error:
             self.find(None, f"SQLite: {error}")

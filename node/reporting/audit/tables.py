@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from node.core.store.archived_keys import ANNOUNCED_SQL, DAY_KEY_SQL
+from node.core.store.statements import declare
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,6 +153,7 @@ def diff_table(
     shown = ", ".join(f"{table.instead.get(name, name)} AS {name}" for name in names)
     where = table.where if size is None else f"({table.where}) AND {table.within}"
     query = f"SELECT {shown} FROM {table.name} WHERE {where} ORDER BY {', '.join(keys)}"  # noqa: S608 - constants
+    query = declare(query, table.name)
     places = [names.index(key) for key in keys]
     values = {} if size is None else {"size": size}
     with closing(stored.execute(query, values)) as left, closing(own.execute(query, values)) as right:

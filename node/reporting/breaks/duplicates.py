@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from canonical.contracts.facade import Half, Standing, half_key, link_key, links_of, relationship
 from canonical.message import Role
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trades import find_agreed_twins
@@ -44,7 +45,8 @@ class DuplicateFinder:
     ) -> Iterator[tuple[str, tuple[str, ...]]]:
         self._read_links(view, [trade for trade in listed if _is_own_alone(trade, institution)])
         keys = {key for _, links in self._links.values() for key in links}
-        rows = fetch_all(view.connection, _AGREED, json.dumps([*keys]), Standing.AGREED.value)
+        statement = declare(_AGREED, "state", texts=1)
+        rows = fetch_all(view.connection, statement, json.dumps([*keys]), Standing.AGREED.value)
         agreed = {key for (key,) in rows}
         for name, (_, links) in self._links.items():
             if not agreed.isdisjoint(links) and (earlier := find_agreed_twins(view, name)):
@@ -55,7 +57,8 @@ class DuplicateFinder:
         known = {one.id: self._links.get(one.id) for one in alone}
         new = {one.id: one for one in alone if (before := known[one.id]) is None or before[0] != one}
         found = dict(self._links)
-        for name, half in fetch_all(view.connection, _HALVES, json.dumps([*new]), half_key("")):
+        statement = declare(_HALVES, "state", texts=1)
+        for name, half in fetch_all(view.connection, statement, json.dumps([*new]), half_key("")):
             between = relationship(new[name].broker, new[name].investor)
             links = links_of(Half.model_validate_json(half))
             found[name] = new[name], frozenset(link_key(between, link) for link in links)

@@ -4,6 +4,7 @@ from datetime import datetime
 from typing import Final
 
 from node.consortium.network_state.ledger_time import to_microseconds
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -25,7 +26,7 @@ def count_backlog(view: StoreReader, institution: str, at: datetime) -> int:
     first = fetch_all(view.connection, _FIRST, institution)
     if not first:
         return 0
-    ((received,),) = fetch_all(view.connection, _RECEIVED, *first[0])
+    ((received,),) = fetch_all(view.connection, declare(_RECEIVED, "submission raw"), *first[0])
     if received is not None and to_microseconds(at) - received <= USUAL_SECONDS * 1_000_000:
         return 0
     ((count,),) = fetch_all(view.connection, _COUNT, institution)

@@ -14,6 +14,7 @@ from canonical.message import Role
 from canonical.problems import Problem
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.store import decrypted_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.direct_replies import NO_REFERENCE
 from node.pipeline.clients.rejection_log import load_problems
@@ -101,7 +102,8 @@ class RejectionFinder:
                 found[name] = self._known[name]
                 continue
             for client, source, reference, at, *problems in fetch_all(view.connection, _REFUSED, name):
-                raw = next((raw for (raw,) in fetch_all(view.connection, _ARRIVAL, source, client)), 0)
+                statement = declare(_ARRIVAL, "submission", text=1)
+                raw = next((raw for (raw,) in fetch_all(view.connection, statement, source, client)), 0)
                 if raw not in arrivals:
                     arrivals[raw] = _read_arrival(view, raw, client)
                 found[name] = _scan(name, reference, at, load_problems(*problems), arrivals[raw])
@@ -133,11 +135,12 @@ def build_rejection_key(name: str) -> str:
 
 def _read_arrival(view: StoreReader, raw: int, client: str) -> _Arrival:
     store = view.connection
-    rows = fetch_all(store, "SELECT origin, state, received, bytes FROM raw WHERE id = ?", raw)
+    query = "SELECT origin, state, received, bytes FROM raw WHERE id = ?"
+    rows = fetch_all(store, declare(query, "raw", arrival=1), raw)
     if not rows:
         return _Arrival()
     origin, state, received, content = rows[0]
-    states = dict(fetch_all(store, _MESSAGES, raw))
+    states = dict(fetch_all(store, declare(_MESSAGES, "submission", arrival=1), raw))
     accepted = [source for source, one in states.items() if one != MessageState.ANSWERED]
     if accepted:  # the ledger rejects some messages too
         rejected = {source for (source,) in fetch_all(store, _REJECTED_SOURCES, received, client)}
@@ -189,5 +192,6 @@ def _numbers(view: StoreReader, trade: IndexedTrade) -> set[bytes]:
 
 def _half(view: StoreReader, name: str) -> dict[str, Any]:
     """Read one side of a trade as plain JSON, which is ten times faster than a model."""
-    row = view.connection.execute("SELECT value FROM state WHERE key = ?", (half_key(name),)).fetchone()
+    query = "SELECT value FROM state WHERE key = ?"
+    row = view.connection.execute(declare(query, "state", text=1), (half_key(name),)).fetchone()
     return dict(json.loads(row[0])) if row is not None else {}

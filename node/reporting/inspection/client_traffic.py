@@ -6,6 +6,7 @@ from datetime import datetime
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.base.output_model import OutputModel
 from node.core.store import delivery_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -32,7 +33,7 @@ def count_client_traffic(view: StoreReader, since: datetime) -> dict[str, Client
     arrived = "SELECT client, COUNT(*), MAX(received) FROM raw WHERE id >= ? GROUP BY +client"
     refused = "SELECT client, COUNT(*) FROM refused WHERE at >= ? GROUP BY client"
     found: dict[str, dict[str, object]] = {}
-    for client, count, last in fetch_all(connection, arrived, received):
+    for client, count, last in fetch_all(connection, declare(arrived, "raw"), received):
         found.setdefault(client, {}).update(received=count, last=from_microseconds(last))
     counts = {
         "sent": delivery_table.count_from(connection, sent),
@@ -48,11 +49,12 @@ def count_client_traffic(view: StoreReader, since: datetime) -> dict[str, Client
 
 def _first_since(connection: sqlite3.Connection, table: str, key: str, time: str, at: int) -> int:
     """Binary-search for the first row at or after a time; times rise with keys."""
-    low, high = 0, int(connection.execute(f"SELECT COALESCE(MAX({key}), 0) + 1 FROM {table}").fetchone()[0])  # noqa: S608 - constants
+    statement = declare(f"SELECT COALESCE(MAX({key}), 0) + 1 FROM {table}", table)  # noqa: S608 - constants
+    low, high = 0, int(connection.execute(statement).fetchone()[0])
     query = f"SELECT {time} FROM {table} WHERE {key} >= ? ORDER BY {key} LIMIT 1"  # noqa: S608 - constants
     while low < high:
         middle = (low + high) // 2
-        row = connection.execute(query, (middle,)).fetchone()
+        row = connection.execute(declare(query, table), (middle,)).fetchone()
         if row is not None and row[0] < at:
             low = middle + 1
         else:

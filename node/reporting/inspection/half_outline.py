@@ -11,6 +11,7 @@ from pydantic import TypeAdapter
 from canonical.contracts.facade import Values, half_key
 from canonical.message import Role
 from canonical.trade import BondTerms, Side
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 _RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON state.key = asked.value"
@@ -74,5 +75,6 @@ _parse = TypeAdapter(HalfOutline).validator.validate_json
 
 def read_halves(connection: sqlite3.Connection, names: Iterable[str]) -> dict[str, HalfOutline]:
     """Return the halves with these ids that the matching state still holds."""
-    rows = fetch_all(connection, _RECORDS, json.dumps([half_key(name) for name in names]))
+    statement = declare(_RECORDS, "state", texts=1)
+    rows = fetch_all(connection, statement, json.dumps([half_key(name) for name in names]))
     return {half.id: half for half in (_parse(text) for (text,) in rows)}

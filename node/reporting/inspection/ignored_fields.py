@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from adapters.errors import YakujoError
 from adapters.mapping.objections import list_ignored_problems
+from node.core.store.statements import declare
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
 from node.reporting.inspection.store_reader import StoreReader
@@ -39,7 +40,7 @@ def add_ignored_fields(view: StoreReader, messages: Sequence[TracedMessage]) -> 
 
 def _bytes(view: StoreReader, arrival: int) -> bytes:
     query = "SELECT bytes FROM raw WHERE id = ?"
-    return bytes(view.connection.execute(query, (arrival,)).fetchone()[0])
+    return bytes(view.connection.execute(declare(query, "raw", arrival=1), (arrival,)).fetchone()[0])
 
 
 def _passed_over(client: Client, raw: bytes) -> tuple[IgnoredField, ...]:

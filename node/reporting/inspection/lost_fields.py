@@ -14,6 +14,7 @@ from canonical.message import Message
 from canonical.result import Result
 from canonical.settlement.instruction import SettlementInstruction
 from node.core.store import decrypted_table, delivery_table, outcome_table
+from node.core.store.statements import declare
 from node.pipeline.clients.client import Client
 from node.pipeline.history.partial_messages import find_partial_messages
 from node.pipeline.outbound.explanations import drop_broken_diagnosis
@@ -85,6 +86,6 @@ def _lost(view: StoreReader, client: _Losing, delivery: TracedDelivery) -> tuple
 def _read_by(view: StoreReader, client: Client, source: str) -> tuple[str, dict[str, str]]:
     """Return the mapping that parsed the answered message, and its native message type."""
     query = "SELECT mapping FROM submission WHERE source = ? AND client = ?"
-    row = view.connection.execute(query, (source, client.name)).fetchone()
+    row = view.connection.execute(declare(query, "submission", text=1), (source, client.name)).fetchone()
     name = row[0] if row is not None else client.alleged_with or ""
     return name, {"@message": client.mapping(name).message} if name else {}

@@ -21,6 +21,7 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
 from node.core.ledger.block import parse_archived_block
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all, read_store
 
 LOSS_FILE = "possible-loss.json"  # in the data folder
@@ -95,7 +96,7 @@ def read_possible_loss(data_folder: Path) -> PossibleLoss | None:
 
 def _find_last_activity(connection: sqlite3.Connection, sp: str) -> datetime | None:
     """Return the latest time, by this node's own clock, that a backup's store is known to cover."""
-    received = fetch_all(connection, "SELECT received FROM raw ORDER BY id DESC LIMIT 1")
+    received = fetch_all(connection, declare("SELECT received FROM raw ORDER BY id DESC LIMIT 1", "raw"))
     times = [*(from_microseconds(at) for (at,) in received), _find_last_block(connection, sp)]
     return max(filter(None, times), default=None)
 

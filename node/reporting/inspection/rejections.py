@@ -8,6 +8,7 @@ from canonical.problems import Problem
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.output_model import OutputModel
 from node.core.store import delivery_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.message_state import format_origin
 from node.reporting.inspection.store_reader import StoreReader
@@ -47,7 +48,8 @@ def list_rejected_messages(
     view: StoreReader, client: str | None, find: str | None, limit: int
 ) -> list[RejectedMessage]:
     """List rejected messages, newest first. find: a substring of the reference or file name."""
-    rows = fetch_all(view.connection, _REFUSED, client, find, limit)
+    statement = declare(_REFUSED, "submission raw", reference=2, text=2)
+    rows = fetch_all(view.connection, statement, client, find, limit)
     return [
         RejectedMessage(
             at=from_microseconds(at),

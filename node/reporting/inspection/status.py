@@ -26,6 +26,7 @@ from node.core.store.alarms import active_alarms
 from node.core.store.bundle_counts import count_archived
 from node.core.store.part_table import list_incomplete
 from node.core.store.slice_counts import WITHOUT_SENDER, Counts, read_counts
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_setting
 from node.pipeline.clients.settings_files import digest_settings_files, read_loaded_settings
 from node.pipeline.contracts.matching_status import (
@@ -354,7 +355,8 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
     yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
     yield from list_unsigned_rules(view.register, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
-    row = connection.execute("SELECT MIN(received) FROM raw WHERE state = 'stored'").fetchone()
+    query = "SELECT MIN(received) FROM raw WHERE state = 'stored'"
+    row = connection.execute(declare(query, "raw")).fetchone()
     if (
         row[0] is not None
         and (waits := (now - from_microseconds(row[0])).total_seconds()) > UNREAD_SECONDS_MAX

@@ -17,6 +17,7 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.rules.document import RulesDocument
 from node.core.store.connections import find_udf_error
 from node.core.store.internal_errors import report_error
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, read_store
 
 Record = TypeVar("Record", bound=Canonical)
@@ -48,12 +49,14 @@ class StoreReader:
 
     def record(self, key: str, kind: type[Record]) -> Record | None:
         """Return the matching-state record with this key, parsed as `kind`, or None."""
-        row = self.connection.execute("SELECT value FROM state WHERE key = ?", (key,)).fetchone()
+        query = "SELECT value FROM state WHERE key = ?"
+        row = self.connection.execute(declare(query, "state", text=1), (key,)).fetchone()
         return kind.model_validate_json(row[0]) if row else None
 
     def state(self, key: str) -> Canonical | None:
         """Return the matching-state record with this key, parsed as its stored class, or None."""
-        row = self.connection.execute("SELECT class, value FROM state WHERE key = ?", (key,)).fetchone()
+        query = "SELECT class, value FROM state WHERE key = ?"
+        row = self.connection.execute(declare(query, "state", text=1), (key,)).fetchone()
         return RECORDS[row[0]].model_validate_json(row[1]) if row else None
 
     def report_error(self, subject: str, consequence: str, error: Exception) -> None:

@@ -16,6 +16,7 @@ from canonical.contracts.facade import Half, Trade, Values, trade_key
 from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.trade import BondTerms, Side
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.finality import UNKNOWN
 from node.pipeline.history.own_references import find_booked_references
@@ -102,13 +103,14 @@ def read_trades(
 
 def is_lost(connection: sqlite3.Connection, half: Half) -> bool:
     """Return whether a trade's status is unknown because it rests on a destroyed day. half: its first."""
-    decided = fetch_all(connection, _DECIDED, json.dumps([half.opened]))
+    decided = fetch_all(connection, declare(_DECIDED, "decided", positions=1), json.dumps([half.opened]))
     return not half.agreed and any(finality == UNKNOWN for _, finality, _ in decided)
 
 
 def _read_own_progress(connection: sqlite3.Connection, name: str) -> TradeProgress:
     """Return a trade's progress according to this node's matching state."""
-    for (text,) in fetch_all(connection, "SELECT value FROM state WHERE key = ?", trade_key(name)):
+    query = "SELECT value FROM state WHERE key = ?"
+    for (text,) in fetch_all(connection, declare(query, "state", text=1), trade_key(name)):
         trade = Trade.model_validate_json(text)
         return TradeProgress(trade.status, None, trade.matched, len(trade.funds))
     return _UNMATCHED
@@ -120,7 +122,8 @@ def _summarize_all(
     progress: dict[str, TradeProgress],
 ) -> list[StoredTrade]:
     positions = json.dumps([halves[0].opened for halves in trades])
-    openings = {position: rest for position, *rest in fetch_all(connection, _DECIDED, positions)}
+    statement = declare(_DECIDED, "decided", positions=1)
+    openings = {position: rest for position, *rest in fetch_all(connection, statement, positions)}
     found = []
     for halves in trades:
         first = halves[0]

@@ -20,6 +20,7 @@ from node.consortium.network_state.replay import list_corrections
 from node.core.ledger.block import parse_archived_block
 from node.core.store import decrypted_table, delivery_table, outcome_table
 from node.core.store.set_aside import WorkItem, WorkKind, list_dismissed, list_failed
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.action_origins import describe_action_origin
 from node.pipeline.clients.stored_upload import digest_upload_file, unpack_upload
@@ -172,7 +173,8 @@ def _utis(view: StoreReader, results: Iterable[Result]) -> dict[str, dict[str, s
 def _with_halves(view: StoreReader, names: Iterable[str]) -> list[str]:
     """Return the trade ids together with the ids of the halves paired into them."""
     query = "SELECT json_extract(value, '$.other') FROM state WHERE key = ?"
-    others = (other for name in names for other in _column(view, query, half_key(name)) if other)
+    statement = declare(query, "state", text=1)
+    others = (other for name in names for other in _column(view, statement, half_key(name)) if other)
     return list(dict.fromkeys([*names, *others]))
 
 
@@ -220,7 +222,7 @@ def _named(view: StoreReader, asked: str) -> Iterator[str]:
         yield delivery.source
     yield from (row.source for row in decrypted_table.rows_for_message(view.connection, asked))
     if _DIGEST.fullmatch(asked):
-        for raw in _column(view, "SELECT id FROM raw WHERE digest = ?", asked):
+        for raw in _column(view, declare("SELECT id FROM raw WHERE digest = ?", "raw", text=1), asked):
             yield from _of_raw(view, raw)
     for name in (asked, *find_aliased_references(view.connection, asked)):
         yield from decrypted_table.find_sources(view.connection, name)
@@ -228,8 +230,9 @@ def _named(view: StoreReader, asked: str) -> Iterator[str]:
 
 def _of_raw(view: StoreReader, raw: int) -> list[str]:
     """Return the sources in one arrival, or its own digest if it has none."""
-    found = _column(view, "SELECT source FROM submission WHERE raw = ?", raw)
-    return found or _column(view, "SELECT digest FROM raw WHERE id = ?", raw)
+    query = "SELECT source FROM submission WHERE raw = ?"
+    found = _column(view, declare(query, "submission", arrival=1), raw)
+    return found or _column(view, declare("SELECT digest FROM raw WHERE id = ?", "raw", arrival=1), raw)
 
 
 def _sources_of(view: StoreReader, trade: str) -> Iterator[str]:
@@ -260,7 +263,7 @@ def _never_ordered(view: StoreReader, asked: str) -> Iterator[str]:
     yield from delivery_table.search_rejections(view.connection, asked.encode(), FOUND_BY_TEXT_MAX)
     for states in ("state IN ('answered', 'held')", "state = 'stored'"):  # must match the partial indexes
         query = f"SELECT id FROM raw WHERE {states} AND names(bytes, ?) ORDER BY id DESC LIMIT ?"  # noqa: S608 - constants
-        for raw in _column(view, query, asked.encode(), FOUND_BY_TEXT_MAX):
+        for raw in _column(view, declare(query, "raw"), asked.encode(), FOUND_BY_TEXT_MAX):
             sources = _of_raw(view, raw)
             if len(sources) == 1:
                 yield from sources
@@ -290,7 +293,8 @@ def _messages(view: StoreReader, source: str, words: tuple[str, ...]) -> Iterato
 def _unopened(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedArrival, ...]:
     """Find by digest the raw messages that are unread, or were rejected before parsing."""
     query = f"{_ARRIVAL} WHERE state <> 'ordered' AND digest = ? ORDER BY id"
-    return tuple(_arrived(row, words) for row in fetch_all(view.connection, query, source))
+    statement = declare(query, "raw", text=1)
+    return tuple(_arrived(row, words) for row in fetch_all(view.connection, statement, source))
 
 
 def _unordered(
@@ -320,7 +324,8 @@ _ARRIVAL = "SELECT raw.id, raw.client, origin, received, state, digest, bytes FR
 def _arrivals(view: StoreReader, source: str, words: tuple[str, ...]) -> tuple[TracedArrival, ...]:
     """Return the raw messages in which a source arrived: one per client that sent it."""
     query = f"{_ARRIVAL} JOIN submission ON raw.id = raw WHERE source = ? ORDER BY raw.id"
-    found = (_arrived(row, words) for row in fetch_all(view.connection, query, source))
+    statement = declare(query, "raw submission", text=1)
+    found = (_arrived(row, words) for row in fetch_all(view.connection, statement, source))
     return tuple(
         one.model_copy(
             update={"state": read_message_state(view.connection, source, one.client, one.id, one.state)}
@@ -411,7 +416,7 @@ def iter_raw_files(view: StoreReader, found: Trace) -> Iterator[tuple[str, bytes
     """Yield a file name and the full bytes of each raw message and delivery in a trace."""
     arrivals = {arrival.id: arrival for said in found.messages for arrival in said.arrivals}
     for arrival in arrivals.values():
-        [raw] = _column(view, "SELECT bytes FROM raw WHERE id = ?", arrival.id)
+        [raw] = _column(view, declare("SELECT bytes FROM raw WHERE id = ?", "raw", arrival=1), arrival.id)
         yield f"raw-{arrival.id}-{arrival.client}", unpack_upload(raw)[1]
     for delivery in (d for said in found.messages for d in said.deliveries):
         if (keys := delivery_table.find(view.connection, delivery.id)) is not None:

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Collection
 from datetime import date
-from typing import Literal
+from typing import Any, Literal
 
 from canonical.amounts import plain
 from canonical.contracts.facade import (
@@ -35,6 +35,7 @@ from node.core.base.output_model import OutputModel
 from node.core.store.bundle_names import Series
 from node.core.store.history import highest_archived, include_archived
 from node.core.store.shared_ids import list_qualified
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.likely_corrections import find_agreed_duplicates
 from node.pipeline.history.own_references import find_own_references
@@ -119,12 +120,12 @@ def list_trades(
         " ORDER BY opened DESC LIMIT ?"
     )
     values = (json.dumps([one.value for one in wanted]), limit)
-    found = fetch_all(view.connection, query, *values)
+    found = fetch_all(view.connection, declare(query, "state decided outcome"), *values)
     archived = highest_archived(view.connection, Series.POSITION)
     is_recent = len(found) == limit and all(opened > archived for _, opened in found)
     if not is_recent and any(one.value in ("MAGR", "CANC", "CANA") for one in wanted):
         with include_archived(view.connection, "state", "decided", "outcome"):
-            found = fetch_all(view.connection, query, *values)
+            found = fetch_all(view.connection, declare(query, "state decided outcome"), *values)
     return [row for name, _ in found if (row := read_trade_row(view, name)) is not None]
 
 
@@ -141,7 +142,8 @@ def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]
         return [reference]
     where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
     names = (reference, *find_aliased_references(view.connection, reference))
-    return list(dict.fromkeys(trade for name in names for trade in _trades_where(view, where, name, of)))
+    found = (_trades_where(view, where, name, of, reference=1, alias=1, party=2) for name in names)
+    return list(dict.fromkeys(trade for trades in found for trade in trades))
 
 
 def list_sharing_id(view: StoreReader, name: str, of: str = "") -> dict[str, tuple[str, str]]:
@@ -169,7 +171,7 @@ def explain_ambiguous_id(view: StoreReader, name: str, of: str = "") -> str | No
 
 def find_source_trades(view: StoreReader, source: str) -> list[str]:
     """Return the ids of the trades that a client's message is about."""
-    return _trades_where(view, "source = ?", source)
+    return _trades_where(view, "source = ?", source, text=1)
 
 
 def list_trades_after(view: StoreReader, position: int) -> list[str]:
@@ -177,13 +179,13 @@ def list_trades_after(view: StoreReader, position: int) -> list[str]:
     return _trades_where(view, "position > ?", position)
 
 
-def _trades_where(view: StoreReader, where: str, *values: object) -> list[str]:
-    """Return the ids of the trades that the selected messages refer to, latest first."""
+def _trades_where(view: StoreReader, where: str, *values: object, **keys: Any) -> list[str]:
+    """Return the ids of the trades that the selected messages refer to, latest first. keys: to declare."""
     query = (
         "SELECT reference.sender, counterparty, kind, reference FROM reference JOIN said USING (position)"  # noqa: S608 - constants
         f" WHERE {where} ORDER BY position DESC"
     )
-    rows = fetch_all(view.connection, query, *values)
+    rows = fetch_all(view.connection, declare(query, "reference said", **keys), *values)
     records = [
         _find_sent_message(view, sender, other, Kind(kind), name) for sender, other, kind, name in rows
     ]
@@ -193,7 +195,10 @@ def _trades_where(view: StoreReader, where: str, *values: object) -> list[str]:
         f" WHERE {where} AND trade IS NOT NULL ORDER BY position DESC"
     )
     names = [resolve_trade_id(view, half) for half in halves]
-    return list(dict.fromkeys([*names, *(name for (name,) in fetch_all(view.connection, told, *values))]))
+    statement = declare(told, "reference said outcome", **keys)
+    return list(
+        dict.fromkeys([*names, *(name for (name,) in fetch_all(view.connection, statement, *values))])
+    )
 
 
 def message_record(
@@ -224,7 +229,7 @@ def find_parties(view: StoreReader, name: str) -> tuple[str, str] | None:
         (f"SELECT {sides.format('value')} FROM state WHERE key = ?", half_key(name)),  # noqa: S608 - constants
         (f"SELECT {sides.format('outcome')} FROM outcome WHERE trade = ? LIMIT 1", name),  # noqa: S608 - constants
     ):
-        row = view.connection.execute(query, (key,)).fetchone()
+        row = view.connection.execute(declare(query, "state outcome", text=1), (key,)).fetchone()
         if row is not None:
             return row[0], row[1]
     return None
@@ -243,7 +248,7 @@ def find_trade_start(view: StoreReader, name: str) -> tuple[int, str] | None:
 def _opened(view: StoreReader, name: str) -> tuple[int, str | None] | None:
     """Return a half's opening position and its paired half, without loading its figures."""
     query = "SELECT json_extract(value, '$.opened'), json_extract(value, '$.other') FROM state WHERE key = ?"
-    row = view.connection.execute(query, (half_key(name),)).fetchone()
+    row = view.connection.execute(declare(query, "state", text=1), (half_key(name),)).fetchone()
     return (int(row[0]), row[1]) if row is not None else None
 
 

@@ -11,6 +11,8 @@ from enum import StrEnum
 from itertools import groupby
 from operator import itemgetter
 
+from node.core.store.statements import declare
+
 BOTH_SIDES = 2
 _ATTESTED = (
     "SELECT decided.position, decided.digest, attested.digest, attested.sides FROM decided"
@@ -44,7 +46,7 @@ class FinalitySnapshot:
 def read_finality(connection: sqlite3.Connection, position: int) -> FinalitySnapshot:
     """Read which decisions were open or disputed as of a ledger position, inclusive."""
     waiting, disputed = set[int](), set[int]()
-    with closing(connection.execute(_ATTESTED, {"position": position})) as rows:
+    with closing(connection.execute(declare(_ATTESTED, "decided attested"), {"position": position})) as rows:
         for at, group in groupby(rows, key=itemgetter(0)):
             said = [(digest == own, sides) for _, own, digest, sides in group if digest is not None]
             if not all(is_alike for is_alike, _ in said):

@@ -16,6 +16,7 @@ from typing import NamedTuple
 from adapters.clock import monotonic
 from canonical.message import Role
 from node.core.store import outcome_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.breaks.open_trade import BreakViewer
 from node.reporting.breaks.settlement_fails import find_settlement_issues
@@ -121,7 +122,7 @@ class PeriodCounter:
 
     def _expire(self, store: StoreReader, rows: Sequence[PeriodRow]) -> None:
         """Empty the cache after a dispute or a destroyed day, and keep it within its limit."""
-        mark = fetch_all(store.connection, _UNINDEXED)
+        mark = fetch_all(store.connection, declare(_UNINDEXED, "decided"))
         if mark != self._mark:
             self._cached, self._mark = {}, mark
         if (excess := len(self._cached) + len(rows) - CACHED_MAX) > 0:
@@ -171,7 +172,8 @@ def _find_fails(
     suspects = [name for name, is_late in marked.items() if not is_late]
     for first in range(0, len(late), BATCH):  # after the settlement date, only instructions count
         among = json.dumps(late[first : first + BATCH])
-        suspects += [name for (name,) in fetch_all(store.connection, _INSTRUCTED, institution, among)]
+        statement = declare(_INSTRUCTED, "instruction", texts=2)
+        suspects += [name for (name,) in fetch_all(store.connection, statement, institution, among)]
     if len(suspects) > FAILS_MAX:
         raise TooManyFailsError
     for name in suspects:

@@ -10,6 +10,7 @@ from contextlib import closing, contextmanager
 from typing import Any
 
 from canonical.contracts.facade import half_key, messages_key, relationship
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.inspection.half_outline import HalfOutline, read_halves
 from node.reporting.stats.outcome_counter import read_outcome
@@ -44,15 +45,17 @@ def extract_trades(store: sqlite3.Connection, trades: Collection[str]) -> Iterat
     """Yield a store with the results and first messages of some trades. Raises StatisticsError."""
     halves = read_halves(store, trades)
     halves |= read_halves(store, [half.other for half in halves.values() if half.other])
-    results = [row[:-1] for row in fetch_all(store, _RESULTS, json.dumps(list(trades)))]
+    statement = declare(_RESULTS, "outcome", texts=1)
+    results = [row[:-1] for row in fetch_all(store, statement, json.dumps(list(trades)))]
     positions = sorted({*(row[0] for row in results), *(half.opened for half in halves.values())})
     among = json.dumps(positions)
-    receipts = fetch_all(store, _RECEIPTS, among)
+    receipts = fetch_all(store, declare(_RECEIPTS, "outcome", positions=1), among)
     with closing(sqlite3.connect(":memory:")) as extract:
         extract.executescript(_SCHEMA)
         _insert(extract, "outcome", [*receipts, *results])
-        for table, query in _BY_POSITION.items():
-            rows = fetch_all(store, f"{query} WHERE position IN (SELECT value FROM json_each(?))", among)  # noqa: S608 - constants
+        for table, select in _BY_POSITION.items():
+            query = f"{select} WHERE position IN (SELECT value FROM json_each(?))"  # noqa: S608 - constants
+            rows = fetch_all(store, declare(query, table, positions=1), among)
             _insert(extract, table, rows)
         _insert(extract, "state", list(_read_records(store, halves, receipts)))
         _insert(extract, "archive", list(_read_blocks(store, positions)))
@@ -74,7 +77,7 @@ def _read_records(
         receipt = read_outcome(ANSWER_OUTLINE, text, position)
         sides = relationship(receipt.broker, receipt.investor)
         keys.update(messages_key(sides, one.author, one.reference) for one in receipt.sources)
-    for key, kind, text in fetch_all(store, _STATE, json.dumps(sorted(keys))):
+    for key, kind, text in fetch_all(store, declare(_STATE, "state", texts=1), json.dumps(sorted(keys))):
         if kind == "Half":
             yield key, kind, text
         else:

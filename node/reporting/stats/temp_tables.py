@@ -13,6 +13,7 @@ from typing import NamedTuple
 from canonical.contracts.facade import messages_key, relationship
 from canonical.message import Role
 from canonical.result import TradeStatus
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.stats.finality import DecisionFinality
 from node.reporting.stats.outcomes import SourceOutline
@@ -105,7 +106,7 @@ class HalfTables:
     def find_half(self, broker: str, investor: str, word: SourceOutline) -> str | None:
         """Return the id of the half that a message belongs to; None if no longer in the state."""
         key = messages_key(relationship(broker, investor), word.author, word.reference)
-        row = self._connection.execute(_HALF, (key, word.kind.value)).fetchone()
+        row = self._connection.execute(declare(_HALF, "state", text=1), (key, word.kind.value)).fetchone()
         return str(row[0]) if row is not None else None
 
     def record_message(self, half: str, group: int | None, author: Role, position: int) -> None:
@@ -171,7 +172,7 @@ class HalfTables:
             " FROM temp.half LEFT JOIN temp.half AS mate ON mate.half = half.partner"
             f" WHERE half.grp IS NOT NULL AND {_COUNTS}"
         )
-        lost = {half for (half,) in fetch_all(self._connection, _LOST)}
+        lost = {half for (half,) in fetch_all(self._connection, declare(_LOST, "state decided"))}
         with closing(self._connection.execute(query)) as rows:
             for half, group, status, how, agreed_at, funds, matched, broker, investor, *last in rows:
                 finality, until = last

@@ -20,6 +20,7 @@ from canonical.contracts.facade import account_key, half_key
 from canonical.message import Role
 from canonical.result import TradeStatus
 from canonical.trade import Side
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.own_terms import ARE_AGREED
@@ -84,7 +85,7 @@ def read_funds(store: sqlite3.Connection, halves: Sequence[HalfOutline]) -> dict
     """Read the funds of many halves at once, by the id of the half."""
     found = {half.id: HalfFunds(half.role, {}, {}, []) for half in halves}
     quantities = {half.id: dict[str, Decimal]() for half in halves}
-    for name, kind, text in fetch_all(store, _RECORDS, json.dumps(list(found))):
+    for name, kind, text in fetch_all(store, declare(_RECORDS, "state", texts=1), json.dumps(list(found))):
         record = from_json(text)
         if kind == "Lines":
             _add_lines(found[name], record["names"], record["rows"])

@@ -9,6 +9,7 @@ from datetime import date
 from typing import Any, NamedTuple
 
 from canonical.result import TradeStatus
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import has_cancellation
 from node.reporting.inspection.half_outline import HalfOutline, read_halves
@@ -70,7 +71,7 @@ def filter_dropped(store: sqlite3.Connection, halves: Sequence[str]) -> Iterator
     """Yield the halves that the matching state no longer holds."""
     for first in range(0, len(halves), HALVES_AT_ONCE):
         some = json.dumps(halves[first : first + HALVES_AT_ONCE])
-        yield from (name for (name,) in fetch_all(store, _GONE, some))
+        yield from (name for (name,) in fetch_all(store, declare(_GONE, "state", texts=1), some))
 
 
 def _connect(

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pydantic_core import from_json
 
 from canonical.contracts.facade import messages_key, relationship
+from node.core.store.statements import declare
 
 Halves = dict[str, None]
 ResultKey = tuple[str, int]
@@ -71,5 +72,5 @@ def _referenced_halves(store: sqlite3.Connection, receipts: Iterable[str]) -> It
         for told in map(from_json, receipts)
         for source in told["sources"]
     }
-    for (value,) in store.execute(_MESSAGES, (json.dumps(list(keys)),)):
+    for (value,) in store.execute(declare(_MESSAGES, "state", texts=1), (json.dumps(list(keys)),)):
         yield from (one["half"] for one in from_json(value)["messages"])

@@ -12,6 +12,7 @@ from canonical.result import TradeStatus, is_settlement_detail
 from canonical.settlement.next_step import Standing
 from canonical.trade import Side
 from node.core.store.instruction_table import DELIVERED
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.history.trade_results import find_current_result
 from node.pipeline.settlement.contradictions import IS_CONTRADICTED
@@ -69,15 +70,18 @@ def filter_instructed(
     store: sqlite3.Connection, trades: Iterable[TradeSummary | HalfOutline], *, eventful: bool = False
 ) -> set[str]:
     """Return the ids of the trades with an instruction. eventful: one that was more than just sent."""
-    if not fetch_all(store, "SELECT 1 FROM instruction LIMIT 1"):  # many nodes instruct no custodian
+    query = "SELECT 1 FROM instruction LIMIT 1"
+    if not fetch_all(store, declare(query, "instruction")):  # many nodes instruct no custodian
         return set()
     asked = json.dumps([(trade.id, trade.broker, trade.investor) for trade in trades])
-    return {name for (name,) in fetch_all(store, _AMONG.format(_IS_EVENTFUL if eventful else "TRUE"), asked)}
+    statement = declare(_AMONG.format(_IS_EVENTFUL if eventful else "TRUE"), "instruction", texts=1)
+    return {name for (name,) in fetch_all(store, statement, asked)}
 
 
 def read_instruction_statuses(store: sqlite3.Connection, trade: TradeSummary) -> InstructionStatuses:
     """Read the status of a trade's latest instruction for each fund and side that has one."""
-    rows = store.execute(_INSTRUCTED, (trade.broker, trade.investor, trade.id)).fetchall()
+    statement = declare(_INSTRUCTED, "delivery instruction", text=3)
+    rows = store.execute(statement, (trade.broker, trade.investor, trade.id)).fetchall()
     roles = {trade.broker: "broker", trade.investor: "investor"}
     found = {
         (account, roles[lei]): InstructionStatus(Standing.INCOMPLETE, is_stuck=False)

@@ -9,6 +9,7 @@ from typing import Any
 
 from node.core.store.bundle_names import Series
 from node.core.store.history import iter_range
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.reporting.trade_index.outcome_batch import Halves, OutcomeBatch, ResultKey
 
@@ -56,13 +57,13 @@ class StoreSnapshot:
     def __init__(self, store: sqlite3.Connection) -> None:
         self.store = store
         self.known: StoreMarks = {
-            "last": _first(store, _LAST, [0, ""]),
+            "last": _first(store, declare(_LAST, "outcome"), [0, ""]),
             "block": _first(store, _BLOCK, [0, ""]),
             "acts": _first(store, _ACTS, []),
-            "custodians": _first(store, _CUSTODIANS, []),
+            "custodians": _first(store, declare(_CUSTODIANS, "instruction"), []),
         }
         self.last: int = self.known["last"][0]
-        self.unsettled: dict[int, str] = dict(fetch_all(store, _UNSETTLED))
+        self.unsettled: dict[int, str] = dict(fetch_all(store, declare(_UNSETTLED, "decided")))
 
     def settled_since(self, before: Mapping[int, str]) -> set[int]:
         """Return the positions whose finality has changed. before: the earlier non-final decisions."""
@@ -75,21 +76,29 @@ class StoreSnapshot:
         if known["custodians"] == self.known["custodians"]:
             return {}
         return dict.fromkeys(
-            name for (name,) in fetch_all(self.store, _TOLD_CUSTODIANS, *known["custodians"])
+            name
+            for (name,) in fetch_all(
+                self.store, declare(_TOLD_CUSTODIANS, "instruction"), *known["custodians"]
+            )
         )
 
     def trades_at(self, positions: Iterable[int]) -> Halves:
         """Return the trades that have a result at one of these ledger positions."""
-        return dict.fromkeys(name for (name,) in fetch_all(self.store, _TOLD_AT, json.dumps(list(positions))))
+        statement = declare(_TOLD_AT, "outcome", positions=1)
+        return dict.fromkeys(
+            name for (name,) in fetch_all(self.store, statement, json.dumps(list(positions)))
+        )
 
     def outcomes_at(self, positions: Iterable[int]) -> OutcomeBatch:
         """Return the outcomes at these ledger positions."""
-        return OutcomeBatch(fetch_all(self.store, _HEARD_AT, json.dumps(list(positions))))
+        statement = declare(_HEARD_AT, "outcome", positions=1)
+        return OutcomeBatch(fetch_all(self.store, statement, json.dumps(list(positions))))
 
     def positions_after(self, rowid: int) -> dict[int, bool]:
         """Return the positions of the outcomes after a row, each with whether it has a result."""
         found: dict[int, bool] = {}
-        for position, has_result in iter_range(self.store, Series.OUTCOME, (rowid + 1, self.last), _BETWEEN):
+        statement = declare(_BETWEEN, "outcome")
+        for position, has_result in iter_range(self.store, Series.OUTCOME, (rowid + 1, self.last), statement):
             found[position] = found.get(position, False) or bool(has_result)
         return found
 
@@ -97,14 +106,17 @@ class StoreSnapshot:
 def outcomes_back_from(store: sqlite3.Connection, high: int, low: int, limit: int) -> list[Any]:
     """Return rowid, position, kind, trade and JSON of the outcomes from row `high` down to after `low`."""
     with closing(
-        iter_range(store, Series.OUTCOME, (low + 1, high), _BACK_FROM, limit, descending=True)
+        iter_range(
+            store, Series.OUTCOME, (low + 1, high), declare(_BACK_FROM, "outcome"), limit, descending=True
+        )
     ) as rows:
         return list(islice(rows, limit))
 
 
 def find_missing_results(store: sqlite3.Connection, results: Sequence[ResultKey]) -> list[str]:
     """Return the trades whose result at the given position the store does not have."""
-    return [name for (name,) in fetch_all(store, _WITHOUT_RESULT, json.dumps(results))]
+    statement = declare(_WITHOUT_RESULT, "outcome", texts=1)
+    return [name for (name,) in fetch_all(store, statement, json.dumps(results))]
 
 
 def read_marks(index: sqlite3.Connection) -> StoreMarks:
@@ -121,7 +133,8 @@ def has_marks(store: sqlite3.Connection, known: StoreMarks) -> bool:
     """Return whether the store still has the last block and outcome that the marks name."""
     (sequence, digest), (rowid, outcome) = known["block"], known["last"]
     block = store.execute("SELECT hex(digest) FROM main.archive WHERE sequence = ?", (sequence,)).fetchone()
-    told = store.execute("SELECT id FROM outcome WHERE rowid = ?", (rowid,)).fetchone()
+    query = "SELECT id FROM outcome WHERE rowid = ?"
+    told = store.execute(declare(query, "outcome", outcome_row=1), (rowid,)).fetchone()
     return (block[0] if block else "", told[0] if told else "") == (digest, outcome)
 
 

@@ -25,6 +25,7 @@ from adapters.links.http.access import generate_token, token_digest
 from adapters.links.http.limits import CALLS_PER_CLIENT_MAX
 from adapters.links.http.settings import HttpLinkSettings
 from node.consortium.setup.settings import ApiSettings, ClientSettings, NodeSettings
+from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all
 from node.trials.bench.pipeline import pass_through, running
 from node.trials.bench.report import BenchFigures, build_table, format_figure
@@ -190,7 +191,7 @@ def _settings(scene: BenchNetwork, folder: Path, clients: list[_Client]) -> Node
 
 def _trade(store: Store) -> str:
     query = "SELECT trade FROM outcome WHERE trade IS NOT NULL LIMIT 1"
-    return str(store.read(lambda connection: fetch_all(connection, query))[0][0])
+    return str(store.read(lambda connection: fetch_all(connection, declare(query, "outcome")))[0][0])
 
 
 def _time_requests(client: _Client, path: str, requests: int) -> list[float]:

@@ -26,6 +26,7 @@ from canonical.message import Role
 from node.consortium.setup.settings import ClientSettings
 from node.core.base.garbage_collection import rare_collections
 from node.core.base.logs import LogLevel, configure_logging
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, Store, fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -181,7 +182,9 @@ async def _pass_through(folder: Path, rows: int) -> _Run:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-        (trades,) = store.read(lambda connection: fetch_all(connection, "SELECT COUNT(*) FROM submission"))[0]
+        (trades,) = store.read(
+            lambda connection: fetch_all(connection, declare("SELECT COUNT(*) FROM submission", "submission"))
+        )[0]
         assert trades == rows // FUNDS, f"{trades} of {rows // FUNDS} trades were queued"
     return _Run(size, seconds, processor, memory)
 
@@ -195,7 +198,7 @@ async def _take_all(store: Store, changed: asyncio.Event) -> None:
 
 
 def _is_read(connection: sqlite3.Connection) -> bool:
-    return not fetch_all(connection, "SELECT 1 FROM raw WHERE state = 'stored' LIMIT 1")
+    return not fetch_all(connection, declare("SELECT 1 FROM raw WHERE state = 'stored' LIMIT 1", "raw"))
 
 
 def _client(scene: BenchNetwork, exchange: Path) -> ClientSettings:

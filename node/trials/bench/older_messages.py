@@ -9,6 +9,7 @@ import sqlite3
 from functools import partial
 from typing import Any, Final, NamedTuple
 
+from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all
 
 COPIES_AT_ONCE: Final = 10_000
@@ -74,9 +75,11 @@ async def fill(store: Store, messages: int, number: str) -> None:
 def _original(connection: sqlite3.Connection, number: str, copies: int) -> list[_Row]:
     """Load the trade's rows, raw messages first because other rows refer to them."""
     query = "SELECT trade FROM outcome WHERE trade IS NOT NULL AND instr(outcome, ?)"
-    [(half,)] = fetch_all(connection, query, number)
+    [(half,)] = fetch_all(connection, declare(query, "outcome"), number)
     [(other,)] = fetch_all(
-        connection, "SELECT json_extract(value, '$.other') FROM state WHERE key = ?", f"half/{half}"
+        connection,
+        declare("SELECT json_extract(value, '$.other') FROM state WHERE key = ?", "state", text=1),
+        f"half/{half}",
     )
     sevens = copies // _OF + 1
     shared = {
@@ -95,7 +98,8 @@ def _rows(connection: sqlite3.Connection, table: str, shared: dict[str, Any]) ->
     where = _OF_TRADE[table]
     for _ in range(2):  # conditions are nested
         where = where.format(**_OF_TRADE)
-    found = connection.execute(f"SELECT * FROM {table} WHERE {where}", shared)  # noqa: S608 - the constants above
+    query = f"SELECT * FROM {table} WHERE {where}"  # noqa: S608 - the constants above
+    found = connection.execute(declare(query, f"{table} reference said submission"), shared)
     names = [column[0] for column in found.description]
     return [dict(zip(names, row, strict=True)) for row in found]
 
@@ -104,7 +108,8 @@ def _row(table: str, row: dict[str, Any], shared: dict[str, Any]) -> _Row:
     own = _OWN[table]
     values = [_VALUES[own[name]].format(value=f":_{name}") if name in own else f":_{name}" for name in row]
     insert = f"INSERT INTO {table} SELECT {', '.join(values)} FROM copy"  # noqa: S608 - the constants above
-    return _Row(f"{_COPY} {insert}", shared | {f"_{name}": value for name, value in row.items()})
+    query = f"{_COPY} {insert}"
+    return _Row(declare(query, table), shared | {f"_{name}": value for name, value in row.items()})
 
 
 def _copy(connection: sqlite3.Connection, rows: list[_Row], first: int, last: int) -> None:

@@ -12,6 +12,7 @@ from itertools import chain, cycle, islice
 from typing import Any, NamedTuple
 
 from canonical.result import result_id
+from node.core.store.statements import declare
 from node.core.store.store import Store, fetch_all
 from node.pipeline.history.trade_results import ResultHeader
 
@@ -84,9 +85,9 @@ async def copy_trades(store: Store, older: int, today: int) -> None:
 
 def _write(connection: sqlite3.Connection, copies: list[tuple[list[Row], list[Row]]]) -> None:
     state = (row for rows, _ in copies for row in rows)
-    connection.executemany("INSERT INTO state VALUES (?, ?, ?)", state)
+    connection.executemany(declare("INSERT INTO state VALUES (?, ?, ?)", "state"), state)
     told = (row for _, rows in copies for row in rows)
-    connection.executemany("INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?, NULL)", told)
+    connection.executemany(declare("INSERT INTO outcome VALUES (?, ?, ?, ?, ?, ?, NULL)", "outcome"), told)
 
 
 def _days(number: int) -> tuple[str, str]:
@@ -100,25 +101,30 @@ def _originals(connection: sqlite3.Connection) -> list[TemplateTrade]:
 
 
 def _read(connection: sqlite3.Connection) -> Iterator[TemplateTrade]:
-    for trade, is_agreed in fetch_all(connection, _PAIRED):
+    for trade, is_agreed in fetch_all(connection, declare(_PAIRED, "outcome")):
         (other,) = connection.execute(
-            "SELECT json_extract(value, '$.other') FROM state WHERE key = ?", (f"half/{trade}",)
+            declare("SELECT json_extract(value, '$.other') FROM state WHERE key = ?", "state", text=1),
+            (f"half/{trade}",),
         ).fetchone()
         state = [
             tuple(row)
             for one in (trade, other)
-            for row in fetch_all(connection, _STATE, f"half/{one}", f"half/{one}0")
+            for row in fetch_all(connection, declare(_STATE, "state"), f"half/{one}", f"half/{one}0")
         ]
         (reference,) = connection.execute(
-            "SELECT json_extract(value, '$.statements[0].source.reference') FROM state WHERE key = ?",
+            declare(
+                "SELECT json_extract(value, '$.statements[0].source.reference') FROM state WHERE key = ?",
+                "state",
+                text=1,
+            ),
             (f"half/{trade}",),
         ).fetchone()
         number = reference[-8:]
-        state += [tuple(row) for row in fetch_all(connection, _NAMED, number)]
+        state += [tuple(row) for row in fetch_all(connection, declare(_NAMED, "state"), number)]
         yield TemplateTrade(
             bool(is_agreed),
             (trade, other),
             number,
             state,
-            [tuple(row) for row in fetch_all(connection, _TOLD, trade)],
+            [tuple(row) for row in fetch_all(connection, declare(_TOLD, "outcome", text=1), trade)],
         )

@@ -20,6 +20,7 @@ from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.rules import Rules
 from canonical.submission import Submission, read_submission
+from node.core.store.statements import declare
 from node.core.store.store import open_store
 from node.pipeline.contracts.attestation import SerializedDecision, decision_digest
 from node.pipeline.contracts.identity import contract_id
@@ -109,7 +110,7 @@ class BenchMatchingState:
 
     def count(self) -> int:
         """Count the state records in the store."""
-        (count,) = self._connection.execute("SELECT count(*) FROM state").fetchone()
+        (count,) = self._connection.execute(declare("SELECT count(*) FROM state", "state")).fetchone()
         assert isinstance(count, int)
         return count
 

@@ -27,6 +27,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.garbage_collection import rare_collections
 from node.core.store.archived_days import read_store
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all
 from node.pipeline.inbound import parse_worker
 from node.pipeline.match_workers import match_worker
@@ -254,7 +255,7 @@ def _agreed(settings: NodeSettings, institution: str) -> int:
 def _late(settings: NodeSettings, page: BenchPage, agreed: int, pairs: int) -> list[float]:
     """Return each recent trade's delay from agreement on the ledger to display on the page."""
     with closing(read_store(settings.data_folder / STORE_FILE)) as store:
-        told = sorted(time / 1e6 for (time,) in fetch_all(store, _AGREED, pairs))
+        told = sorted(time / 1e6 for (time,) in fetch_all(store, declare(_AGREED, "attested outcome"), pairs))
     counts = [count for _, count in page.seen]
     return [page.seen[bisect_left(counts, agreed + n)][0] - at for n, at in enumerate(told, 1)]
 

@@ -15,6 +15,7 @@ from typing_extensions import override
 from adapters.link import Arrival, Delivery, Link, Receive
 from node.consortium.nats.jetstream import JetStreamLedger
 from node.consortium.setup.settings import NodeSettings
+from node.core.store.statements import declare
 from node.core.store.store import Store
 from node.daemon import compose
 from node.trials.bench.scene import ANSWERS_PER_MESSAGE, BenchNetwork, settings_of
@@ -134,5 +135,6 @@ async def _hand_in(receive: Receive, arrivals: Sequence[Arrival]) -> None:
 
 
 def _undelivered(connection: sqlite3.Connection) -> bool:
-    row = connection.execute("SELECT 1 FROM delivery WHERE delivered IS NULL LIMIT 1").fetchone()
+    query = "SELECT 1 FROM delivery WHERE delivered IS NULL LIMIT 1"
+    row = connection.execute(declare(query, "delivery")).fetchone()
     return row is not None

@@ -16,6 +16,7 @@ from typing import Final
 
 import psutil
 
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all, read_store
 from node.reporting.inspection.processes import classify_process
 from node.trials.bench.report import BenchFigures
@@ -146,7 +147,7 @@ def _first_answers(connection: sqlite3.Connection, raw: int, window: tuple[int, 
         " JOIN delivery USING (source, client) WHERE raw.id > ? AND delivery.kind <> 'copy'"
         " GROUP BY raw.id HAVING MIN(delivery.delivered) >= ? AND MIN(delivery.delivered) < ?"
     )
-    return [row[0] for row in fetch_all(connection, query, raw, *window)]
+    return [row[0] for row in fetch_all(connection, declare(query, "raw submission delivery"), raw, *window)]
 
 
 def _caused(connection: sqlite3.Connection, raw: int, sp: str) -> dict[int, int]:
@@ -155,7 +156,7 @@ def _caused(connection: sqlite3.Connection, raw: int, sp: str) -> dict[int, int]
         "SELECT said.position, raw.received FROM raw JOIN submission ON submission.raw = raw.id"
         " JOIN said ON said.source = submission.source AND said.sp = ? WHERE raw.id > ?"
     )
-    return dict(fetch_all(connection, query, sp, raw))
+    return dict(fetch_all(connection, declare(query, "raw submission said"), sp, raw))
 
 
 def _result_deliveries(
@@ -167,12 +168,12 @@ def _result_deliveries(
         " ON outcome.id = delivery.outcome WHERE delivery.number > ? AND outcome.kind = 'result'"
         " AND delivery.kind <> 'copy' AND delivery.delivered >= ? AND delivery.delivered < ?"
     )
-    return [tuple(row) for row in fetch_all(connection, query, number, *window)]
+    return [tuple(row) for row in fetch_all(connection, declare(query, "delivery outcome"), number, *window)]
 
 
 def _newest(connection: sqlite3.Connection) -> tuple[int, int]:
     query = "SELECT (SELECT COALESCE(MAX(id), 0) FROM raw), (SELECT COALESCE(MAX(number), 0) FROM delivery)"
-    [(raw, number)] = fetch_all(connection, query)
+    [(raw, number)] = fetch_all(connection, declare(query, "raw delivery"))
     return int(raw), int(number)
 
 

@@ -18,6 +18,7 @@ import structlog
 from adapters.clock import epoch_microseconds
 from canonical.contracts.facade import half_key
 from node.core.store import outcome_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.trade_notes.case import TradeCase, build_case
 from node.pipeline.trade_notes.trade_note import (
@@ -75,7 +76,9 @@ def load_note_thread(view: StoreReader, institution: str, trade: str) -> NoteThr
     opening = find_trade_start(view, trade)
     first = opening[1] if opening is not None else trade
     others = fetch_all(
-        view.connection, "SELECT json_extract(value, '$.other') FROM state WHERE key = ?", half_key(first)
+        view.connection,
+        declare("SELECT json_extract(value, '$.other') FROM state WHERE key = ?", "state", text=1),
+        half_key(first),
     )
     names = [first, *(other for (other,) in others if other)]
     status = outcome_table.last_status(view.connection, first)

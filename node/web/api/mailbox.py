@@ -13,6 +13,7 @@ from adapters.links.http.link import IntakeClosure
 from canonical.problems import Problem
 from node.core.store import delivery_table
 from node.core.store.raw_table import StoredArrival
+from node.core.store.statements import declare
 from node.core.store.store import Store, read_setting
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
@@ -131,7 +132,7 @@ class NodeMailbox:
 
 def _digest_of(view: StoreReader, client: str, origin: str) -> str | None:
     query = "SELECT digest FROM raw WHERE client = ? AND origin = ?"
-    row = view.connection.execute(query, (client, origin)).fetchone()
+    row = view.connection.execute(declare(query, "raw", text=2), (client, origin)).fetchone()
     return str(row[0]) if row is not None else None
 
 

@@ -5,6 +5,7 @@ import datetime
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.base.output_model import OutputModel
 from node.core.store import delivery_table
+from node.core.store.statements import declare
 from node.reporting.inspection.message_state import read_message_state
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -36,7 +37,7 @@ def find_submission(view: StoreReader, client: str, name: str) -> SubmissionShow
         "SELECT raw.state, received, raw.id FROM submission JOIN raw ON raw.id = raw"
         " WHERE source = ? AND submission.client = ?"
     )
-    row = view.connection.execute(query, (name, client)).fetchone()
+    row = view.connection.execute(declare(query, "submission raw", text=1), (name, client)).fetchone()
     if row is None:
         return _unread(view, client, name)
     state = read_message_state(view.connection, name, client, row[2], row[0])
@@ -48,7 +49,7 @@ def find_submission(view: StoreReader, client: str, name: str) -> SubmissionShow
 def _unread(view: StoreReader, client: str, name: str) -> SubmissionShown | None:
     """Find a submission that is stored but not yet parsed."""
     query = "SELECT state, received FROM raw WHERE state = 'stored' AND +client = ? AND digest = ?"
-    row = view.connection.execute(query, (client, name)).fetchone()
+    row = view.connection.execute(declare(query, "raw", text=2), (client, name)).fetchone()
     return (
         SubmissionShown(id=name, state=row[0], received=from_microseconds(row[1]), answers=())
         if row

@@ -4,6 +4,7 @@ import hashlib
 from typing import Final
 
 from adapters.link import Arrival
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.clients.stored_upload import unpack_upload
@@ -18,7 +19,8 @@ _SENT: Final = "SELECT state FROM raw WHERE client = ? AND origin >= ? AND origi
 
 def is_approved_upload_stored(view: StoreReader, institution: str, proposal: str) -> bool:
     """Return whether the node has stored the upload of an approved proposal."""
-    return bool(fetch_all(view.connection, _APPROVED, staff_name(institution), f"%:{_number(proposal)}:%"))
+    statement = declare(_APPROVED, "raw")
+    return bool(fetch_all(view.connection, statement, staff_name(institution), f"%:{_number(proposal)}:%"))
 
 
 def _number(proposal: str) -> int:
@@ -37,7 +39,8 @@ def build_upload_arrival(
 ) -> Arrival | None:
     """Build the inbound message for an upload; None while an identical one is still unprocessed."""
     begin = f"list:{layout}:{hashlib.sha256(raw).hexdigest()}"
-    rows = fetch_all(view.connection, _SENT, staff_name(institution), f"{begin}:", f"{begin};")
+    statement = declare(_SENT, "raw")
+    rows = fetch_all(view.connection, statement, staff_name(institution), f"{begin}:", f"{begin};")
     states = [state for (state,) in rows]
     return None if "stored" in states else _arrival(institution, begin, len(states), person, raw)
 

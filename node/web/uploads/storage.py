@@ -19,6 +19,7 @@ from typing import Final
 import structlog
 
 from node.core.base.private_file import write_private
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, fetch_all, read_store
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.clients.stored_upload import UploadHeader, pack_upload, unpack_upload
@@ -118,7 +119,7 @@ def _find_stored(data_folder: Path, institution: str, mark: str, day: date) -> U
 def _stored_candidates(
     connection: sqlite3.Connection, institution: str, mark: str, day: date
 ) -> Iterator[bytes]:
-    for (raw,) in fetch_all(connection, _SENT, staff_name(institution), f"list:%:{mark}:%"):
+    for (raw,) in fetch_all(connection, declare(_SENT, "raw"), staff_name(institution), f"list:%:{mark}:%"):
         yield bytes(raw)
     first = day - timedelta(days=1)  # the network's day may be behind UTC
     for one in iter_user_actions(connection, institution, trade=WHOLE_UPLOAD, first=first):

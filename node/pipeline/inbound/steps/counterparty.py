@@ -20,6 +20,7 @@ from canonical.problems import Problem, Rule, shortened
 from canonical.submission import Submission
 from node.consortium.network.network_file import Institution
 from node.core.store import decrypted_table
+from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.clients.message_parser import text_at
 from node.pipeline.history.by_reference import find_ledger_submissions, find_pending_messages
@@ -140,14 +141,16 @@ def _sides_named(
 
 def _sent_to(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
     """List the LEIs of counterparties that sent `own` a message with this reference."""
-    return [lei for (lei,) in fetch_all(connection, _SENT_TO, reference, own.lei)]
+    statement = declare(_SENT_TO, "reference", reference=1, party=2)
+    return [lei for (lei,) in fetch_all(connection, statement, reference, own.lei)]
 
 
 def _sent_by(connection: sqlite3.Connection, own: Institution, reference: str) -> list[str]:
     """List the LEIs that `own` sent this reference to, even if pending: a file may cancel its own rows."""
     waiting = find_pending_messages(connection, reference, own.lei)
     others = [(said.investor if own.role is Role.BROKER else said.broker).lei or "" for said in waiting]
-    return [*others, *(lei for (lei,) in fetch_all(connection, _SENT_BY, reference, own.lei))]
+    statement = declare(_SENT_BY, "reference", reference=1, party=2)
+    return [*others, *(lei for (lei,) in fetch_all(connection, statement, reference, own.lei))]
 
 
 def _messages_meant(
@@ -164,7 +167,8 @@ def _messages_meant(
         if not found:
             found = {(reference, lei) for lei in whose(connection, own, name)}
     if len(reference) == SHORT_CHARACTERS:
-        found |= {(full, lei) for full, lei in fetch_all(connection, in_short, reference, own.lei)}
+        statement = declare(in_short, "reference", alias=1, party=2)
+        found |= {(full, lei) for full, lei in fetch_all(connection, statement, reference, own.lei)}
     return found | set(resolve_alias(connection, reference, by_alias, own.lei))
 
 
