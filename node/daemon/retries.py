@@ -29,7 +29,7 @@ from node.pipeline.outbound.retryable import retry_copies, retry_reply
 from node.pipeline.replica.assembly import TAKEN_UP_MAX
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica
-from node.pipeline.settlement.holds import dismiss_hold
+from node.pipeline.settlement.dispatch_record import dismiss_hold
 from node.pipeline.settlement.inherited_instructions import keep_instruction
 
 ITEMS_PER_TRANSACTION = 200

@@ -32,6 +32,7 @@ OWNERS = {
     "node/consortium/encryption/document_store.py": "document",
     "node/consortium/encryption/institution_secrets.py": "own_key",
     "node/pipeline/settlement/custodian_responses.py": "custodian_answer",
+    "node/pipeline/settlement/due_messages.py": "due_message",
     "node/pipeline/settlement/inherited_instructions.py": "inherited_instruction",
     "node/pipeline/settlement/instructing_range.py": "instructing",
     "node/pipeline/settlement/ssi.py": "standing_change standing_detail",

@@ -33,8 +33,8 @@ class InstitutionSecrets:
         self._register = register
         self._ring = ring
         self._opened: dict[bytes, DaySecret] = {}
-        self._made: dict[str, DaySecret] = {}
-        self._in_force: dict[str, DaySecret] = {}
+        self._made: dict[tuple[str, date], DaySecret] = {}
+        self._in_force: dict[tuple[str, date], DaySecret] = {}
 
     def apply_key_entry(
         self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str
@@ -50,9 +50,9 @@ class InstitutionSecrets:
             return
         row = (secret.key_id, encode_entry(entry), position, lei, secret.day.isoformat())
         connection.execute("INSERT OR IGNORE INTO own_key VALUES (?, ?, ?, ?, ?)", row)
-        made = self._made.get(lei)
+        made = self._made.get((lei, secret.day))
         if made is not None and made.key_id == secret.key_id:
-            self._in_force[lei] = self._made.pop(lei)
+            self._in_force[lei, secret.day] = self._made.pop((lei, secret.day))
 
     def find(self, connection: sqlite3.Connection, key_id: bytes) -> DaySecret | None:
         """Return the secret with this key id; None if this node lacks it."""
@@ -65,16 +65,20 @@ class InstitutionSecrets:
 
     def current_secret(self, lei: str, day: date) -> DaySecret | None:
         """Return the secret to encrypt with on a business day; None if one must be published first."""
-        secret = self._in_force.get(lei)
-        is_usable = secret is not None and secret.day >= day and secret.acts == self._register.acts
-        return secret if is_usable else None
+        secret = self._in_force.get((lei, day))
+        return secret if secret is not None and secret.acts == self._register.acts else None
+
+    def is_open(self, lei: str, sp: str, day: date) -> bool:
+        """Return whether a provider can still make a secret that is destroyed with this day."""
+        is_destroyed = day in self._register.shredded.get(lei, ())
+        return not is_destroyed and day in self._register.announced_days(lei, sp)
 
     def create_entry(self, lei: str, day: date) -> KeyEntry | None:
         """Create a key entry with a new secret for an institution's SPs; None if it has no SP."""
         readers = self._register.institution_reader_keys(lei, day)
         if not readers:
             return None
-        secret = self._made[lei] = new_secret(self._register.id, lei, lei, day, acts=self._register.acts)
+        secret = self._made[lei, day] = new_secret(self._register.id, lei, lei, day, acts=self._register.acts)
         return encrypt_secret(secret, readers, EntryKind.OWN_KEY)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: date) -> bool:
@@ -86,8 +90,7 @@ class InstitutionSecrets:
         )
         self._opened.clear()
         for held in (self._made, self._in_force):
-            if lei in held and held[lei].day == day:
-                del held[lei]
+            held.pop((lei, day), None)
         own = self._ring.keys.institutions
         lasting = {name: [keys.encryption.private] for name, keys in own.items()}
         entries = [entry for (raw,) in rows if isinstance(entry := decode_entry(raw), KeyEntry)]

@@ -21,13 +21,10 @@ _DEFLATE = -15  # raw deflate, without header or checksum: the box has its own
 
 
 class SelfCipher:
-    """Encrypts data that only this node can read back. network: its id. For the writer's thread only.
+    """Encrypts data that only this node can read back. network: its id. For the writer's thread only."""
 
-    purpose: a cipher opens only the boxes of its own purpose.
-    """
-
-    def __init__(self, network: bytes, sp: str, ring: KeyRing, purpose: str = "own box") -> None:
-        self._name = f"yakujo {purpose} 1 {network.hex()} {sp}"
+    def __init__(self, network: bytes, sp: str, ring: KeyRing) -> None:
+        self._name = f"yakujo own box 1 {network.hex()} {sp}"
         self._ring = ring
 
     def closed(self, lei: str, day: datetime.date, content: bytes) -> bytes | None:

@@ -65,6 +65,8 @@ class EntryKind(IntEnum):
     CUSTODIAN = 16
     HOST = 17
     HOST_RECORD = 18
+    DISPATCH = 19
+    RECORDING = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -149,6 +151,11 @@ class TimeEntry:
 
 
 @dataclass(frozen=True, slots=True)
+class RecordingEntry:
+    """An empty ledger entry: from here on, its author sends custodians only what it has recorded."""
+
+
+@dataclass(frozen=True, slots=True)
 class DocumentEntry:
     """A ledger entry with a relationship's encrypted document, and its key for each reader.
 
@@ -191,7 +198,9 @@ class UnknownEntry:
     raw: bytes
 
 
-PublicEntry: TypeAlias = CheckpointEntry | ActEntry | RetireEntry | DayKeysEntry | TimeEntry | HostEntry
+PublicEntry: TypeAlias = (
+    CheckpointEntry | ActEntry | RetireEntry | DayKeysEntry | TimeEntry | HostEntry | RecordingEntry
+)
 KnownEntry: TypeAlias = KeyEntry | SealedEntry | GrantEntry | DocumentEntry | OriginEntry | PublicEntry
 Entry: TypeAlias = KnownEntry | UnknownEntry
 
@@ -229,8 +238,8 @@ def _record(entry: KnownEntry) -> list[cbor.Item]:  # noqa: C901 - one case for 
         case DayKeysEntry(delegation, first_day, keys):
             _check_day_keys(entry)
             return [EntryKind.DAY_KEYS, delegation, first_day.isoformat(), keys]
-        case TimeEntry():
-            return [EntryKind.TIME]
+        case TimeEntry() | RecordingEntry():
+            return [EntryKind.TIME if isinstance(entry, TimeEntry) else EntryKind.RECORDING]
         case DocumentEntry():
             _check_document(entry)
             return [EntryKind.DOCUMENT, entry.suite, entry.document_id, entry.boxes, entry.box]
@@ -312,6 +321,11 @@ def _time_entry(item: object) -> TimeEntry:
     return TimeEntry()
 
 
+def _recording_entry(item: object) -> RecordingEntry:
+    cbor.as_record(item, int)
+    return RecordingEntry()
+
+
 def _document_entry(item: object) -> DocumentEntry:
     _, suite, document_id, boxes, box = cbor.as_record(item, int, int, bytes, list, bytes)
     entry = DocumentEntry(suite, document_id, tuple(boxes), box)
@@ -351,6 +365,8 @@ _DECODERS: Mapping[int, Callable[[object], Entry]] = {
     EntryKind.OWN_KEY: _key_entry,
     EntryKind.HOST: _host_entry,
     EntryKind.HOST_RECORD: _origin_entry,
+    EntryKind.DISPATCH: _sealed_entry,
+    EntryKind.RECORDING: _recording_entry,
 }
 
 

@@ -53,6 +53,17 @@ class DeliveryKeys(NamedTuple):
     source: str
 
 
+class DispatchedRow(NamedTuple):
+    """A delivery to a custodian. raw: empty if its day is archived."""
+
+    id: str
+    client: str
+    outcome: str
+    source: str
+    raw: bytes
+    is_done: bool
+
+
 def insert(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
     """Queue a delivery unless its id is known. row: the table's columns from `id` to `delivered`."""
     query = """INSERT INTO delivery (id, client, kind, outcome, status, source, bytes, queued, delivered)
@@ -113,11 +124,20 @@ def release_restored(connection: sqlite3.Connection, after: int) -> None:
     connection.execute(declare(query, "delivery"), (after,))
 
 
-def list_queued(connection: sqlite3.Connection, status: str) -> list[tuple[str, str]]:
-    """Return the reference and outcome id of each undelivered message to a custodian with this status."""
+def list_queued(connection: sqlite3.Connection) -> list[tuple[str, str]]:
+    """Return the reference and outcome id of each undelivered message to a custodian."""
     query = """SELECT DISTINCT substr(id, 1, instr(id, '-') - 1), outcome FROM delivery
-        WHERE delivered IS NULL AND status = ?"""
-    return fetch_all(connection, declare(query, "delivery"), status)
+        WHERE delivered IS NULL AND status GLOB '* instruction'"""
+    return fetch_all(connection, declare(query, "delivery"))
+
+
+def list_dispatched(connection: sqlite3.Connection, reference: str) -> list[DispatchedRow]:
+    """List the deliveries of a message to custodians, without an operator's resends."""
+    query = """SELECT id, client, outcome, source, bytes, delivered IS NOT NULL FROM delivery
+        WHERE id > ?1 || '-' AND id < ?1 || '.' AND NOT instr(id, '~') ORDER BY id"""
+    return [
+        DispatchedRow(*row) for row in fetch_all(connection, declare(query, "delivery", text=1), reference)
+    ]
 
 
 def skip_repetition(connection: sqlite3.Connection, reference: str) -> None:

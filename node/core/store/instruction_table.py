@@ -1,31 +1,117 @@
 """Writes the table `instruction`, and joins settlement instructions with their results and deliveries."""
 
+import json
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from canonical.settlement.identifiers import REFERENCE_CHARACTERS
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 
 DELIVERED = """(
-    SELECT MIN(delivered IS NOT NULL) FROM delivery
+    SELECT COALESCE(MIN(delivered IS NOT NULL), IIF(recipients <> '' AND dispatched = '', 0, NULL))
+    FROM delivery
     WHERE id > instruction.reference || '-' AND id < instruction.reference || '.' AND NOT instr(id, '~')
 )"""
-"""SQL for whether the link has delivered a row of `instruction`; NULL where this node has not queued it."""
+"""SQL for whether the link has delivered a row of `instruction`; NULL unless this node dispatches it."""
 _TOUCH = "UPDATE instruction SET rowid = (SELECT MAX(rowid) + 1 FROM instruction) WHERE reference = ?"
 
 
+class InstructionRow(NamedTuple):
+    """The columns of an instruction that its trade decides. Dispatch records carry them in this order."""
+
+    reference: str
+    institution: str
+    trade: str
+    account: str
+    number: int
+    position: int
+    content: str
+    standing: str
+    taken_back: str
+    latest: int
+
+
+class DispatchState(NamedTuple):
+    """The dispatch of an instruction. institution: empty if it is unknown.
+
+    sender: the provider that has recorded it or its hold. recipients: their BICs, by the sender's client
+    names. functions: of the messages that the ledger records as dispatched.
+    """
+
+    institution: str
+    sender: str
+    recipients: Mapping[str, str | None]
+    functions: tuple[str, ...]
+
+
 def insert_next(connection: sqlite3.Connection, row: tuple[object, ...]) -> None:
-    """Store a fund's next instruction. row: the table's columns without `number` and `latest`."""
-    query = """INSERT INTO main.instruction SELECT ?1, ?2, ?3, ?4, COUNT(*) + 1, ?5, ?6, ?7, ?8, ?5
+    """Store a fund's next instruction. row: an InstructionRow without `number` and `latest`."""
+    query = """INSERT INTO main.instruction SELECT ?1, ?2, ?3, ?4, IFNULL(MAX(number), 0) + 1,
+        ?5, ?6, ?7, ?8, ?5, '', '', ''
         FROM instruction WHERE institution = ?2 AND trade = ?3 AND account = ?4"""
     connection.execute(declare(query, "instruction", text=(1, 3)), row)
 
 
 def insert_unknown(connection: sqlite3.Connection, row: tuple[object, ...]) -> bool:
-    """Store an instruction unless its reference is known, and return whether it was new. row: all columns."""
-    query = "INSERT OR IGNORE INTO instruction VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+    """Store an instruction unless its reference is known, and return whether it was new."""
+    query = "INSERT OR IGNORE INTO instruction VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', '', '')"
     return bool(connection.execute(declare(query, "instruction", text=(1, 3)), row).rowcount)
+
+
+def find_row(connection: sqlite3.Connection, reference: str) -> InstructionRow | None:
+    """Return the instruction with a reference."""
+    query = "SELECT * FROM instruction WHERE reference = ?"
+    rows = fetch_all(connection, declare(query, "instruction", text=1), reference)
+    return InstructionRow(*rows[0][: len(InstructionRow._fields)]) if rows else None
+
+
+def store_row(connection: sqlite3.Connection, row: InstructionRow) -> None:
+    """Store an instruction as its sender has it."""
+    if not insert_unknown(connection, row):
+        query = """UPDATE instruction SET position = ?, instruction = ?, standing = ?, latest = ?
+            WHERE reference = ?"""
+        connection.execute(
+            declare(query, "instruction", text=5),
+            (row.position, row.content, row.standing, row.latest, row.reference),
+        )
+        touch_instructions(connection, (row.reference,))
+
+
+def read_dispatch(connection: sqlite3.Connection, reference: str) -> DispatchState:
+    """Return what is known of an instruction's dispatch."""
+    query = "SELECT institution, sender, recipients, dispatched FROM instruction WHERE reference = ?"
+    rows = fetch_all(connection, declare(query, "instruction", text=1), reference)
+    [(lei, sender, recipients, functions)] = rows or [("", "", "", "")]
+    return DispatchState(lei, sender, json.loads(recipients or "{}"), tuple(functions.split()))
+
+
+def set_recipients(
+    connection: sqlite3.Connection, reference: str, recipients: Mapping[str, str | None]
+) -> None:
+    """Store the recipients that this node has chosen, ahead of the ledger's record."""
+    query = "UPDATE main.instruction SET recipients = ? WHERE reference = ?"
+    connection.execute(
+        declare(query, "instruction", text=2, changes="reference = ?2"),
+        (json.dumps(recipients) if recipients else "", reference),
+    )
+
+
+def set_dispatch(connection: sqlite3.Connection, reference: str, state: DispatchState) -> None:
+    """Store what the ledger records of an instruction's dispatch."""
+    query = "UPDATE instruction SET sender = ?, recipients = ?, dispatched = ? WHERE reference = ?"
+    recipients = json.dumps(state.recipients) if state.recipients else ""
+    connection.execute(
+        declare(query, "instruction", text=4),
+        (state.sender, recipients, " ".join(state.functions), reference),
+    )
+
+
+def is_dispatched(connection: sqlite3.Connection, reference: str) -> bool:
+    """Return whether an instruction has recipients, or an earlier release has queued it here."""
+    recipients = read_dispatch(connection, reference).recipients
+    return bool(recipients) or delivery_states(connection, reference) != [None]
 
 
 def set_standing(connection: sqlite3.Connection, reference: str, standing: str) -> None:

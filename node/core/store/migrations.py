@@ -321,6 +321,7 @@ def _add_agreed_records(connection: sqlite3.Connection) -> None:
     """Results carry the record of the agreed trade, and open instructions await comparison with it."""
     connection.execute("ALTER TABLE outcome ADD COLUMN agreed TEXT DEFAULT NULL")
     _add_delivery_attempts(connection)
+    _add_dispatches(connection)
     connection.execute(
         "CREATE TABLE inherited_instruction (reference TEXT PRIMARY KEY, upto INTEGER NOT NULL,"
         " reviewed INTEGER NOT NULL DEFAULT 0, changes TEXT NOT NULL DEFAULT '',"
@@ -337,6 +338,16 @@ def _add_agreed_records(connection: sqlite3.Connection) -> None:
         FROM (SELECT reference, trade, latest, standing, MAX(number) FROM instruction
             GROUP BY institution, trade, account) AS last
         WHERE standing NOT IN ('settled', 'cancelled')"""
+    )
+
+
+def _add_dispatches(connection: sqlite3.Connection) -> None:
+    """Instructions name their sender and recipients, as the ledger records them."""
+    for column in ("sender", "recipients", "dispatched"):
+        connection.execute(f"ALTER TABLE instruction ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
+    connection.execute(
+        "CREATE TABLE due_message (reference TEXT PRIMARY KEY, instruction TEXT NOT NULL,"
+        " institution TEXT NOT NULL, sp TEXT NOT NULL, may_be_known INTEGER NOT NULL) STRICT"
     )
 
 

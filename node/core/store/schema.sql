@@ -56,7 +56,7 @@ CREATE INDEX IF NOT EXISTS submission_reference ON submission (reference) WHERE 
 
 -- What waits for its place in the ledger, in order; it is sealed when its block is made. kind: public and act (body is the
 -- entry), submission (sealed with the secret of the day), attestation and standing (sealed with that of key_id),
--- word (sealed as a submission), deed (sealed with a secret of the sender's SPs).
+-- word (sealed as a submission), deed (sealed with a secret of the sender's SPs), dispatch (likewise, in batches, for the day of key_id).
 -- sender: the institution that speaks, empty for what the node says.
 CREATE TABLE IF NOT EXISTS outbox (
     id INTEGER PRIMARY KEY,
@@ -331,7 +331,7 @@ CREATE INDEX IF NOT EXISTS refused_reference ON refused (reference);
 -- Instructions to custodians, one for each fund of an agreed trade and each side. number: from 1, for each fund.
 -- position: of the result that it follows from. standing: see canonical/settlement/next_step.py. taken_back: the reference
 -- of the message that takes it back, sent or not. latest: the position of the last result by which its custodian was told
--- anything of it.
+-- anything of it. sender, recipients (JSON), dispatched: see DispatchState in node.core.store.instruction_table.
 CREATE TABLE IF NOT EXISTS instruction (
     reference TEXT PRIMARY KEY,
     institution TEXT NOT NULL,
@@ -342,12 +342,23 @@ CREATE TABLE IF NOT EXISTS instruction (
     instruction TEXT NOT NULL,
     standing TEXT NOT NULL,
     taken_back TEXT NOT NULL,
-    latest INTEGER NOT NULL
+    latest INTEGER NOT NULL,
+    sender TEXT NOT NULL DEFAULT '',
+    recipients TEXT NOT NULL DEFAULT '',
+    dispatched TEXT NOT NULL DEFAULT ''
 ) STRICT;
 CREATE INDEX IF NOT EXISTS instruction_trade ON instruction (institution, trade, account, number);
 CREATE INDEX IF NOT EXISTS instruction_taken_back ON instruction (taken_back);
 CREATE INDEX IF NOT EXISTS instruction_cancelling ON instruction (institution) WHERE standing = 'cancelling';
 CREATE INDEX IF NOT EXISTS instruction_incomplete ON instruction (institution, trade) WHERE standing = 'incomplete';
+-- Messages to custodians that await their dispatch record (node.pipeline.settlement.due_messages).
+CREATE TABLE IF NOT EXISTS due_message (
+    reference TEXT PRIMARY KEY,
+    instruction TEXT NOT NULL,
+    institution TEXT NOT NULL,
+    sp TEXT NOT NULL,
+    may_be_known INTEGER NOT NULL
+) STRICT;
 -- Each fund's last instruction from a release before 0.5.0 (node.pipeline.settlement.inherited_instructions). upto: the position of the last
 -- result on which that release acted. changes: the fields that differ from the agreed record. kept: by a person's decision.
 CREATE TABLE IF NOT EXISTS inherited_instruction (

@@ -12,7 +12,7 @@ from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.trade_ids import plain_id
-from node.consortium.encryption.cipher import new_secret
+from node.consortium.encryption.cipher import encrypt_entry, new_secret
 from node.consortium.encryption.institution_secrets import encrypt_for_institution
 from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.setup.cards import SetupError
@@ -20,7 +20,9 @@ from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntr
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.operations.governance.key_grants import KeyOfDay
+from node.pipeline.publishing.dispatch_batch import pack_records
 from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.settlement.dispatch_record import describe_past, encode_record
 from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.instructing_range import (
     build_end_entry,
@@ -136,7 +138,14 @@ def _sealed(
     _check_served(view, lei)
     register, sp = view.register, view.settings.sp
     secret = new_secret(register.id, lei, lei, day, acts=register.acts)
-    return encrypt_for_institution(secret, sp, readers, EntryKind.CUSTODIAN, map(canonical_bytes, notes))
+    entries = encrypt_for_institution(secret, sp, readers, EntryKind.CUSTODIAN, map(canonical_bytes, notes))
+    for note in notes:
+        if isinstance(note, HandoverInstruction) and (
+            stored := find_instruction(view.connection, note.instruction.reference)
+        ):
+            records = [encode_record(one) for one in describe_past(view.connection, stored)]
+            entries.append(encrypt_entry(secret, sp, pack_records(records), EntryKind.DISPATCH))
+    return entries
 
 
 def _check_served(view: StoreReader, lei: str) -> None:

@@ -89,6 +89,7 @@ def _write(new: Path, store: Path) -> None:
         reading.execute(declare(f"INSERT INTO older.flight {FIRST}", ""))
         reading.execute("DELETE FROM older.setting WHERE name <> ?", (NETWORK,))
         reading.execute("DELETE FROM older.outbox WHERE kind = 'standing'")  # others publish it too
+        reading.execute("DELETE FROM older.outbox WHERE kind = 'dispatch'")  # its replay derives them
         reading.execute(declare(_DEALT_WITH, "raw submission"))
         reading.execute("COMMIT")
 

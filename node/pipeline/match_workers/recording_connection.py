@@ -34,7 +34,7 @@ Statement: TypeAlias = tuple[str, str, tuple[Any, ...]]
 
 _READ_AGAIN: Final = ("said", "reference", "outcome", "state", "decided", "attested", "instruction")
 """Tables in which an entry may read the writes of an earlier entry of the batch."""
-_WRITTEN_ALONE: Final = ("delivery", "refused", "alarm")
+_WRITTEN_ALONE: Final = ("delivery", "refused", "alarm", "outbox", "due_message")
 _SELDOM_READ: Final = ("said", "reference", "outcome", "state", "decided", "attested")
 """Tables whose writes are buffered until a query may need them, which is rare within a batch."""
 _REACHED: Final = "SELECT COALESCE(MAX(sequence), 0) FROM store.archive"

@@ -14,8 +14,9 @@ from canonical.encoding import digest
 from canonical.message import Cancellation, Message
 from canonical.result import Result, TradeStatus
 from canonical.settlement.instruction import SettlementInstruction
+from canonical.settlement.participants import is_among
 from canonical.submission import Submission
-from node.core.store import decrypted_table, delivery_table, outcome_table
+from node.core.store import decrypted_table, delivery_table, instruction_table, outcome_table
 from node.core.store.set_aside import WorkItem, savepoint, set_aside
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import get_access_rights
@@ -54,7 +55,7 @@ class DeliveryRouter:
 
     def __init__(self, sp: str, clients: Mapping[str, Client], network: str = "") -> None:
         """network: its id."""
-        self._sp = sp
+        self.sp = sp
         self._network = network
         self._first_day = datetime.date.max
         self._is_replaying: Callable[[], bool] = lambda: False
@@ -73,6 +74,7 @@ class DeliveryRouter:
         before = {client.name: client for served in self._by_institution.values() for client in served}
         self._removed = {n: c for n, c in {**self._removed, **before}.items() if n not in clients}
         self._by_institution.clear()
+        self._owners = {name: client.institution.lei for name, client in clients.items()}
         for client in clients.values():
             self._by_institution.setdefault(client.institution.lei, []).append(client)
         self.served = ServedClients(tuple(clients.values()), tuple(self._removed.values()))
@@ -158,9 +160,9 @@ class DeliveryRouter:
             return False  # the message has waited in a relationship that was set aside
         decrypted_table.set_last_provider(connection, lei, sp, position)
         backups = self._backups(lei)
-        if before is None and sp != self._sp:
+        if before is None and sp != self.sp:
             delivery_table.hold_back(connection, backups)
-        return before is not None and sp == self._sp and bool(backups)
+        return before is not None and sp == self.sp and bool(backups)
 
     def queue_answer(
         self,
@@ -225,12 +227,12 @@ class DeliveryRouter:
             if get_access_rights(client).hears is not None or client in removed:
                 continue  # it gets only copies and answers to its own messages
             said = (
-                decrypted_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=True)
+                decrypted_table.submission_carried(connection, answer.to[0].raw, self.sp, by_sp=True)
                 if is_lost
                 else None
             )
             if said is None and client.settings.backup and self.is_active_provider(connection, lei):
-                said = decrypted_table.submission_carried(connection, answer.to[0].raw, self._sp, by_sp=False)
+                said = decrypted_table.submission_carried(connection, answer.to[0].raw, self.sp, by_sp=False)
             if said is not None and (found := client.foreign_echo(said, _cancelled(connection, said))):
                 heard[client.name] = self.queue_for_client(connection, client, found[0], answer, found[1])
         return heard
@@ -244,13 +246,13 @@ class DeliveryRouter:
 
     def is_active_provider(self, connection: sqlite3.Connection, lei: str) -> bool:
         """Return whether the institution last submitted through this provider."""
-        return decrypted_table.last_provider(connection, lei) == self._sp
+        return decrypted_table.last_provider(connection, lei) == self.sp
 
     def _is_silent(self, connection: sqlite3.Connection, client: Client, lei: str) -> bool:
         """Return whether a client is a backup that its institution is not using now."""
         return client.settings.backup and decrypted_table.last_provider(connection, lei) not in (
             None,
-            self._sp,
+            self.sp,
         )
 
     def _backups(self, lei: str) -> list[str]:
@@ -356,13 +358,26 @@ class DeliveryRouter:
     def find_recipients(
         self, connection: sqlite3.Connection, instruction: SettlementInstruction
     ) -> list[Client]:
-        """Return the custodians that hold an instruction's fund, or got the instruction it cancels."""
+        """Return the custodians that hold an instruction's fund, or got the instruction it is about."""
         every, account = self.list_custodians(instruction.owner.lei or ""), instruction.account.code
-        if instruction.cancels is not None:
-            told = [one for one in every if _was_instructed(connection, one, instruction.cancels)]
-            if told:
-                return told
-        return [one for one in every if not one.settings.funds or account in one.settings.funds]
+        holders = [one for one in every if not one.settings.funds or account in one.settings.funds]
+        if instruction.cancels is None:
+            return holders
+        sent = instruction_table.read_dispatch(connection, instruction.cancels)
+        if not sent.recipients:  # an earlier release has sent it
+            return [one for one in every if _was_instructed(connection, one, instruction.cancels)] or holders
+        bics = [bic for bic in sent.recipients.values() if bic]
+        same_bank = [one for one in every if one.settings.bic and is_among(one.settings.bic, bics)]
+        same_bank = [one for one in same_bank if one in holders] or same_bank[:1]
+        named = [one for one in every if one.name in sent.recipients]
+        if sent.sender in ("", self.sp):
+            return named or same_bank
+        # Another provider may have other names for its clients.
+        return same_bank or [one for one in named or holders if not (one.settings.bic and bics)]
+
+    def is_of_other_firm(self, name: str, lei: str) -> bool:
+        """Return whether a client's name now belongs to another institution."""
+        return self._owners.get(name, lei) != lei
 
     def list_instructing_firms(self) -> list[str]:
         """Return the LEIs of the institutions that have a custodian client at this node."""
@@ -375,10 +390,8 @@ class DeliveryRouter:
         result: Result,
         instruction: SettlementInstruction,
     ) -> None:
-        """Queue for a custodian a settlement instruction that follows from `result`."""
-        resting = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
-        source = next((one.raw for one in resting), "")  # destroyed with this source's day
-        about = (ANSWER, result.id, f"{instruction.function.value} instruction", source)
+        """Replay a message to a custodian that a release without dispatch records has sent."""
+        about = (ANSWER, result.id, f"{instruction.function.value} instruction", find_source(result))
         self._queue(connection, client, instruction.reference, about, partial(client.instruct, instruction))
 
     def _queue_differing(
@@ -411,6 +424,12 @@ class DeliveryRouter:
         else:
             self._gathered.append(due)
         return due
+
+
+def find_source(result: Result) -> str:
+    """Return the client's message with whose day the deliveries to custodians are destroyed."""
+    resting = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
+    return next((one.raw for one in resting), "")
 
 
 def _was_instructed(connection: sqlite3.Connection, custodian: Client, reference: str) -> bool:

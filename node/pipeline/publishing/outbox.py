@@ -12,18 +12,20 @@ import json
 import sqlite3
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cache, partial
 from typing import Final, NamedTuple
 
 from canonical.encoding import canonical_bytes, digest_of_bytes
 from canonical.submission import ReadSubmission, Submission
 from node.consortium.encryption.cipher import encrypt_entry
-from node.consortium.encryption.day_secrets import DaySecrets, PartyPair
+from node.consortium.encryption.day_secrets import DaySecrets
 from node.core.ledger.block import count_fitting_entries
 from node.core.ledger.entry import ActEntry, Entry, EntryKind, encode_entry
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.publishing.dispatch_batch import BATCH_BYTES_MAX, DispatchBatch, pack_records
 from node.pipeline.publishing.origins import CarriedSubmission, OriginRecorder
-from node.pipeline.publishing.unconfirmed_blocks import detach_rows
+from node.pipeline.publishing.unconfirmed_blocks import detach_rows, list_block_rows
 
 ENTRIES_PER_BLOCK_MAX = 200
 KEPT_MAX: Final = 1_000  # cached own submissions; older ones are parsed like any other
@@ -68,12 +70,16 @@ class _Row(NamedTuple):
 
 
 class _Sealed(NamedTuple):
-    """An entry for a row. carried: the submission in it, where it is one. is_followed: see BlockContents."""
+    """An entry for a row. carried: the submission in it, where it is one. is_followed: see BlockContents.
+
+    batch: the dispatch records that share the entry, which is empty until they are all known.
+    """
 
     id: int
     entry: bytes
     carried: CarriedSubmission | None = None
     is_followed: bool = True
+    batch: DispatchBatch | None = None
 
 
 class Outbox:
@@ -89,31 +95,67 @@ class Outbox:
 
     def next_entries(self, connection: sqlite3.Connection, but: Collection[int] = ()) -> BlockContents | None:
         """Select the next block's entries; None if none is ready. but: rows already in a block."""
-        day, sealed = self._today(), list[_Sealed]()
-        missing, held = dict[PartyPair, None](), set[str]()
+        day, missing = self._today(), dict[tuple[str, str, datetime.date], None]()
+        selected = self._select(connection, day, but, missing)
+        if isinstance(selected, BlockContents):
+            return selected
+        sealed = [self._seal_batch(one) for one in selected]
+        if len(sealed) == ENTRIES_PER_BLOCK_MAX:
+            sealed = _cut(sealed, len(sealed))
+        sealed = self._attestations_first(connection, day, sealed, but)
+        made = (self._secrets.create_entry(*wanted) for wanted in missing)
+        entries, sealed = self._fit(connection, [encode_entry(entry) for entry in made if entry], sealed)
+        is_followed = bool(sealed) and not missing and all(one.is_followed for one in sealed)
+        ids = tuple(row for one in sealed for row in (one.batch.rows if one.batch else (one.id,)))
+        return BlockContents(entries, ids, is_followed) if entries else None
+
+    def _select(
+        self,
+        connection: sqlite3.Connection,
+        today: datetime.date,
+        but: Collection[int],
+        missing: dict[tuple[str, str, datetime.date], None],
+    ) -> list[_Sealed] | BlockContents:
+        """Select rows in order, or return an act's own block. missing: gets the awaited secrets."""
+        sealed, held, batches = list[_Sealed](), set[str](), dict[str, DispatchBatch]()
+        find_day = cache(partial(self._find_dispatch_day, connection, today))
         for row in _waiting(connection):
             if row.id in but or row.sender in held:
                 continue
             if row.sender and row.kind != "record" and not self._secrets.acts_for(row.sender):
                 continue  # no valid delegation: the row waits without blocking others
             if row.kind == "act":  # alone in its block: proofs of who is a member carry whole blocks
-                if sealed:
-                    break
-                return BlockContents((row.body,), (row.id,))
-            found = self._sealed(row, day)
-            if found is None:
-                missing[row.broker, row.investor] = None
+                return sealed or BlockContents((row.body,), (row.id,))
+            day = find_day(row.sender, row.key_id) if row.kind == "dispatch" else today
+            if (
+                row.kind == "dispatch"
+                and row.sender in batches
+                and batches[row.sender].add(row.id, day, row.body)
+            ):
+                continue
+            if (found := self._sealed(row, day)) is None:
+                missing[row.broker, row.investor, day] = None
                 held.add(row.sender)  # an institution's messages do not overtake one another
-            else:
-                sealed.append(found)
+                continue
+            sealed.append(found)
+            if found.batch is not None:
+                batches[row.sender] = found.batch
             if len(sealed) == ENTRIES_PER_BLOCK_MAX:
-                sealed = _cut(sealed, len(sealed))
                 break
-        sealed = self._attestations_first(connection, day, sealed, but)
-        made = (self._secrets.create_entry(*relationship, day) for relationship in missing)
-        entries, sealed = self._fit(connection, [encode_entry(entry) for entry in made if entry], sealed)
-        is_followed = bool(sealed) and not missing and all(one.is_followed for one in sealed)
-        return BlockContents(entries, tuple(one.id for one in sealed), is_followed) if entries else None
+        return sealed
+
+    def _find_dispatch_day(
+        self, connection: sqlite3.Connection, today: datetime.date, lei: str, key_id: bytes | None
+    ) -> datetime.date:
+        """Return the day with which a dispatch record is destroyed: its instruction's, if possible."""
+        day = find_key_day(connection, key_id) or today
+        return day if day < today and self._secrets.own.is_open(lei, self.sp, day) else today
+
+    def _seal_batch(self, one: _Sealed) -> _Sealed:
+        if one.batch is None:
+            return one
+        entry = encrypt_entry(one.batch.secret, self.sp, pack_records(one.batch.records), EntryKind.DISPATCH)
+        return one._replace(entry=encode_entry(entry))
 
     def _fit(
         self, connection: sqlite3.Connection, secrets: list[bytes], sealed: list[_Sealed]
@@ -151,6 +193,8 @@ class Outbox:
         secret = self._secrets.current_secret(row.broker, row.investor, day)
         if secret is None:
             return None
+        if row.kind == "dispatch":
+            return _Sealed(row.id, b"", batch=DispatchBatch(secret, [row.id], [row.body], len(row.body)))
         if row.kind in _BESIDE:
             return _Sealed(row.id, encode_entry(encrypt_entry(secret, self.sp, row.body, _BESIDE[row.kind])))
         carried = CarriedSubmission(row.sender, row.broker, row.investor, secret.day, row.body)
@@ -234,6 +278,28 @@ def queue_custodian(connection: sqlite3.Connection, sender: str, content: bytes)
     )
 
 
+def queue_dispatch(connection: sqlite3.Connection, lei: str, record: bytes, key_id: bytes | None) -> None:
+    """Queue a dispatch record. key_id: of its instruction's day secret. Raises ValueError if too large."""
+    if len(record) > BATCH_BYTES_MAX:
+        raise ValueError(f"a message to a custodian and its record have at most {BATCH_BYTES_MAX} bytes")
+    query = "INSERT INTO outbox (kind, body, sender, broker, investor, key_id) VALUES (?, ?, ?, ?, ?, ?)"
+    connection.execute(query, ("dispatch", record, lei, lei, lei, key_id))
+
+
+def take_dispatches(connection: sqlite3.Connection) -> list[bytes]:
+    """Remove and return the dispatch records that are in no signed block, in order."""
+    signed = [row for block in list_block_rows(connection) for row in block.rows]
+    query = """DELETE FROM outbox WHERE kind = 'dispatch' AND id NOT IN (SELECT value FROM json_each(?))
+        RETURNING id, body"""
+    return [body for _, body in sorted(fetch_all(connection, query, json.dumps(signed)))]
+
+
+def find_key_day(connection: sqlite3.Connection, key_id: bytes | None) -> datetime.date | None:
+    """Return the business day of a day secret, without opening it; None if it is unknown."""
+    rows = fetch_all(connection, "SELECT day FROM known_key WHERE key_id = ? AND day <> ''", key_id)
+    return datetime.date.fromisoformat(rows[0][0]) if rows else None
+
+
 def queue_attestation(
     connection: sqlite3.Connection, plaintext: bytes, key_id: bytes, kind: str = "attestation"
 ) -> None:
@@ -283,7 +349,7 @@ def remove_published_by(connection: sqlite3.Connection, sp: str) -> None:
 
 
 def remove_with_keys(connection: sqlite3.Connection, key_ids: Collection[bytes]) -> None:
-    """Remove the attestations queued under these day secrets, also from unconfirmed blocks' row lists."""
+    """Remove the rows queued under these day secrets, also from unconfirmed blocks' row lists."""
     detach_rows(connection, key_ids)
     connection.executemany("DELETE FROM outbox WHERE key_id = ?", [(key_id,) for key_id in key_ids])
 

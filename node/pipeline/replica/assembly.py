@@ -44,8 +44,8 @@ from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
-from node.pipeline.settlement.hold_journal import PURPOSE, HoldJournal
 from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.recovery import DispatchRecovery
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
 TAKEN_UP_MAX = 500  # deferred entries per transaction
@@ -96,8 +96,8 @@ async def build_replica(
     midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
     boxes = SelfCipher(register.id, settings.sp, ring)
     replica.own.read_origins(OriginRecorder(boxes), to_microseconds(midnight))
-    replica.own.read_records(handlers.instructing.replay_holds, HostRecords(boxes, records).restore_from)
-    replica.own.after_restore = handlers.instructing.check_restored
+    replica.own.read_records(HostRecords(boxes, records).restore_from)
+    replica.own.after_restore = DispatchRecovery(deliveries, handlers.instructing).finish
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica
@@ -115,8 +115,7 @@ def build_handlers(
     secrets = DaySecrets(sp, register, ring)
     records = MatchStateCache()
     deliveries.set_record_source(records.get)
-    journal = HoldJournal(SelfCipher(register.id, sp, ring, PURPOSE), deliveries)
-    instructing = SettlementInstructor(register, deliveries, journal)
+    instructing = SettlementInstructor(register, deliveries)
     results = FinalityTracker(
         sp=sp,
         register=register,
@@ -131,7 +130,7 @@ def build_handlers(
     deferral = DeferralQueue(register.contracts, versions)
     documents = DocumentStore(register, ring)
     casework = CaseworkRecorder(register, secrets.own)
-    custodians = CustodianResponseHandler(register, secrets.own, instructing)
+    custodians = CustodianResponseHandler(register, secrets.own, instructing, deliveries)
     shredding = DayShredder(register, secrets, submissions, keys, (casework, custodians))
     return EntryHandlers(
         register=register,

@@ -32,6 +32,7 @@ from node.core.ledger.entry import (
     HostEntry,
     KeyEntry,
     OriginEntry,
+    RecordingEntry,
     RetireEntry,
     SealedEntry,
     TimeEntry,
@@ -69,12 +70,13 @@ from node.pipeline.replica.skipped_entries import (
 )
 from node.pipeline.settlement import ssi
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
+from node.pipeline.settlement.due_messages import end_recording, start_recording
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
 EVERYTHING = 2**63 - 1
 _RENEWAL_LAG_MAX = 30_000_000  # microseconds that ledger time may trail the renewal of a lease
-_BESIDE = (EntryKind.WORD, EntryKind.DEED)
+_BESIDE = (EntryKind.WORD, EntryKind.DEED, EntryKind.DISPATCH)
 _BY_WRITER = (EntryKind.STANDING, EntryKind.CUSTODIAN)
 
 log = structlog.get_logger(__name__)
@@ -218,7 +220,7 @@ class EntryApplier:
         store_rescan_range(connection, RescanRange(upto, left.upto))
         return upto < left.upto
 
-    def select_for_worker(self, position: int, raw: bytes) -> tuple[SealedEntry, DaySecret] | None:
+    def select_for_worker(self, sp: str, position: int, raw: bytes) -> tuple[SealedEntry, DaySecret] | None:
         """Return an entry and its secret if a match worker can apply it, otherwise None.
 
         Raises LeftToWriterError if the writer has to apply the entry's whole batch.
@@ -232,6 +234,8 @@ class EntryApplier:
             return None
         if not isinstance(entry, SealedEntry) or entry.kind in _BY_WRITER:
             raise LeftToWriterError(type(entry).__name__)
+        if entry.kind is EntryKind.DISPATCH and handlers.custodians.shares_firms_with(sp):
+            raise LeftToWriterError("another provider's dispatches")
         secret = handlers.secrets.for_entry(entry)
         if entry.kind in _BESIDE or secret is None:
             return None
@@ -319,20 +323,28 @@ class EntryApplier:
             case KeyEntry() | GrantEntry() | DocumentEntry():
                 self._learn(connection, place, entry)
             case ActEntry():
-                handlers.governance.take(connection, place.sp, place.position, place.day, entry.act)
-                self._has_gaps.clear()
-                if handlers.deferral.is_waiting:
-                    self.apply_deferred(connection)
+                self._apply_act(connection, place, entry)
+            case RecordingEntry():
+                start_recording(connection, place.sp, place.position)
             case DayKeysEntry():
                 handlers.governance.store_day_keys(connection, place.sp, place.position, entry)
             case RetireEntry():
                 self._retire(connection, place.sp, entry.key_id)
 
+    def _apply_act(self, connection: sqlite3.Connection, place: EntryPlace, entry: ActEntry) -> None:
+        installed = self.register.installed.get(place.sp)
+        self._handlers.governance.take(connection, place.sp, place.position, place.day, entry.act)
+        if installed not in (None, self.register.installed.get(place.sp)):
+            end_recording(connection, place.sp)
+        self._has_gaps.clear()
+        if self._handlers.deferral.is_waiting:
+            self.apply_deferred(connection)
+
     def _take_sealed(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
         if entry.kind is EntryKind.DEED:
             self._handlers.casework.store_action(connection, place.sp, place.position, entry)
             return
-        if entry.kind is EntryKind.CUSTODIAN:
+        if entry.kind in (EntryKind.CUSTODIAN, EntryKind.DISPATCH):
             self._handlers.custodians.take(connection, place.position, place.sp, entry)
             return
         secret = self._handlers.secrets.for_entry(entry)

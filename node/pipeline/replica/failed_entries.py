@@ -12,6 +12,7 @@ _SELF_CONTAINED = {
     EntryKind.WORD: "a note",
     EntryKind.DEED: "a person's action",
     EntryKind.CUSTODIAN: "a custodian's answer",
+    EntryKind.DISPATCH: "the record of messages to custodians",
 }
 
 

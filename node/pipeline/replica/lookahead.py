@@ -74,7 +74,7 @@ def look_ahead(
             sequence, numbers[block.sp] = own, block.seq
             now = time.advance(block.sp, block.time, register.signing_keys)
             for position, entry in enumerate(block.entries, size):
-                if (told := application.select_for_worker(position, entry)) is not None:
+                if (told := application.select_for_worker(block.sp, position, entry)) is not None:
                     found.append((PositionedEntry(position, block.sp, now, told[0]), told[1]))
         except (BlockInvalidError, LeftToWriterError):
             return None

@@ -72,9 +72,11 @@ def _differs(instruction: SettlementInstruction, ssi: StandingDetail | None) -> 
 
 
 def was_sent(connection: sqlite3.Connection, record: InstructionRecord) -> bool:
-    """Return whether this node has queued an instruction, or its custodian has responded."""
-    states = instruction_table.delivery_states(connection, record.instruction.reference)
-    return record.hold is None and (bool(record.answers) or states != [None])
+    """Return whether an instruction is known to be dispatched, or its custodian has responded."""
+    reference = record.instruction.reference
+    return record.hold is None and (
+        bool(record.answers) or instruction_table.is_dispatched(connection, reference)
+    )
 
 
 def mark_contradicted(

@@ -16,7 +16,7 @@ from canonical.amounts import total
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.problems import Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart
-from canonical.settlement.instruction import QuantityType, SettlementInstruction
+from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import progress_of
 from canonical.settlement.markers import Marker, as_repairable, has_marker
 from canonical.settlement.next_step import taking_back
@@ -24,24 +24,28 @@ from canonical.settlement.reconciliation import with_discrepancies
 from node.consortium.encryption.cipher import BadCiphertextError, decrypt_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
 from node.consortium.network_state.state import NetworkState
-from node.core.ledger.entry import SealedEntry
+from node.core.ledger.entry import EntryKind, SealedEntry
 from node.core.store import instruction_table
 from node.core.store.store import fetch_all
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import ParsedCustodianResponse
 from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.dispatch_batch import unpack_records
 from node.pipeline.publishing.outbox import queue_custodian
+from node.pipeline.settlement.attempts import clear_failed_attempt
 from node.pipeline.settlement.dispatch import restore_quantity_type
+from node.pipeline.settlement.dispatch_reader import DispatchReader
+from node.pipeline.settlement.dispatch_record import decode_records
+from node.pipeline.settlement.due_messages import DueMessage, add_due, remove_due
+from node.pipeline.settlement.holds import clear_hold, find_hold, name_withdrawal
 from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
 from node.pipeline.settlement.notes import (
     NOTE,
     CustodianResponseNote,
     HandoverInstruction,
-    InheritedFundNote,
     RecordedResponse,
 )
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.upgrade_review import adopt_inherited
 
 _ANSWER: TypeAdapter[CustodianAnswer] = TypeAdapter(CustodianAnswer)
 _UNKNOWN = "no instruction of yours has this reference: name the one that your answer is about"
@@ -85,8 +89,8 @@ def _with_rest(part: SettledPart, before: Decimal | None, instructed: Decimal) -
 
 
 def _as_sent(connection: sqlite3.Connection, instruction: SettlementInstruction) -> SettlementInstruction:
-    """Add the quantity type, which only the node that has sent an instruction knows."""
-    if instruction_table.delivery_states(connection, instruction.reference) == [None]:
+    """Add the quantity type, unless another provider has sent the instruction without a record."""
+    if not instruction_table.is_dispatched(connection, instruction.reference):
         return instruction
     return replace(
         instruction, quantity_type=restore_quantity_type(instruction).quantity_type or QuantityType.UNITS
@@ -102,14 +106,24 @@ def _is_known_duplicate(record: InstructionRecord, answer: CustodianAnswer) -> b
 
 
 class CustodianResponseHandler:
-    """Applies custodians' responses, and instructions handed over, from the ledger. Writer thread only."""
+    """Applies custodians' responses, dispatch records and handovers from the ledger. Writer thread only."""
 
     def __init__(
-        self, register: NetworkState, secrets: InstitutionSecrets, instructing: SettlementInstructor
+        self,
+        register: NetworkState,
+        secrets: InstitutionSecrets,
+        instructing: SettlementInstructor,
+        deliveries: DeliveryRouter,
     ) -> None:
         self._register = register
         self._secrets = secrets
         self._instructing = instructing
+        self._dispatches = DispatchReader(deliveries, instructing)
+        self._sp = deliveries.sp
+
+    def shares_firms_with(self, sp: str) -> bool:
+        """Return whether another provider's dispatch records may change this node's instructions."""
+        return sp != self._sp and bool(self._register.served_by(sp) & self._register.served_by(self._sp))
 
     def take(self, connection: sqlite3.Connection, position: int, sp: str, entry: SealedEntry) -> None:
         """Decrypt and apply a settlement note, if this node has its key. Raises EncryptionError."""
@@ -117,20 +131,20 @@ class CustodianResponseHandler:
         if secret is None:
             return
         raw = decrypt_entry(entry, secret, sp)
+        lei = secret.broker
+        if lei not in self._register.served_by(sp):
+            raise BadCiphertextError(f"{sp} tells of an institution that it does not act for")
+        if entry.kind is EntryKind.DISPATCH:
+            self._dispatches.apply(connection, lei, sp, decode_records(unpack_records(raw)))
+            return
         try:
             note = from_canonical_bytes(NOTE, raw)
         except ValueError as error:
             raise BadCiphertextError("not a note about settlement that this release knows") from error
-        lei = secret.broker
-        if lei not in self._register.served_by(sp):
-            raise BadCiphertextError(f"{sp} tells of an institution that it does not act for")
         match note:
             case HandoverInstruction():
                 self._take_earlier(connection, lei, note)
-            case InheritedFundNote():
-                if self._instructing.is_following(connection, lei):
-                    adopt_inherited(connection, self._instructing, lei, note)
-            case CustodianResponseNote():
+            case CustodianResponseNote() if not _reject_late_withdrawal(connection, lei, sp, note.answer):
                 self._take_answer(
                     connection, lei, RecordedResponse(position=position, day=secret.day, answer=note.answer)
                 )
@@ -151,6 +165,11 @@ class CustodianResponseHandler:
     def _follow(self, connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:
         record = find_instruction(connection, answer.about)
         if record is not None and record.institution == lei:
+            for reference in {answer.about, record.instruction.reference}:
+                remove_due(connection, reference)
+                if find_hold(connection, reference) is not None:
+                    clear_failed_attempt(connection, (lei, record.trade, reference))
+                    clear_hold(connection, reference)
             instruction_table.set_standing(connection, record.instruction.reference, record.standing.value)
             self._instructing.advance(connection, lei, record.trade)
 
@@ -159,6 +178,24 @@ class CustodianResponseHandler:
         connection.execute(
             "DELETE FROM custodian_answer WHERE institution = ? AND day = ?", (lei, day.isoformat())
         )
+
+
+def _reject_late_withdrawal(
+    connection: sqlite3.Connection, lei: str, sp: str, answer: CustodianAnswer
+) -> bool:
+    """Return whether `sp` withdraws as unsent what has just been dispatched. It must then cancel it."""
+    record = (
+        find_instruction(connection, answer.about)
+        if answer.reference == name_withdrawal(answer.about)
+        else None
+    )
+    if record is None or record.institution != lei:
+        return False
+    sent = instruction_table.read_dispatch(connection, record.instruction.reference).functions
+    is_late = Function.NEW in sent and Function.CANCEL not in sent
+    if is_late:
+        add_due(connection, DueMessage(answer.about, record.instruction.reference, lei, sp))
+    return is_late
 
 
 def _keep_answer(connection: sqlite3.Connection, lei: str, one: RecordedResponse) -> bool:

@@ -1,4 +1,8 @@
-"""Queue settlement instructions for custodians, or hold them and release them later."""
+"""Decide whether a message goes to a custodian or is held, and record that on the ledger.
+
+Only the sender decides. A standby, a restore and a second provider note the message as due, and wait for
+its record.
+"""
 
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
@@ -8,26 +12,43 @@ from typing import Final, TypeAlias
 
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
-from canonical.release.finding import Finding
+from canonical.release.parties import find_stated_custodian
 from canonical.result import OUTCOME, Result
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
-from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
-from node.core.store import delivery_table, instruction_table, outcome_table
+from node.consortium.network_state.state import NetworkState
+from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.pipeline.clients.client import Client
-from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.publishing.standby_updates import discard_replayed
+from node.pipeline.outbound.deliveries import DeliveryRouter, find_source
+from node.pipeline.publishing.outbox import find_key_day
 from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt
-from node.pipeline.settlement.hold_journal import FormerHost, HoldChange, compare_former_host
+from node.pipeline.settlement.dispatch_record import (
+    Addressee,
+    build_message,
+    describe_past,
+    hold_message,
+    name_instruction,
+    publish_record,
+    start_record,
+)
+from node.pipeline.settlement.due_messages import (
+    DueMessage,
+    add_due,
+    find_recording_start,
+    is_due,
+    remove_due,
+)
 from node.pipeline.settlement.holds import (
+    UNRECORDED,
     HoldReason,
     InstructionHold,
     clear_hold,
+    find_hold,
+    format_hold,
     record_hold,
     withdraw_unsent,
 )
-from node.pipeline.settlement.inherited_instructions import find_inherited, mark_inherited
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
@@ -51,165 +72,196 @@ class InstructionDispatcher:
     """Sends or holds the instructions that `SettlementInstructor` has recorded. Writer thread only."""
 
     def __init__(
-        self, deliveries: DeliveryRouter, find_evidence: FindEvidence, gate: ReleaseGate, parties: PartyCheck
+        self,
+        register: NetworkState,
+        deliveries: DeliveryRouter,
+        find_evidence: FindEvidence,
+        gate: ReleaseGate,
+        parties: PartyCheck,
     ) -> None:
+        self._register = register
         self._parties = parties
         self._gate = gate
         self._deliveries = deliveries
         self._find_evidence = find_evidence
 
-    def send(self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction) -> bool:
-        """Queue a message for its custodians, or hold it; return whether it is queued."""
-        lei, holds = message.owner.lei or "", list[InstructionHold | None]()
-        which = (lei, told.trade, message.reference)
-        is_done = attempt_message(
-            connection, self._deliveries, which, lambda: holds.append(self._queue(connection, told, message))
-        )
-        hold = holds[0] if is_done else self._diagnose(connection, message)
-        # A former host with other files may have sent it. If it did not, its journal says so.
-        may_be_sent = compare_former_host(connection, self._deliveries, lei) is not FormerHost.SAME
-        if hold is not None and not (may_be_sent and hold.reason is HoldReason.NO_CUSTODIAN):
-            record_hold(connection, lei, message.reference, hold)
-        return hold is None
+    def issue(self, connection: sqlite3.Connection, result: Result, message: SettlementInstruction) -> None:
+        """Decide a message that a result calls for if this host is its sender, or else await its record."""
+        lei, instruction, own = message.owner.lei or "", name_instruction(message), self._deliveries.sp
+        sender, held = decrypted_table.last_provider(connection, lei) or "", None
+        if message.function is not Function.NEW:
+            if is_due(connection, instruction):  # it must not overtake its instruction
+                add_due(connection, DueMessage(message.reference, instruction, lei, sender))
+                return
+            stored = find_instruction(connection, instruction)
+            if message.function is Function.CANCEL and stored is not None and stored.hold is not None:
+                sender, held = own, stored
+        is_following = sender != own or self._deliveries.is_restoring()
+        if is_following and self.expects_record(connection, sender, message, result.position):
+            add_due(connection, DueMessage(message.reference, instruction, lei, sender))
+        elif held is not None:
+            self.withdraw(connection, held)
+        elif sender == own:
+            self.send(connection, result, message)
 
-    def release(self, connection: sqlite3.Connection, record: InstructionRecord, reference: str) -> None:
-        """Try a held message again. reference: the instruction's own, or that of its cancellation."""
-        own = record.instruction.reference
+    def expects_record(
+        self, connection: sqlite3.Connection, sender: str, message: SettlementInstruction, position: int
+    ) -> bool:
+        """Return whether a message cannot leave without a record that this node reads."""
+        lei, own = message.owner.lei or "", self._deliveries.sp
+        since, delegation = (
+            find_recording_start(connection, sender),
+            self._register.delegation(lei, own, position),
+        )
+        if since is None or delegation not in self._register.now.by_lei[lei].delegations:
+            return False
+        return since <= position or bool(
+            instruction_table.read_dispatch(connection, name_instruction(message)).sender
+        )
+
+    def send(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        message: SettlementInstruction,
+        *,
+        may_be_known: bool = False,
+    ) -> bool:
+        """Dispatch a message to its custodians, or hold it; return whether it is dispatched.
+
+        A replay calls this only for a release without records, to derive what that has probably sent.
+        """
+        lei, holds = message.owner.lei or "", list[InstructionHold | None]()
+        dispatch = partial(self._dispatch, connection, told, message, may_be_known=may_be_known)
+        which = (lei, told.trade, message.reference)
+        is_done = attempt_message(connection, self._deliveries, which, lambda: holds.append(dispatch()))
+        hold = holds[0] if is_done else self._diagnose(connection, message)
+        if hold is None:
+            return True
+        is_unfiled = hold.reason is HoldReason.NO_CUSTODIAN
+        if not self._deliveries.is_restoring():
+            hold_message(connection, message, UNRECORDED if is_unfiled and may_be_known else hold)
+        elif not is_unfiled or self._deliveries.is_current_day(message.terms.settlement_date):
+            record_hold(connection, lei, message.reference, UNRECORDED if is_unfiled else hold)
+        return False
+
+    def release(
+        self,
+        connection: sqlite3.Connection,
+        record: InstructionRecord,
+        reference: str,
+        *,
+        may_be_known: bool = False,
+    ) -> None:
+        """Decide a held or due message. reference: the instruction's own, or that of a message about it."""
+        message = build_message(record, reference)
+        may_be_known = may_be_known or find_hold(connection, reference) == UNRECORDED
         if record.hold is not None and record.standing is Standing.CANCELLING:
             self.withdraw(connection, record)
             return
-        is_wanted = record.progress.state is (
-            State.HELD if reference == own else State.CANCELLATION_REQUESTED
-        )
-        text = instruction_table.latest_result(connection, own)
-        if is_wanted and text is not None:
+        text = instruction_table.latest_result(connection, record.instruction.reference)
+        if _is_wanted(record, message) and text is not None:
             told = OUTCOME.validate_json(text)
             assert isinstance(told, Result), "as asked for"
-            message = record.instruction if reference == own else taking_back(record.instruction)
-            if not self.send(connection, told, message):
+            if not self.send(connection, told, message, may_be_known=may_be_known):
                 return
         clear_failed_attempt(connection, (record.institution, record.trade, reference))
         clear_hold(connection, reference)
 
     def withdraw(self, connection: sqlite3.Connection, record: InstructionRecord) -> None:
-        """Cancel a held instruction. If it was instructed manually, a user must confirm that."""
+        """Cancel an instruction that has not left. If it may be live otherwise, a user must confirm that."""
         reference = record.instruction.reference
-        if record.hold is not None and record.hold.reason is HoldReason.DISMISSED:
+        if record.hold is not None and (
+            record.hold.reason is HoldReason.DISMISSED or record.hold == UNRECORDED
+        ):
             return
         clear_failed_attempt(connection, (record.institution, record.trade, reference))
-        if not self._deliveries.is_restoring():
-            withdraw_unsent(connection, record.institution, reference)
-        elif compare_former_host(connection, self._deliveries, record.institution) is FormerHost.UNCHECKED:
-            clear_hold(connection, reference)  # no journal will end it; the ledger has any withdrawal
-
-    def replay_change(self, connection: sqlite3.Connection, change: HoldChange) -> None:
-        """Start or end a hold as the former host did, whatever this replay has decided."""
-        record, reference = find_instruction(connection, change.reference), change.reference
-        if record is None:
-            return  # its day is destroyed
-        if change.hold is not None:
-            is_checked = change.hold.reason in (HoldReason.UNPROVEN, HoldReason.OVERDUE)
-            findings = record.hold.findings if record.hold is not None and is_checked else ()
-            for unsent in {reference, taking_back(record.instruction).reference}:
-                discard_replayed(connection, unsent)
-            record_hold(connection, change.institution, reference, change.hold._replace(findings=findings))
-            return
-        if record.standing is Standing.INSTRUCTED or reference != record.instruction.reference:
-            self.release(connection, record, reference)
-        clear_hold(connection, reference)
-
-    def stop_unproven(self, connection: sqlite3.Connection, outage: int) -> list[InstructionRecord]:
-        """Check the queued instructions, which a replay may have let pass; return those that are stopped.
-
-        outage: the ledger position from which the former host was silent.
-        """
-        stopped = list[InstructionRecord]()
-
-        def check(record: InstructionRecord, text: str, *, may_be_live: bool) -> None:
-            stop = self._skip_disputed if may_be_live else self._hold_unsent
-            if stop(connection, Result.model_validate_json(text), record):
-                stopped.append(record)
-
-        for reference, outcome in delivery_table.list_queued(connection, f"{Function.NEW.value} instruction"):
-            found = outcome_table.find_text(connection, outcome)
-            if not found or (record := find_instruction(connection, reference)) is None:
-                continue
-            (position, text), lei = found, record.institution
-            may_be_live = position < outage or bool(record.answers)
-            attempt = partial(check, record, text, may_be_live=may_be_live)
-            if attempt_message(connection, self._deliveries, (lei, record.trade, reference), attempt):
-                continue
-            if not may_be_live:
-                self._hold_queued(connection, record, InstructionHold(HoldReason.UNWRITABLE))
-        return stopped
-
-    def _skip_disputed(
-        self, connection: sqlite3.Connection, result: Result, record: InstructionRecord
-    ) -> bool:
-        """Leave unproven figures that may be live to a person: a hold would end without a cancellation."""
-        reference = record.instruction.reference
-        if not self._gate.disputes(connection, result, record.instruction):
-            return False
-        delivery_table.skip_repetition(connection, reference)
-        if record.is_cancellation_answered:
-            delivery_table.skip_repetition(connection, taking_back(record.instruction).reference)
-        if find_inherited(connection, reference) is None:
-            mark_inherited(connection, reference, result.position)
-        return True
-
-    def _hold_unsent(self, connection: sqlite3.Connection, result: Result, record: InstructionRecord) -> bool:
-        """Hold an instruction that has never left, if it has findings."""
-        if findings := self._check(connection, result, record.instruction):
-            self._hold_queued(connection, record, InstructionHold(HoldReason.UNPROVEN, findings=findings))
-        return bool(findings)
-
-    def _hold_queued(
-        self, connection: sqlite3.Connection, record: InstructionRecord, hold: InstructionHold
-    ) -> None:
-        reference = record.instruction.reference
-        for unsent in (reference, taking_back(record.instruction).reference):
-            discard_replayed(connection, unsent)
-        if record.standing is Standing.CANCELLING:
-            self.withdraw(connection, record)
+        if self._deliveries.is_restoring():
+            clear_hold(connection, reference)  # the ledger has any withdrawal
         else:
-            record_hold(connection, record.institution, reference, hold)
+            remove_due(connection, taking_back(record.instruction).reference)
+            withdraw_unsent(connection, record.institution, reference)
 
-    def _queue(
-        self, connection: sqlite3.Connection, told: Result, message: SettlementInstruction
+    def take_over(self, connection: sqlite3.Connection, due: DueMessage) -> None:
+        """Decide a message that its sender has not dispatched. A held one becomes this node's hold."""
+        stored = find_instruction(connection, due.instruction)
+        if not remove_due(connection, due.reference) or stored is None:
+            return
+        message = build_message(stored, due.reference)
+        record = start_record(connection, message)
+        day = find_key_day(connection, decrypted_table.key_at(connection, record.row.position))
+        destroyed = self._register.shredded.get(due.institution, ())
+        if day in destroyed or not _is_wanted(stored, message):
+            return
+        may_be_known = bool(due.may_be_known) or any(day is None or day < one for one in destroyed)
+        if delivery_table.list_dispatched(connection, due.reference):  # a rebuilt ledger has lost the record
+            for past in describe_past(connection, stored):
+                publish_record(connection, past)
+        elif (hold := find_hold(connection, due.reference)) is not None:
+            publish_record(connection, replace(record, hold=format_hold(hold)))
+            record_hold(connection, due.institution, due.reference, hold)
+        elif message.function is Function.NEW and stored.is_taken_back and not may_be_known:
+            self.withdraw(connection, stored)
+        else:
+            self.release(connection, stored, due.reference, may_be_known=may_be_known)
+
+    def _dispatch(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        message: SettlementInstruction,
+        *,
+        may_be_known: bool,
     ) -> InstructionHold | None:
-        """Queue a message, or return why it is held. Raises what writing it raises."""
+        """Dispatch a message, or return why it is held. Raises what writing it raises."""
         custodians = self._deliveries.find_recipients(connection, message)
         if not custodians:
             return InstructionHold(HoldReason.NO_CUSTODIAN)
-        if message.function is Function.CANCEL:
-            message = restore_quantity_type(message)
-        else:
-            lists = (one.settings.securities.quantity_type(message.terms.instrument) for one in custodians)
-            evidence = self._find_evidence(connection, told, message.owner.lei or "")
-            kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})
-            if isinstance(kind, KindDoubt):
-                return InstructionHold(HoldReason.KIND_IN_DOUBT, (kind.value,))
-            if findings := self._check(connection, told, message):
-                return InstructionHold(HoldReason.UNPROVEN, findings=findings)
-            message = replace(message, quantity_type=kind)
-            if kind is QuantityType.FACE_AMOUNT or _looks_like_bond(message):  # plain shares need no record
-                instruction_table.set_content(
-                    connection, message.reference, canonical_bytes(message).decode()
-                )
-        for client in custodians:
-            self._deliveries.queue_instruction(connection, client, told, message)
+        ready = self._prepare(connection, told, message, custodians)
+        if isinstance(ready, InstructionHold):
+            return ready
+        if self._deliveries.is_restoring():
+            for client in (
+                custodians if not delivery_table.list_dispatched(connection, ready.reference) else ()
+            ):
+                self._deliveries.queue_instruction(connection, client, told, ready)
+            return None
+        stated = find_stated_custodian(ready)
+        addressees = tuple(
+            Addressee(one.name, one.settings.bic or stated, tuple(one.instruct(ready))) for one in custodians
+        )
+        if ready.function is Function.NEW:
+            instruction_table.set_recipients(
+                connection, ready.reference, {one.client: one.bic for one in addressees}
+            )
+        record = replace(start_record(connection, ready), addressees=addressees, may_be_known=may_be_known)
+        publish_record(connection, replace(record, outcome=told.id, source=find_source(told)))
         return None
 
-    def _check(
-        self, connection: sqlite3.Connection, result: Result, instruction: SettlementInstruction
-    ) -> tuple[Finding, ...]:
-        """Run the release check. A replay leaves what the former host did not check to `stop_unproven`."""
-        former = compare_former_host(connection, self._deliveries, instruction.owner.lei or "")
-        if former is FormerHost.UNCHECKED:
-            return ()
-        findings = self._gate.check(connection, result, instruction)
-        files = self._deliveries.find_recipients(connection, instruction) if former is FormerHost.SAME else ()
-        return (*findings, *self._parties.check(connection, result, instruction, files))
+    def _prepare(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        message: SettlementInstruction,
+        custodians: Sequence[Client],
+    ) -> SettlementInstruction | InstructionHold:
+        """Give a message its quantity type and run the release check, which a replay leaves to `recovery`."""
+        if message.function is not Function.NEW:
+            return restore_quantity_type(message)
+        lists = (one.settings.securities.quantity_type(message.terms.instrument) for one in custodians)
+        evidence = self._find_evidence(connection, told, message.owner.lei or "")
+        kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})
+        if isinstance(kind, KindDoubt):
+            return InstructionHold(HoldReason.KIND_IN_DOUBT, (kind.value,))
+        if not self._deliveries.is_restoring():
+            findings = self._gate.check(connection, told, message)
+            findings += self._parties.check(connection, told, message, custodians)
+            if findings:
+                return InstructionHold(HoldReason.UNPROVEN, findings=tuple(findings))
+        message = replace(message, quantity_type=kind)
+        if kind is QuantityType.FACE_AMOUNT or _looks_like_bond(message):  # none means units otherwise
+            instruction_table.set_content(connection, message.reference, canonical_bytes(message).decode())
+        return message
 
     def _diagnose(self, connection: sqlite3.Connection, message: SettlementInstruction) -> InstructionHold:
         """Find which settlement details make a message unwritable, by trying each alone."""
@@ -221,8 +273,17 @@ class InstructionDispatcher:
         return InstructionHold(HoldReason.UNWRITABLE, tuple(wrong))
 
 
+def _is_wanted(record: InstructionRecord, message: SettlementInstruction) -> bool:
+    """Return whether a message that has not left is still of use."""
+    if any(one.about == message.reference for one in record.answers):
+        return False
+    if message.function is Function.NEW:
+        return not record.answers and record.standing in (Standing.INSTRUCTED, Standing.CANCELLING)
+    return record.standing is Standing.CANCELLING
+
+
 def restore_quantity_type(message: SettlementInstruction) -> SettlementInstruction:
-    """Add the quantity type of an instruction that an older release or another provider has sent.
+    """Add the quantity type of an instruction that an older release has sent.
 
     Those releases recorded none, and sent a face amount exactly when there was accrued interest.
     """

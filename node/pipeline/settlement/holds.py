@@ -1,9 +1,8 @@
 """Instructions and cancellations that this node holds back from custodians, each with its reason.
 
-A hold is local: the institution's other providers assume that the message was sent. So only the holder
-releases it, and tells them on the ledger if it withdraws it instead (`withdraw_unsent`). Holds are rows of
-`read_setting`, which match workers cannot write, so a reload cannot race with a worker.
-A restore and a standby learn them from `hold_journal`.
+Each hold is also on the ledger (`dispatch_record`). Only a holder releases it, and tells the other providers
+if it withdraws it instead (`withdraw_unsent`). Holds are rows of `setting`, which match workers cannot write,
+so a reload cannot race with a worker.
 """
 
 import sqlite3
@@ -20,7 +19,6 @@ from canonical.settlement.quantity_type import KindDoubt
 from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
 from node.core.store.instruction_table import touch_instructions
-from node.core.store.set_aside import WorkItem, WorkKind
 from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting, settings_matching
 from node.pipeline.publishing.outbox import queue_custodian
@@ -57,6 +55,11 @@ class InstructionHold(NamedTuple):
         """Whether a later result of the trade can end the hold without changing the instruction."""
         return self.reason in (HoldReason.KIND_IN_DOUBT, HoldReason.UNPROVEN)
 
+    @property
+    def is_final(self) -> bool:
+        """Whether the message is never released, as it may have been instructed manually."""
+        return self.reason in (HoldReason.DISMISSED, HoldReason.OVERDUE) or self.doubt is KindDoubt.OVERDUE
+
     def expire(self) -> "InstructionHold":
         """Return the hold that follows this one after the settlement date, and is never released."""
         if self.doubt is not None:
@@ -74,6 +77,9 @@ class InstructionHold(NamedTuple):
         """The doubt about the kind of security, if that is the reason for the hold."""
         return KindDoubt(self.details[0]) if self.reason is HoldReason.KIND_IN_DOUBT else None
 
+
+UNRECORDED: Final = InstructionHold(HoldReason.NO_CUSTODIAN, ("unrecorded",))
+"""The hold of a message that a release without dispatch records may have sent, with other files."""
 
 HOLD: Final = f"""COALESCE(
     (SELECT value FROM setting WHERE name = '{_REASON}' || instruction.reference),
@@ -103,14 +109,28 @@ def parse_hold(text: str) -> InstructionHold:
     )
 
 
-def record_hold(connection: sqlite3.Connection, lei: str, reference: str, hold: InstructionHold) -> None:
-    """Record a hold on a custodian message, which awaits release unless dismissed or overdue."""
-    if hold.reason in (HoldReason.DISMISSED, HoldReason.OVERDUE) or hold.doubt is KindDoubt.OVERDUE:
+def format_hold(hold: InstructionHold) -> str:
+    """Write a hold for `parse_hold`."""
+    head = " ".join((hold.reason.value, *hold.details))
+    return "\n".join((head, *(one.model_dump_json() for one in hold.findings)))
+
+
+def find_hold(connection: sqlite3.Connection, reference: str) -> InstructionHold | None:
+    """Return the hold of the message with this reference, if any."""
+    if (text := read_setting(connection, f"{_REASON}{reference}")) is not None:
+        return parse_hold(text)
+    return InstructionHold(HoldReason.NO_CUSTODIAN) if awaits_release(connection, reference) else None
+
+
+def record_hold(
+    connection: sqlite3.Connection, lei: str, reference: str, hold: InstructionHold, *, is_own: bool = True
+) -> None:
+    """Store a hold on a custodian message, which awaits release unless it is final or another provider's."""
+    if hold.is_final or not is_own:
         drop_setting(connection, f"{_WAITS}{reference}")
     else:
         save_setting(connection, f"{_WAITS}{reference}", lei)
-    lines = (" ".join((hold.reason.value, *hold.details)), *(one.model_dump_json() for one in hold.findings))
-    save_setting(connection, f"{_REASON}{reference}", "\n".join(lines))
+    save_setting(connection, f"{_REASON}{reference}", format_hold(hold))
     touch_instructions(connection, (reference,))
 
 
@@ -125,17 +145,21 @@ def withdraw_unsent(connection: sqlite3.Connection, lei: str, reference: str) ->
     """Record for all of an institution's providers that a never-sent instruction is cancelled."""
     cancellation = cancellation_reference(reference)
     status = CustodianStatus(stage=Stage.CANCELLED, reasons=(Reason(text="it was never sent"),))
-    answer = CustodianAnswer(reference=f"W{cancellation[1:]}", about=cancellation, statuses=(status,))
+    answer = CustodianAnswer(reference=name_withdrawal(cancellation), about=cancellation, statuses=(status,))
     queue_custodian(connection, lei, canonical_bytes(CustodianResponseNote(answer=answer)))
     for name in (reference, cancellation):
         clear_hold(connection, name)
 
 
-def dismiss_hold(connection: sqlite3.Connection, item: WorkItem) -> None:
-    """Mark a held instruction as dismissed by an operator, so that it is never released."""
-    reference = item.key.rpartition("/")[2]
-    if item.kind is WorkKind.INSTRUCTION and awaits_release(connection, reference):
-        record_hold(connection, item.institution, reference, InstructionHold(HoldReason.DISMISSED))
+def name_withdrawal(cancellation: str) -> str:
+    """Return the reference of the response with which a provider itself confirms a cancellation."""
+    return f"W{cancellation[1:]}"
+
+
+def is_withdrawn(connection: sqlite3.Connection, lei: str, cancellation: str) -> bool:
+    """Return whether the ledger has cancelled an instruction as never sent."""
+    query = "SELECT 1 FROM custodian_answer WHERE institution = ? AND about = ? AND reference = ?"
+    return bool(fetch_all(connection, query, lei, cancellation, name_withdrawal(cancellation)))
 
 
 def awaits_release(connection: sqlite3.Connection, reference: str) -> bool:
@@ -149,19 +173,11 @@ def list_held_messages(connection: sqlite3.Connection) -> list[tuple[str, str, I
     return [(reference, lei, parse_hold(text)) for reference, lei, text in rows]
 
 
-def read_hold_reasons(connection: sqlite3.Connection) -> dict[str, str]:
-    """Return the stored reason of every hold, without its findings, by the message's reference."""
-    stored = settings_matching(connection, f"{_REASON}*")
-    return {name.removeprefix(_REASON): text.partition("\n")[0] for name, text in stored.items()}
-
-
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the holds of the instructions at the positions in the table `gone`: findings have figures."""
     query = "SELECT reference FROM instruction WHERE position IN (SELECT position FROM gone)"
-    statement = declare(query, "instruction")
-    for reference in read_hold_reasons(connection).keys() & {
-        row[0] for row in fetch_all(connection, statement)
-    }:
+    held = {name.removeprefix(_REASON) for name in settings_matching(connection, f"{_REASON}*")}
+    for reference in held & {row[0] for row in fetch_all(connection, declare(query, "instruction"))}:
         clear_hold(connection, reference)
 
 

@@ -30,28 +30,27 @@ from canonical.submission import Submission
 from canonical.trade import Side
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network_state.state import NetworkState
-from node.core.ledger.block import Block
+from node.core.ledger.entry import RecordingEntry
 from node.core.store import decrypted_table, instruction_table, outcome_table
-from node.core.store.set_aside import WorkItem
+from node.core.store.set_aside import WorkItem, WorkKind, list_failed
 from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.clients.served_clients import ServedClients
-from node.pipeline.history.after_restore import find_last_activity
 from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
-from node.pipeline.publishing.outbox import queue_public
+from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.settlement.attempts import attempt_instruction
 from node.pipeline.settlement.contradictions import review_ssi_change
 from node.pipeline.settlement.dispatch import InstructionDispatcher
-from node.pipeline.settlement.hold_journal import FormerHost, HoldJournal, compare_former_host
+from node.pipeline.settlement.dispatch_record import hold_message, publish_record, start_record
+from node.pipeline.settlement.due_messages import find_recording_start, list_due
 from node.pipeline.settlement.holds import (
     HoldReason,
     awaits_release,
     clear_hold,
     list_held_messages,
     raise_hold_alarms,
-    record_hold,
 )
 from node.pipeline.settlement.inherited_instructions import withhold_replacement
 from node.pipeline.settlement.instructing_range import (
@@ -67,6 +66,7 @@ from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
 
+_DUE_AT_ONCE = 500  # messages in one transaction
 _STANDS = (TradeStatus.CHANGE_REQUESTED,)
 """Statuses that leave the agreed trade in force."""
 
@@ -74,24 +74,27 @@ _STANDS = (TradeStatus.CHANGE_REQUESTED,)
 class SettlementInstructor:
     """Creates, cancels and replaces settlement instructions as trades change. Writer thread only."""
 
-    def __init__(
-        self, register: NetworkState, deliveries: DeliveryRouter, journal: HoldJournal | None = None
-    ) -> None:
-        self._journal = journal  # a match worker has none
-        self._gate = ReleaseGate(register, self._earlier_submissions)
+    def __init__(self, register: NetworkState, deliveries: DeliveryRouter) -> None:
+        self.gate = ReleaseGate(register, self._earlier_submissions)
         self._retried_at: tuple[datetime.date, int] | None = None  # the day, and the count of signed rules
         self._register = register
         self._deliveries = deliveries
         self._parties = PartyCheck(self._load_funds)
-        self._dispatcher = InstructionDispatcher(deliveries, self._find_evidence, self._gate, self._parties)
+        self._dispatcher = InstructionDispatcher(
+            register, deliveries, self._find_evidence, self.gate, self._parties
+        )
         self._said = set[str]()
         self._looked_among: ServedClients | None = None  # last searched for held messages
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
         self._network = register.now  # with whose master data held messages were last retried
 
     def announce_start(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
-        """Announce on the ledger the institutions that start instructing custodians at ledger `size`."""
+        """Announce that this provider records dispatches, and who starts instructing at ledger `size`."""
         served = self._register.served_by(sp)
+        if find_recording_start(connection, sp) is None and not is_queued(connection, RecordingEntry()):
+            firms = self._deliveries.list_instructing_firms()
+            if any(lei in firms or load_instructing_range(connection, lei) for lei in served):
+                queue_public(connection, RecordingEntry())
         for lei in self._deliveries.list_instructing_firms():
             if lei in served and lei not in self._said and load_instructing_range(connection, lei) is None:
                 self._said.add(lei)
@@ -156,19 +159,21 @@ class SettlementInstructor:
         known = [one.instructed for one in records]
         for earlier in records[:-1]:
             if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
-                self._issue(connection, told, key, taking_back(earlier.instruction), earlier)
+                self._issue(connection, told, key, taking_back(earlier.instruction))
         last = records[-1] if records else None
         if last is not None and due is not None:
             last = self._parties.review(connection, told, due, last, self._register.now.time_zone)
         if last is not None:
             known[-1] = self._follow_earlier_release(connection, told, last)
+            # A record may have come before this node could read the fund's earlier instructions.
+            known[:0] = [Instructed(last.instruction, Standing.CANCELLED)] * (last.number - len(records))
         agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
         if last and withhold_replacement(
-            connection, told, agreed, last, self._register.now.time_zone, gate=self._gate
+            connection, told, agreed, last, self._register.now.time_zone, gate=self.gate
         ):
             return
         if (instruction := next_instruction(agreed, known)) is not None:
-            self._issue(connection, told, key, _with_free_reference(connection, told, instruction), last)
+            self._issue(connection, told, key, _with_free_reference(connection, told, instruction))
         elif last is not None and _has_settled_otherwise(agreed, last.instructed):
             instruction_table.set_standing(connection, last.instruction.reference, Standing.KEPT.value)
         elif last is not None and last.hold is not None and last.hold.depends_on_trade and agreed is not None:
@@ -199,21 +204,14 @@ class SettlementInstructor:
         )
 
     def _issue(
-        self,
-        connection: sqlite3.Connection,
-        told: Result,
-        key: str,
-        message: SettlementInstruction,
-        before: InstructionRecord | None,
+        self, connection: sqlite3.Connection, told: Result, key: str, message: SettlementInstruction
     ) -> None:
-        """Record a message, and send it if this SP is the sender. before: what it cancels or follows."""
+        """Store a message, and pass it to the dispatcher unless it is incomplete."""
         _write_down(connection, told, key, message)
-        if message.function is Function.CANCEL and before is not None and before.hold is not None:
-            self._dispatcher.withdraw(connection, before)
-        elif not _is_held(told, message) and self._deliveries.is_active_provider(
-            connection, message.owner.lei or ""
-        ):
-            self._dispatcher.send(connection, told, message)
+        if not _is_held(told, message):
+            self._dispatcher.issue(connection, told, message)
+        elif not self.is_following(connection, message.owner.lei or ""):
+            publish_record(connection, start_record(connection, message))
 
     def retry_incomplete(
         self, connection: sqlite3.Connection, lei: str, before: Sequence[StandingDetail]
@@ -223,7 +221,7 @@ class SettlementInstructor:
         for trade in (*instruction_table.incomplete_trades(connection, lei), *unsent):
             self.advance(connection, lei, trade)
         for reference, owner, hold in list_held_messages(connection):
-            if owner == lei and hold.reason is HoldReason.UNPROVEN:
+            if owner == lei and hold.reason is HoldReason.UNPROVEN and not self._deliveries.is_restoring():
                 self._release(connection, reference)
 
     def _review_hold(
@@ -234,13 +232,17 @@ class SettlementInstructor:
         due: SettlementInstruction,
     ) -> None:
         """Send a held instruction as it is due now, under the same reference, or hold it again."""
-        reference, lei = held.instruction.reference, held.institution
-        if held.hold is None or held.progress.state is not State.HELD:
+        reference = held.instruction.reference
+        if (
+            held.hold is None
+            or held.progress.state is not State.HELD
+            or not awaits_release(connection, reference)
+        ):
             return
-        if compare_former_host(connection, self._deliveries, lei) is FormerHost.OTHER_SETTINGS:
-            return
+        if self._deliveries.is_restoring() and instruction_table.read_dispatch(connection, reference).sender:
+            return  # the ledger has the hold, and will have its end
         if may_be_settled_manually(connection, held.instructed, self._register.now.time_zone):
-            record_hold(connection, lei, reference, held.hold.expire())
+            hold_message(connection, held.instruction, held.hold.expire())
             return
         due = replace(due, reference=reference)
         instruction_table.set_content(connection, reference, canonical_bytes(due).decode())
@@ -337,26 +339,23 @@ class SettlementInstructor:
         served, moment = self._deliveries.served, (today, self._register.agreed.count_known())
         is_changed = served is not self._looked_among or self._register.now is not self._network
         is_changed, self._retried_at = is_changed or moment != self._retried_at, moment
-        self._gate.reset()
+        self.gate.reset()
         if self._register.now is not self._network:
             self._network, self._evidence = self._register.now, ("", {})
         for reference, _, _ in list_held_messages(connection) if is_changed else ():
             self._release(connection, reference)
         self._looked_among = served
+        self.decide_due(connection)
         raise_hold_alarms(connection, sp, self._register.now, self._deliveries.list_instructing_firms())
-        if self._journal is not None:
-            self._journal.write_changes(connection, today)
 
-    def replay_holds(self, connection: sqlite3.Connection, block: Block) -> None:
-        """Apply the holds that a block of this member's former host starts or ends."""
-        for change in self._journal.read_changes(connection, block) if self._journal is not None else ():
-            self._dispatcher.replay_change(connection, change)
-
-    def check_restored(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Run the release check on the instructions that the end of a restore or takeover has queued."""
-        self._gate.reset()
-        for record in self._dispatcher.stop_unproven(connection, find_last_activity(connection, sp)):
-            self.advance(connection, record.institution, record.trade)
+    def decide_due(self, connection: sqlite3.Connection) -> None:
+        """Decide the messages that a former host, or the firm's former provider, has not dispatched."""
+        waiting = list_due(connection, self._deliveries.sp, _DUE_AT_ONCE)
+        if waiting and any(one.item.kind is WorkKind.ENTRY for one in list_failed(connection)):
+            return  # the entry that is set aside may have their records
+        for due in waiting:
+            self._dispatcher.take_over(connection, due)
+            self._release(connection, due.reference)
 
     def _release(self, connection: sqlite3.Connection, reference: str) -> None:
         """Send a held message, unless it is not wanted any more."""

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, TypeAdapter
 
-from canonical.base import WHOLE_NUMBER_MAX, Canonical
+from canonical.base import Canonical
 from canonical.settlement.answer import CustodianAnswer
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.next_step import Standing
@@ -40,17 +40,6 @@ class HandoverInstruction(Canonical):
     answers: tuple[RecordedResponse, ...]
 
 
-class InheritedFundNote(Canonical):
-    """A fund's instructions as a release before 0.5.0 recorded them. Those releases skip this note.
-
-    upto: the position of the trade's last result on which that release acted.
-    """
-
-    said: Literal["inherited"] = "inherited"
-    upto: Annotated[int, Field(ge=0, le=WHOLE_NUMBER_MAX)]
-    instructions: Annotated[tuple[HandoverInstruction, ...], Field(min_length=1)]
-
-
 class InstructingNotice(Canonical):
     """Ledger document: the institution instructs custodians for trades agreed from position `since`.
 
@@ -61,6 +50,6 @@ class InstructingNotice(Canonical):
 
 
 BEGUN = TypeAdapter(InstructingNotice)
-NOTE: TypeAdapter[CustodianResponseNote | HandoverInstruction | InheritedFundNote] = TypeAdapter(
-    Annotated[CustodianResponseNote | HandoverInstruction | InheritedFundNote, Field(discriminator="said")]
+NOTE: TypeAdapter[CustodianResponseNote | HandoverInstruction] = TypeAdapter(
+    Annotated[CustodianResponseNote | HandoverInstruction, Field(discriminator="said")]
 )

@@ -76,8 +76,8 @@ class PartyCheck:
     ) -> InstructionRecord:
         """Complete an unsent instruction from the present SSIs, or list a sent one that lacks a condition.
 
-        Other providers do not see a hold. They assume it where they find its cause, and complete their record
-        too, so that they could cancel the instruction as it is finally sent.
+        A sender on an earlier release records no hold. Other providers assume it where they find its cause,
+        and complete their copy too, so that they could cancel the instruction as it is finally sent.
         """
         recorded, reference = last.instruction, last.instruction.reference
         if last.standing is not Standing.INSTRUCTED:

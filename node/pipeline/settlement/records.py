@@ -40,7 +40,8 @@ _STATES: Final = {
 class InstructionRecord:
     """A settlement instruction with its custodian's responses and its state.
 
-    standing: the status that all of the institution's providers share. hold: local reason for not sending.
+    standing: the status that all of the institution's providers share. hold: the reason for not sending.
+    number: counts the fund's instructions.
     """
 
     institution: str
@@ -51,6 +52,7 @@ class InstructionRecord:
     progress: Progress
     standing: Standing
     hold: InstructionHold | None
+    number: int = 1
 
     @property
     def instructed(self) -> Instructed:
@@ -101,7 +103,7 @@ def load_responses(connection: sqlite3.Connection, lei: str, reference: str) -> 
 
 
 def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> InstructionRecord:
-    _, lei, trade, text, stored, was_taken_back, held, _ = row
+    _, lei, trade, text, stored, was_taken_back, held, number = row
     instruction, standing = SettlementInstruction.model_validate_json(text), Standing(stored)
     is_taken_back = bool(was_taken_back) or standing is Standing.CANCELLING
     answers = tuple(one.answer for one in load_responses(connection, lei, instruction.reference))
@@ -111,7 +113,9 @@ def _record(connection: sqlite3.Connection, row: tuple[Any, ...]) -> Instruction
         progress, standing = _reconciled(progress, standing, is_taken_back=is_taken_back)
     else:
         progress = Progress(State.HELD if hold and standing is Standing.INSTRUCTED else _STATES[standing])
-    return InstructionRecord(lei, trade, instruction, answers, is_taken_back, progress, standing, hold)
+    return InstructionRecord(
+        lei, trade, instruction, answers, is_taken_back, progress, standing, hold, number
+    )
 
 
 def _reconciled(progress: Progress, stored: Standing, *, is_taken_back: bool) -> tuple[Progress, Standing]:

@@ -11,6 +11,7 @@ import pytest
 import rule_agreements
 from break_views import AT, day_of, viewed
 from custodians import custodian_settings
+from dispatch_faults import losing_records, without_records
 from forged_blocks import act, delegate, say
 from inherited_store import state
 from instructed_custodians import agreed, custodian, settled, told, with_custodians
@@ -30,7 +31,6 @@ from node.consortium.network.act import AdmitInstitution
 from node.consortium.network.network_file import Institution, Relationship
 from node.operations.recovery.restore import restore_store
 from node.pipeline.publishing.host_state import RESTORING
-from node.pipeline.settlement.hold_journal import HoldJournal
 from node.pipeline.settlement.release_gate import ReleaseGate
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
@@ -118,14 +118,14 @@ async def test_a_firm_that_instructs_by_other_means_sees_its_counterpartys_hold(
 async def test_a_hold_survives_a_host_that_died_before_it_could_record_it(scene: Scene):
     async with running(scene):
         await rest(scene)
-        with patch.object(HoldJournal, "write_changes"):
+        with losing_records():
             await agree_unproven(scene)
-            await restore(scene, scene.sp2)
+        await restore(scene, scene.sp2)
         assert (held(scene.sp2), amounts(scene.sp2)) == (["F1"], ["28486300"])
 
 
 async def test_a_replay_does_not_hold_what_a_release_without_the_check_sent(scene: Scene):
-    with patch.object(HoldJournal, "write_changes"), patch.object(ReleaseGate, "check", return_value=[]):
+    with without_records(), patch.object(ReleaseGate, "check", return_value=[]):
         async with running(scene):
             await agree_unproven(scene)
     async with running(scene):
@@ -163,14 +163,13 @@ async def agree_during_outage(scene: Scene, confirmation: bytes) -> None:
     await rest(scene)
 
 
-async def test_a_trade_agreed_after_a_host_without_the_check_died_is_checked(
-    scene: Scene, monkeypatch: pytest.MonkeyPatch
-):
-    write_changes = HoldJournal.write_changes
-    monkeypatch.setattr(HoldJournal, "write_changes", lambda *_: None)
+async def test_a_trade_agreed_after_a_host_without_the_check_died_is_checked(scene: Scene):
+    with without_records():
+        async with running(scene):
+            await agree_during_outage(scene, report("B-1", commission="90000"))
+    shutil.rmtree(scene.sp2.folder)
+    restore_store(scene.sp2.folder)
     async with running(scene):
-        await agree_during_outage(scene, report("B-1", commission="90000"))
-        monkeypatch.setattr(HoldJournal, "write_changes", write_changes)
         for _ in range(2):
             await restore(scene, scene.sp2)
             assert (held(scene.sp2), amounts(scene.sp2)) == (["F1"], ["28486300"])

@@ -1,0 +1,144 @@
+"""The ledger's record of a message to a custodian: its content and recipients, or its hold.
+
+Only the institution's providers can read it, and it is destroyed with its instruction's day. A message is
+queued for its custodian when the record comes back from the ledger (`dispatch_reader`), never before.
+"""
+
+import sqlite3
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Final, NamedTuple
+
+import cbor2
+from pydantic import TypeAdapter
+
+from canonical.settlement.instruction import Function, SettlementInstruction
+from canonical.settlement.next_step import Standing, taking_back
+from node.core.store import decrypted_table, delivery_table, instruction_table
+from node.core.store.instruction_table import InstructionRow
+from node.core.store.set_aside import WorkItem, WorkKind
+from node.pipeline.publishing.outbox import queue_dispatch
+from node.pipeline.settlement.holds import (
+    HoldReason,
+    InstructionHold,
+    awaits_release,
+    find_hold,
+    format_hold,
+    record_hold,
+)
+from node.pipeline.settlement.records import InstructionRecord, find_instruction
+
+MESSAGES: Final[Mapping[Function, Callable[[SettlementInstruction], SettlementInstruction]]] = {
+    Function.NEW: lambda instruction: instruction,
+    Function.CANCEL: taking_back,
+}
+"""Builds each message that a custodian can get about an instruction, in the order of sending."""
+
+
+class Addressee(NamedTuple):
+    """A custodian, by its client's name at the sender and by its BIC, with the bytes that it gets."""
+
+    client: str
+    bic: str | None
+    messages: tuple[bytes, ...]
+
+
+@dataclass(frozen=True)
+class DispatchRecord:
+    """The decision on one message. With neither addressees nor hold, it only states the instruction.
+
+    row: the instruction as the sender had it. outcome, source: as in the table `delivery`. may_be_known: an
+    earlier release may have sent it. The other fields describe a past message. sender: its provider, unless
+    that wrote the record. upto: see `inherited_instructions`.
+    """
+
+    reference: str
+    function: str
+    row: InstructionRow
+    addressees: tuple[Addressee, ...] = ()
+    hold: str | None = None
+    outcome: str = ""
+    source: str = ""
+    may_be_known: bool = False
+    is_past: bool = False
+    is_delivered: bool = False
+    sender: str = ""
+    upto: int | None = None
+
+
+_RECORDS: Final = TypeAdapter(list[DispatchRecord])
+
+
+def start_record(connection: sqlite3.Connection, message: SettlementInstruction) -> DispatchRecord:
+    """Return the record of a message whose instruction is stored, without a decision."""
+    row = instruction_table.find_row(connection, name_instruction(message))
+    assert row is not None, "an instruction is stored before it is dispatched"
+    return DispatchRecord(message.reference, message.function.value, row)
+
+
+def name_instruction(message: SettlementInstruction) -> str:
+    """Return the reference of the instruction that a message is, or is about."""
+    return message.cancels or message.reference
+
+
+def publish_record(connection: sqlite3.Connection, record: DispatchRecord) -> None:
+    """Queue a record for the ledger. Raises ValueError if it is too large."""
+    key_id = decrypted_table.key_at(connection, record.row.position)
+    queue_dispatch(connection, record.row.institution, encode_record(record), key_id)
+
+
+def encode_record(record: DispatchRecord) -> bytes:
+    """Encode a record as a CBOR map, to which later releases may add keys."""
+    return cbor2.dumps({name: value for name, value in vars(record).items() if value})
+
+
+def decode_records(encoded: list[bytes]) -> list[DispatchRecord]:
+    """Decode records. Raises ValueError and CBORDecodeError."""
+    return _RECORDS.validate_python([cbor2.loads(one) for one in encoded])
+
+
+def hold_message(
+    connection: sqlite3.Connection, message: SettlementInstruction, hold: InstructionHold
+) -> None:
+    """Hold a message, and record that on the ledger unless it is already held so."""
+    if find_hold(connection, message.reference) != hold:
+        publish_record(connection, replace(start_record(connection, message), hold=format_hold(hold)))
+    record_hold(connection, message.owner.lei or "", message.reference, hold)
+
+
+def dismiss_hold(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Mark a held message as dismissed by an operator, so that it is never released."""
+    reference = item.key.rpartition("/")[2]
+    is_held = item.kind is WorkKind.INSTRUCTION and awaits_release(connection, reference)
+    if is_held and (stored := find_instruction(connection, reference)) is not None:
+        hold_message(connection, build_message(stored, reference), InstructionHold(HoldReason.DISMISSED))
+
+
+def build_message(stored: InstructionRecord, reference: str) -> SettlementInstruction:
+    """Build the message about an instruction that has this reference."""
+    return next(one for one in list_messages(stored) if one.reference == reference)
+
+
+def list_messages(stored: InstructionRecord) -> list[SettlementInstruction]:
+    """List all messages that there can be about an instruction."""
+    return [build(stored.instruction) for build in MESSAGES.values()]
+
+
+def describe_past(connection: sqlite3.Connection, stored: InstructionRecord) -> Iterator[DispatchRecord]:
+    """Yield records of what this store has sent or holds for an instruction."""
+    known = instruction_table.read_dispatch(connection, stored.instruction.reference)
+    for message in list_messages(stored):
+        record = replace(start_record(connection, message), is_past=True, sender=known.sender)
+        rows = delivery_table.list_dispatched(connection, message.reference)
+        if rows or record.function in known.functions:
+            addressees = tuple(
+                Addressee(name, bic, tuple(row.raw for row in rows if row.client == name and row.raw))
+                for name, bic in (known.recipients or {row.client: None for row in rows}).items()
+            )
+            record = replace(record, addressees=addressees, is_delivered=all(row.is_done for row in rows))
+            yield replace(record, outcome=rows[0].outcome, source=rows[0].source) if rows else record
+        elif message.function is Function.NEW:
+            is_held = stored.hold is not None and stored.standing is not Standing.CANCELLED
+            yield replace(record, hold=format_hold(stored.hold)) if stored.hold and is_held else record
+        elif (hold := find_hold(connection, message.reference)) is not None:
+            yield replace(record, hold=format_hold(hold))

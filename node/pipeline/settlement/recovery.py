@@ -1,0 +1,99 @@
+"""Decide which messages to custodians go out again at the end of a restore or takeover.
+
+The sender marks each one that stays queued as a possible duplicate, or holds it for a person.
+"""
+
+import sqlite3
+from functools import partial
+
+from canonical.result import Result
+from canonical.settlement.instruction import Function
+from canonical.settlement.lifecycle import State
+from node.core.store import delivery_table, instruction_table, outcome_table
+from node.pipeline.history.after_restore import find_last_activity
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.publishing.outbox import take_dispatches
+from node.pipeline.publishing.standby_updates import discard_replayed
+from node.pipeline.settlement.attempts import attempt_message
+from node.pipeline.settlement.dispatch_record import decode_records, list_messages, publish_record
+from node.pipeline.settlement.due_messages import DueMessage, add_due
+from node.pipeline.settlement.inherited_instructions import find_inherited, mark_inherited
+from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.records import InstructionRecord, find_instruction
+
+
+class DispatchRecovery:
+    """Brings the queues to custodians in line with the ledger after a replay. Writer thread only."""
+
+    def __init__(self, deliveries: DeliveryRouter, instructor: SettlementInstructor) -> None:
+        self._deliveries = deliveries
+        self._instructor = instructor
+
+    def finish(self, connection: sqlite3.Connection, sp: str) -> None:
+        """Drop the repetitions that are needless or unsafe, and decide what the former host has left."""
+        self._instructor.gate.reset()
+        _revoke_unpublished(connection, sp)
+        outage = find_last_activity(connection, sp)
+        for reference, outcome in delivery_table.list_queued(connection):
+            if (stored := find_instruction(connection, reference)) is not None:
+                which = (stored.institution, stored.trade, reference)
+                review = partial(self._review, connection, stored, reference, outcome, outage)
+                attempt_message(connection, self._deliveries, which, review)
+        self._instructor.decide_due(connection)
+
+    def _review(
+        self,
+        connection: sqlite3.Connection,
+        stored: InstructionRecord,
+        reference: str,
+        outcome: str,
+        outage: int,
+    ) -> None:
+        """Review a queued message. outage: the ledger position from which the former host was silent."""
+        if is_answered(stored, reference):
+            delivery_table.skip_repetition(connection, reference)
+        if reference != stored.instruction.reference:
+            return
+        found = outcome_table.find_text(connection, outcome)
+        if not found or instruction_table.read_dispatch(connection, reference).functions:
+            return
+        # A release without records was the sender, so the replay has derived this instruction, unchecked.
+        if found[0] >= outage and not stored.answers:
+            self._decide_again(connection, stored)
+        elif self._instructor.gate.disputes(
+            connection, Result.model_validate_json(found[1]), stored.instruction
+        ):
+            # It may be live, and a hold would end without a cancellation: a person decides.
+            delivery_table.skip_repetition(connection, reference)
+            if find_inherited(connection, reference) is None:
+                mark_inherited(connection, reference, found[0])
+            self._instructor.advance(connection, stored.institution, stored.trade)
+
+    def _decide_again(self, connection: sqlite3.Connection, stored: InstructionRecord) -> None:
+        names = (stored.instruction.reference, stored.institution, self._deliveries.sp)
+        for message in list_messages(stored):
+            if delivery_table.list_dispatched(connection, message.reference):
+                discard_replayed(connection, message.reference)
+                add_due(connection, DueMessage(message.reference, *names, may_be_known=True))
+
+
+def is_answered(stored: InstructionRecord, reference: str) -> bool:
+    """Return whether the custodian's responses show that it has a message, or no longer needs it."""
+    if reference == stored.instruction.reference or not stored.answers:
+        return bool(stored.answers)
+    has_ended = stored.progress.is_dead or stored.progress.state is State.SETTLED
+    return has_ended or any(one.about == reference for one in stored.answers)
+
+
+def _revoke_unpublished(connection: sqlite3.Connection, sp: str) -> None:
+    """Reopen the decisions that an old copy of the store had yet to publish: later ones may differ."""
+    for record in decode_records(take_dispatches(connection)):
+        row = record.row
+        known = instruction_table.read_dispatch(connection, row.reference)
+        if record.is_past and not known.sender:
+            publish_record(connection, record)
+        elif record.function not in known.functions and (record.addressees or record.hold):
+            if record.function == Function.NEW:
+                instruction_table.set_recipients(connection, row.reference, {})
+            due = DueMessage(record.reference, row.reference, row.institution, sp, record.may_be_known)
+            add_due(connection, due)
