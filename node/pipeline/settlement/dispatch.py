@@ -52,6 +52,7 @@ from node.pipeline.settlement.holds import (
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
+from node.pipeline.settlement.ssi_enrichment import may_be_settled_manually
 
 FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEvidence]
 """Finds the evidence for the kind of security in a trade's messages, for one institution."""
@@ -202,8 +203,12 @@ class InstructionDispatcher:
             record_hold(connection, due.institution, due.reference, hold)
         elif message.function is Function.NEW and stored.is_taken_back and not may_be_known:
             self.withdraw(connection, stored)
-        else:
+        elif message.function is not Function.NEW or not may_be_settled_manually(
+            connection, stored.instructed, self._register.now.time_zone
+        ):
             self.release(connection, stored, due.reference, may_be_known=may_be_known)
+        elif not may_be_known:
+            hold_message(connection, message, InstructionHold(HoldReason.OVERDUE))
 
     def _dispatch(
         self,

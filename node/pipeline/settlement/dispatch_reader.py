@@ -11,7 +11,7 @@ from canonical.message import Role
 from canonical.settlement.instruction import Function, SettlementInstruction
 from canonical.settlement.next_step import Standing, list_changes
 from canonical.trade_ids import plain_id
-from node.core.store import delivery_table, instruction_table
+from node.core.store import attempt_table, delivery_table, instruction_table
 from node.core.store.instruction_table import DispatchState, InstructionRow
 from node.core.store.shared_ids import find_stored_id
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -141,6 +141,8 @@ class DispatchReader:
             for number, raw in enumerate(messages):
                 name = f"{record.reference}-{number}-{client}"
                 delivery_table.insert(connection, (name, client, *about, raw, now, delivered))
+                if record.may_be_known:
+                    attempt_table.mark_in_doubt(connection, name)
 
     def _is_history(self, record: DispatchRecord) -> bool:
         """Return whether a replayed message is past its settlement date, and so is treated like an answer.

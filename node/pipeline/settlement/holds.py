@@ -38,7 +38,7 @@ class HoldReason(Term):
     NO_CUSTODIAN = "no_custodian"  # no client's file here names the fund
     KIND_IN_DOUBT = "kind_in_doubt"
     UNPROVEN = "unproven"  # the release check has findings
-    OVERDUE = "overdue"  # it had findings until after its settlement date
+    OVERDUE = "overdue"  # it had findings, or no sender, until after its settlement date
     UNWRITABLE = "unwritable"  # writing it, or reading it back, has failed
     DISMISSED = "dismissed"  # dismissed by the operator: it is instructed manually
 

@@ -40,7 +40,7 @@ from node.pipeline.history.agreed_trades import load_agreed
 from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import is_queued, queue_public
-from node.pipeline.settlement.attempts import attempt_instruction
+from node.pipeline.settlement.attempts import attempt_instruction, attempt_message
 from node.pipeline.settlement.contradictions import review_ssi_change
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch_record import hold_message, publish_record, start_record
@@ -354,8 +354,9 @@ class SettlementInstructor:
         if waiting and any(one.item.kind is WorkKind.ENTRY for one in list_failed(connection)):
             return  # the entry that is set aside may have their records
         for due in waiting:
-            self._dispatcher.take_over(connection, due)
-            self._release(connection, due.reference)
+            decide = partial(self._dispatcher.take_over, connection, due)
+            if attempt_message(connection, self._deliveries, (due.institution, "", due.reference), decide):
+                self._release(connection, due.reference)
 
     def _release(self, connection: sqlite3.Connection, reference: str) -> None:
         """Send a held message, unless it is not wanted any more."""

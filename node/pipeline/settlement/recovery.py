@@ -9,7 +9,7 @@ from functools import partial
 from canonical.result import Result
 from canonical.settlement.instruction import Function
 from canonical.settlement.lifecycle import State
-from node.core.store import delivery_table, instruction_table, outcome_table
+from node.core.store import attempt_table, delivery_table, instruction_table, outcome_table
 from node.pipeline.history.after_restore import find_last_activity
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import take_dispatches
@@ -30,7 +30,7 @@ class DispatchRecovery:
         self._instructor = instructor
 
     def finish(self, connection: sqlite3.Connection, sp: str) -> None:
-        """Drop the repetitions that are needless or unsafe, and decide what the former host has left."""
+        """Drop the repetitions that are needless or unsafe, and reopen unpublished decisions."""
         self._instructor.gate.reset()
         _revoke_unpublished(connection, sp)
         outage = find_last_activity(connection, sp)
@@ -39,7 +39,6 @@ class DispatchRecovery:
                 which = (stored.institution, stored.trade, reference)
                 review = partial(self._review, connection, stored, reference, outcome, outage)
                 attempt_message(connection, self._deliveries, which, review)
-        self._instructor.decide_due(connection)
 
     def _review(
         self,
@@ -68,6 +67,9 @@ class DispatchRecovery:
             if find_inherited(connection, reference) is None:
                 mark_inherited(connection, reference, found[0])
             self._instructor.advance(connection, stored.institution, stored.trade)
+        elif len(self._deliveries.list_custodians(stored.institution)) > 1:  # the fund may have moved since
+            for row in delivery_table.list_dispatched(connection, reference):
+                attempt_table.hold(connection, row.id)
 
     def _decide_again(self, connection: sqlite3.Connection, stored: InstructionRecord) -> None:
         names = (stored.instruction.reference, stored.institution, self._deliveries.sp)
