@@ -52,6 +52,11 @@ class CrashingStore(Store):
         """Whether its node has died around a write."""
         return bool(self._at) and self._writes >= self._at
 
+    def crash_at(self, writes: int, moment: CrashPoint = CrashPoint.BEFORE) -> None:
+        """Crash around the write that comes so many from now; with 0, fail all further writes."""
+        if not self.is_dead:
+            self._writes, self._at, self._moment = 1, 1 + writes, moment
+
     def counts(self, job: Job[Result]) -> bool:
         """Whether a write is one of those that are counted."""
         del job

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Mapping
+from datetime import date
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
@@ -10,7 +11,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from canonical.contracts import NEWEST
 from node.consortium.network.network_file import Network
-from node.consortium.setup.cards import build_card
+from node.consortium.setup.cards import build_card, sign_card
 from node.consortium.setup.genesis import create_signed_network
 from node.consortium.setup.settings import ClientSettings
 from node.core.keys.day_keys import day_tree
@@ -92,11 +93,13 @@ def founded(
     contract: str = NEWEST,
     also: tuple[str, ...] = (),
     plan: Mapping[str, Any] | None = None,
+    *,
+    until: date | None = None,
     **rules: Any,
 ) -> Network:
     """A network like it. served: institutions by SP. rules: of its relationships, where not the usual.
 
-    also: more accounts of INVESTOR's funds. plan: what else differs.
+    also: more accounts of INVESTOR's funds. plan: what else differs. until: when INVESTOR's delegations end.
     """
     cards = [build_card(sp, keys_of(sp, institutions), None) for sp, institutions in served.items()]
     codes = {BROKER: [{"code": "19999", "issuer": "TSE"}]}
@@ -112,9 +115,9 @@ def founded(
         "relationships": [{**one, "rules": rules} for one in PLAN["relationships"]],
     }
     founders = {sp: keys_of(sp).signing for sp in served}
-    return create_signed_network(
-        whole, cards, [identity_of(name) for name in (BROKER, INVESTOR, RIVAL)], founders
-    )
+    sign = partial(sign_card, network_name=whole["name"], identity=identity_of(INVESTOR), until=until)
+    cards = [sign(card) if INVESTOR in card.delegations else card for card in cards]
+    return create_signed_network(whole, cards, [identity_of(BROKER), identity_of(RIVAL)], founders)
 
 
 MT = {"format": "swift_mt", "mappings": "mt"}

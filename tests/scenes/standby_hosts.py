@@ -205,9 +205,11 @@ def vote_for_takeover(node: Node) -> None:
     node.change("INSERT INTO outbox (kind, body, sender) VALUES ('act', ?, '')", entry)
 
 
-def active_host(node: Node) -> str | None:
-    """The active host of sp1, as a node has read it."""
-    return next((name for (name,) in node.rows("SELECT value FROM setting WHERE name = 'host/sp1'")), None)
+def active_host(node: Node, sp: str = "sp1") -> str | None:
+    """The active host of a member, as a node has read it."""
+    return next(
+        (name for (name,) in node.rows("SELECT value FROM setting WHERE name = ?", f"host/{sp}")), None
+    )
 
 
 @asynccontextmanager

@@ -54,6 +54,10 @@ class VirtualTime:
         """Return the loop's time, likewise never twice."""
         return (self.microseconds() - self._epoch) / 1e6
 
+    def begin_at(self, microseconds: int) -> None:
+        """Set the wall time, before anything has read it."""
+        self._epoch = microseconds - round(self.seconds() * 1e6)
+
     def _select(self, select, timeout):
         self._threads = [one for one in self._threads if not one.done()]
         self._children = [one for one in self._children if one.get_returncode() is None]

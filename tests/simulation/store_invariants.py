@@ -1,72 +1,32 @@
-"""Whatever is lost, repeated or killed, in whichever order: all nodes come to the same, and no word is lost.
+"""Assertions about the nodes' stores at the end of a simulation, in addition to the checks from outside."""
 
-A seed decides all of a run, down to when each node writes what. A failing one is in the test's name; it alone
-is run again by YAKUJO_SEED=7. YAKUJO_SEEDS=1000 runs that many, for a long campaign.
-"""
-
-import os
 import re
 from collections import Counter
-from collections.abc import Iterator
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
-import pytest
 from scene import Node, Scene, digest, first_answers, outcomes
-from simulation import accepted, live
-from simulation_plan import CLIENTS, SimulationPlan, plan
-from virtual_time import run
+from simulated_custodians import CUSTODIANS
+from simulated_network import SimulatedNetwork, wait_for
 
-from node.pipeline.publishing import block_builder
-from node.pipeline.replica import lookahead
-
-SEEDS = 20
-MEMORY = Path("/dev/shm")  # noqa: S108 - nothing here rests on a disk, and many disks are slow
+KEEPING_ROWS = ("crash", "crash-on-send", "partition", "midnight", "reload")
+"""The faults after which each store still has all its rows, and no alarm is left."""
 
 
-@pytest.fixture(autouse=True)
-def _judges_decide_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Some nodes have judges, and these are to decide whatever they can."""
-    monkeypatch.setattr(lookahead, "WORTH_JUDGING", 1)
-    monkeypatch.setattr(block_builder, "WORTH_A_SECOND", 1)
-
-
-@pytest.fixture
-def folder(tmp_path: Path) -> Iterator[Path]:
-    """Where the stores lie: in memory, where the system lets one."""
-    if not MEMORY.is_dir():
-        yield tmp_path
-        return
-    with TemporaryDirectory(dir=MEMORY) as name:
-        yield Path(name)
-
-
-def seeds() -> list[int]:
-    """The seeds of this run."""
-    one = os.environ.get("YAKUJO_SEED")
-    return [int(one)] if one else list(range(int(os.environ.get("YAKUJO_SEEDS", SEEDS))))
-
-
-@pytest.mark.parametrize("seed", seeds())
-def test_nodes(folder: Path, seed: int):
-    """One ledger, one state, one outcome of each message, each told to whom it concerns."""
-    chosen = plan(seed)
-    scene, _ = run(live(chosen, folder))
-    assert_one_ledger(scene)
-    assert_one_state(scene)
-    assert_all_answered(chosen, scene)
+async def check_stores(network: SimulatedNetwork) -> None:
+    """Assert that all nodes agree, and, if the faults allow it, account for each row."""
+    scene = network.scene
+    assert len({node.head() for node in network.hosts}) == 1
     assert_all_final(scene)
-    assert_all_told(scene)
-    for node in scene.nodes.values():
-        assert_delivered(node)
-        assert node.alarms() == {}
-
-
-def test_a_seed_decides_everything(folder: Path):
-    """The same blocks at the same moments: what a run has shown can be looked at again."""
-    traces = [run(live(plan(3), folder / name))[1] for name in ("once", "again")]
-    assert traces[0] == traces[1] != []
-    assert traces[0] != run(live(plan(4), folder / "another"))[1]
+    if not any(any(host.home.glob("old-days/*")) for host in network.hosts):
+        assert_one_state(scene)
+    if network.plan.standby is None and network.plan.faults <= set(KEEPING_ROWS):
+        assert_one_ledger(scene)
+        assert_all_answered(network)
+        assert_all_told(scene)
+        for node in network.hosts:
+            assert_delivered(node)
+        await wait_for(lambda: not any(node.alarms() for node in network.hosts), 40)
+        for node in network.hosts:
+            assert node.alarms() == {}, node.alarms()
 
 
 def assert_one_ledger(scene: Scene) -> None:
@@ -95,18 +55,21 @@ def assert_one_state(scene: Scene) -> None:
     assert all(len(found) == 1 for found in state.values())
 
 
-def assert_all_answered(chosen: SimulationPlan, scene: Scene) -> None:
+def assert_all_answered(network: SimulatedNetwork) -> None:
     """What a node took is kept and said in order; it is refused, or has one answer at each node."""
-    expected: Counter[str] = Counter()
-    for (sp, name), taken in accepted(chosen).items():
-        kept = scene.nodes[sp].rows("SELECT bytes FROM raw WHERE client = ? ORDER BY id", name)
+    scene, expected = network.scene, Counter[str]()
+    for node, client in ((node, client) for node in network.hosts for client in node.clients):
+        taken = [one for one in network.messages.values() if (one.sp, one.client) == (node.sp, client.name)]
+        kept = node.rows("SELECT bytes FROM raw WHERE client = ? ORDER BY id", client.name)
         assert kept == [(sent.raw,) for sent in taken]
-        refusals = [one for one in scene.nodes[sp].link.to(name) if "-refused-" in one.id]
-        assert len(refusals) == sum(sent.refused for sent in taken)
-        ordered = [digest(sent.raw) for sent in taken if not sent.refused]
+        if client.name in CUSTODIANS:
+            continue
+        refusals = [one.answers for one in node.link.to(client.name) if "-refused-" in one.id]
+        if client.format.kind != "canonical":  # a random conversation does not know its mistakes
+            assert refusals == [sent.origin for sent in taken if sent.is_invalid]
+        ordered = [digest(sent.raw) for sent in taken if sent.origin not in refusals]
         query = "SELECT source FROM said WHERE sp = ? AND sender = ? ORDER BY position"
-        sender = next(lei for lei, client in CLIENTS.items() if client == name)
-        assert scene.nodes[sp].rows(query, sp, sender) == [(source,) for source in ordered]
+        assert [one for (one,) in node.rows(query, node.sp, client.institution) if one in ordered] == ordered
         expected += Counter(ordered)
     found: dict[str, set[int]] = {}
     for node in scene.nodes.values():
@@ -119,7 +82,7 @@ def assert_all_final(scene: Scene) -> None:
     """Every result was attested by both sides, whoever was away in between."""
     for node in scene.nodes.values():
         assert {found for (found,) in node.rows("SELECT finality FROM decided")} <= {"final"}
-        assert node.rows("SELECT 1 FROM decided WHERE due = 1") == []
+        assert not node.is_serving or node.rows("SELECT 1 FROM decided WHERE due = 1") == []
 
 
 def assert_all_told(scene: Scene) -> None:

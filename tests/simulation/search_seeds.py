@@ -1,0 +1,78 @@
+"""Simulate seed after seed, print the story of each that fails, and count faults and findings."""
+
+import argparse
+import gc
+import sys
+import textwrap
+import time
+from collections import Counter
+from collections.abc import Sequence
+from itertools import count
+from pathlib import Path
+
+import structlog
+from simulation import simulate
+from simulation_faults import FAULTS
+from simulation_plan import draw_plan
+
+from canonical.contracts import CONTRACTS, NEWEST
+
+
+def search(arguments: Sequence[str]) -> int:
+    """Run the command; return 1 if a seed has failed."""
+    options = _parse(arguments)
+    faults, traffic, findings = Counter[str](), Counter[str](), dict[str, list[int]]()
+    began = time.monotonic()
+    for seed in count(options.seed):
+        story = simulate(draw_plan(seed, options.faults, options.matching), options.keep)
+        faults += story.faults
+        traffic += story.traffic
+        if story.finding is not None:
+            findings.setdefault(story.finding.check, []).append(seed)
+        if story.finding is not None or not options.seconds:
+            print(story.format(is_full=options.full), end="\n\n", flush=True)
+        if (seconds := time.monotonic() - began) >= options.seconds:
+            break
+    failed = sum(map(len, findings.values()))
+    lines = [
+        f"seeds {options.seed} to {seed}, {options.matching}, {seconds:.0f} s: {failed} failed",
+        f"{faults.total()} faults: {_format_counts(faults)}",
+        f"traffic: {_format_counts(traffic)}",
+        *(f"{check}: seeds {' '.join(map(str, seeds))}" for check, seeds in findings.items()),
+    ]
+    for line in lines:
+        print(textwrap.fill(line, 80, subsequent_indent="  ", break_on_hyphens=False))
+    return int(bool(findings))
+
+
+def _parse(arguments: Sequence[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="scripts/simulate", description=__doc__)
+    add, names = parser.add_argument, list(FAULTS)
+    add("seed", type=int, help="the first seed")
+    add("seconds", type=float, nargs="?", default=0, help="how long to search; by default, one seed")
+    add(
+        "--matching",
+        default=NEWEST,
+        choices=list(CONTRACTS)[2:],
+        metavar="VERSION",
+        help=f"default: {NEWEST}",
+    )
+    add("--faults", nargs="+", default=names, choices=names, metavar="NAME", help=", ".join(names))
+    add("--full", action="store_true", help="print all events, and the nodes' logs")
+    add("--keep", type=lambda text: Path(text).absolute(), metavar="FOLDER", help="keep the hosts' files")
+    options = parser.parse_args(arguments)
+    if options.keep and (options.seconds or options.keep.exists()):
+        parser.error("--keep takes one seed and a new folder")
+    return options
+
+
+def _format_counts(counts: Counter[str]) -> str:
+    return ", ".join(f"{number} {name}" for name, number in sorted(counts.items()))
+
+
+if __name__ == "__main__":
+    if "--full" not in sys.argv:
+        structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("critical"))
+    gc.freeze()
+    gc.set_threshold(20_000)
+    sys.exit(search(sys.argv[1:]))

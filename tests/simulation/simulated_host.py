@@ -1,0 +1,260 @@
+"""One host of a simulation: a real node with its files, a supervisor, a link, and an operator's commands."""
+
+import asyncio
+import shutil
+import sqlite3
+import traceback
+from collections.abc import AsyncIterator, Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager, closing, suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path
+from random import Random
+
+from crashes import CrashError, VirtualStore
+from memory_ledger import MemoryLedger
+from memory_link import MemoryLink
+from scene import Node
+from simulation_story import Story
+from standby_hosts import Connection
+
+from adapters.clock import SYSTEM_CLOCK, use_clock
+from adapters.link import Arrival, ClientUnreachableError, Delivery, Receive
+from node.consortium.setup.node_folder import NODE_FILE, write_client
+from node.consortium.setup.settings import ClientSettings, NodeSettings, load_settings
+from node.core.base.requests import queue_request
+from node.core.keys.keyring import KeyRing
+from node.core.keys.xwing import encryption_key
+from node.core.store.archived_days import find_udf_error
+from node.core.store.store import STORE_FILE, StoreError, read_store
+from node.daemon import compose
+from node.daemon.host_roles import HostRoles
+from node.daemon.operator_commands import OperatorCommand
+from node.daemon.takeover_hooks import record_handlers
+from node.operations.backup.create import take_backup
+from node.operations.backup.restore import restore_node_folder
+from node.operations.backup.standby_setup import make_standby
+from node.operations.backup.vault import Vault, decrypt_vault_key, read_vault_header
+from node.operations.recovery.backup_start import restore_node_store
+from node.pipeline.publishing.lease import HostLease, LeaseTiming
+from node.pipeline.publishing.unconfirmed_blocks import TABLES
+from node.pipeline.replica.assembly import build_replica
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trace_models import Trace
+from node.reporting.inspection.trade_trace import trace
+
+BACKUP_KEY = encryption_key(bytes(32))
+_ON_DISK = " UNION ".join(f"SELECT 1 FROM {table} WHERE block = ?1" for table in (*TABLES, "archive"))  # noqa: S608 - constants
+
+
+@dataclass(kw_only=True)
+class SimulatedHost(Node):
+    """A node in either role. skew: the seconds by which its clock is ahead. downtime: after the next crash."""
+
+    name: str
+    story: Story
+    chance: Random
+    skew: float = 0.0
+    downtime: float = 0.0
+    store: VirtualStore | None = None
+    _in_effect: NodeSettings | None = None
+    _reader: sqlite3.Connection | None = None
+    _is_restoring: bool = False
+    _power: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+    @property
+    def settings(self) -> NodeSettings:
+        """The settings that it has last read."""
+        return self._in_effect
+
+    @property
+    def home(self) -> Path:
+        """The folder of node.toml."""
+        return self.folder.parent
+
+    @property
+    def is_up(self) -> bool:
+        """Whether its node runs."""
+        return self.watching is not None and not self.store.is_dead and not self._is_restoring
+
+    @property
+    def is_serving(self) -> bool:
+        """Whether clients can connect, or it runs without any."""
+        return self.is_up and (self.link.receive is not None or not self.clients)
+
+    async def supervise(self) -> None:
+        """Run the node, and restart it after each crash. Any other end is a finding."""
+        try:
+            while True:
+                async with self._power:
+                    self._apply_settings(load_settings(self.home / NODE_FILE))
+                    self.store = VirtualStore(self.folder / STORE_FILE, self.chance)
+                    with self._own_context():
+                        self.task = asyncio.create_task(self._run(asyncio.Event()), name=self.name)
+                await asyncio.wait({self.task})
+                for error in [] if self.task.cancelled() else await self.ended():
+                    if not isinstance(error, CrashError):
+                        self.story.fail("node stops", f"{self.name}: {self._describe(error)}")
+                pause, self.downtime = self.downtime, 0.0
+                self.story.add(f"{self.name} is down", "hosts")
+                await asyncio.sleep(pause + 0.1)
+        finally:
+            await self.stop()
+
+    def _describe(self, error: BaseException) -> str:
+        place = " < ".join(one.name for one in traceback.extract_tb(error.__traceback__)[:-7:-1])
+        return f"{error!r} in {place}".replace(f"{self.home.parent}/", "")
+
+    def _apply_settings(self, settings: NodeSettings) -> None:
+        self._in_effect, self.clients = settings, settings.clients
+
+    async def _run(self, ready: asyncio.Event) -> None:
+        timing = LeaseTiming(look=0.5, clock=asyncio.get_running_loop().time)
+        lease = HostLease(is_needed=self.settings.standby is not None, timing=timing)
+        parts = (self.network, KeyRing(self.keys), self.store, self.ledger, ready.set)
+        serve = partial(
+            compose.serve,
+            make_links=lambda *_: {"folder": self.link} if self.clients else {},
+            make_workers=self.make_workers,
+            taken_over=self._apply_settings,
+            pace=self.pace,
+            lease=lease,
+        )
+        roles = HostRoles(lambda: self.settings, *parts, lease, self._apply_settings, self.pace)
+        async with self.store:
+            with self.watched(), closing(read_store(self.folder / STORE_FILE)) as self._reader:
+                if self._is_restoring:
+                    await self._catch_up()
+                else:
+                    await roles.run(lambda: serve(self.settings, *parts))
+
+    async def _catch_up(self) -> None:
+        """Apply the ledger without clients, as `yakujo restore` does."""
+        parts = (self.settings, self.network, KeyRing(self.keys), self.store, self.ledger)
+        records = record_handlers(self.settings)
+        *_, replica = await build_replica(*parts, changed=asyncio.Event(), records=records)
+        async with asyncio.TaskGroup() as group:
+            reading = group.create_task(replica.run())
+            await replica.caught_up.wait()
+            reading.cancel()
+        self._is_restoring = False
+
+    def kill(self) -> None:
+        """End the node at once: it writes and sends nothing more."""
+        if not self.task.cancelling():
+            self.store.crash_at(0)
+            self.task.cancel()
+
+    @asynccontextmanager
+    async def switched_off(self) -> AsyncIterator[None]:
+        """Kill the node, and keep it down inside the block."""
+        async with self._power:
+            self.kill()
+            await asyncio.wait({self.task})
+            yield
+
+    def write_clients(self, clients: Iterable[ClientSettings]) -> None:
+        """Write clients' files, which the node reads at its next start or reload."""
+        for one in clients:
+            write_client(self.home / "clients", one)
+
+    def command(self, word: str, **arguments) -> None:
+        """Send an operator's command, without waiting for the result."""
+        queue_request(self.folder, OperatorCommand(word=word, **arguments).model_dump_json().encode())
+
+    def trace(self, reference: str) -> Trace:
+        """Return what `yakujo trace` shows."""
+        try:
+            with self._own_context():
+                return trace(StoreReader(self.settings, self.network, self._reader), reference)
+        except sqlite3.OperationalError as error:
+            raise find_udf_error(error) or error from error
+
+    def back_up(self) -> Path:
+        """Do as `yakujo backup take`, and return the new vault."""
+        vault = self.home.with_name(f"backup-{self.story.faults['backup']}")
+        with self._own_context():
+            take_backup(self.settings, self.home, vault, BACKUP_KEY.public)
+        return vault
+
+    def restore(self, backup: Path, clients: Iterable[ClientSettings]) -> None:
+        """Replace all its files by a backup's, and redo the clients' files. One of two becomes the standby."""
+        now = self._now()
+
+        def run_commands() -> tuple[str, ...]:
+            vault = Vault(backup, decrypt_vault_key(read_vault_header(backup), BACKUP_KEY.private))
+            with use_clock(replace(SYSTEM_CLOCK, microseconds=lambda: now)):
+                findings = restore_node_folder(vault, None, self.home).findings
+                (self.home / "old-days").mkdir(exist_ok=True)
+                self.write_clients(clients)
+                if self.settings.standby is not None:
+                    make_standby(self.home, self.settings.standby)
+                else:
+                    restore_node_store(load_settings(self.home / NODE_FILE), self.network)
+            return findings
+
+        shutil.rmtree(self.home)
+        with ThreadPoolExecutor(1) as pool:  # the commands start their own event loop; ours stands still
+            for finding in pool.submit(run_commands).result():
+                self.story.fail("backup fails its audit", finding)
+        self._is_restoring = self.settings.standby is None
+        self.ledger.published.clear()
+
+
+class SimulatedLink(MemoryLink):
+    """A host's link to all its clients. transmit: carries a delivery to its client, or raises as a link does."""
+
+    def __init__(self, host: SimulatedHost, transmit: Callable[[SimulatedHost, Delivery], None]) -> None:
+        super().__init__()
+        self._host, self._transmit = host, transmit
+        self._arrivals: list[asyncio.Task[bool]] = []
+
+    async def run(self, receive: Receive) -> None:
+        """See Link. Its end breaks the clients' connections."""
+        try:
+            await super().run(receive)
+        finally:
+            self.receive = None
+            while self._arrivals:
+                self._arrivals.pop().cancel()
+
+    async def submit(self, arrival: Arrival) -> bool:
+        """Hand a client's message to the node, and return whether it was acknowledged."""
+
+        async def hand_over() -> bool:
+            with suppress(StoreError):
+                await self._host.arrives(arrival.client, arrival.raw, arrival.origin)
+                return True
+            return False
+
+        self._arrivals.append(task := asyncio.create_task(hand_over()))
+        await asyncio.wait({task})
+        return not task.cancelled() and task.result()
+
+    async def send(self, delivery: Delivery) -> None:
+        """See Link."""
+        await asyncio.sleep(0)
+        if not self._host.is_up:
+            raise ClientUnreachableError("the host is down")
+        self._transmit(self._host, delivery)
+
+
+class CheckedConnection(Connection):
+    """A host's connection to the ledger, which records and checks each block that the host publishes."""
+
+    def __init__(self, ledger: MemoryLedger, host: SimulatedHost) -> None:
+        super().__init__(ledger)
+        self._host = host
+        self.published: dict[str, bytes] = {}
+
+    async def append(self, block, message_id, read=None):
+        """See Ledger."""
+        name, story = message_id.rpartition("-")[0], self._host.story  # the digest depends on fresh keys
+        story.add(f"{self._host.name} publishes block {name}", "ledger")
+        if "takeover" not in name:
+            if name not in self.published and not self._host.watching.execute(_ON_DISK, (block,)).fetchall():
+                story.fail("block published before it is stored", name)
+            if self.published.setdefault(name, block) != block:
+                story.fail("two blocks under one number", name)
+        return await super().append(block, message_id, read)

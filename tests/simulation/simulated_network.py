@@ -1,0 +1,214 @@
+"""The world of a simulation: members' hosts on one ledger, their clocks, and the wires to their clients."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Callable, Coroutine
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, timedelta
+from functools import cache, partial
+from pathlib import Path
+
+from custodians import custodian_settings
+from inline_workers import judged_by
+from memory_ledger import MemoryLedger
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES, RIVAL, client, founded, keys_of
+from random_conversations import TARIFF
+from scene import DAY, Node, Scene
+from simulated_custodians import CUSTODIANS, SimulatedCustodians
+from simulated_host import CheckedConnection, SimulatedHost, SimulatedLink
+from simulation_plan import TOPOLOGIES, SimulationPlan
+from simulation_story import Story
+from trades import TOKYO
+
+from adapters.clock import current_time, epoch_microseconds
+from adapters.link import Arrival, Delivery
+from node.consortium.network.network_file import Network
+from node.consortium.setup.node_folder import write_node
+from node.consortium.setup.settings import ArchivedDaysSettings, ClientSettings
+from node.consortium.setup.standby_settings import StandbySettings
+from node.daemon.periodic_tasks import TaskIntervals
+
+NATIVE_CLIENTS = {BROKER: "broker", INVESTOR: "investor", RIVAL: "rival"}
+JSON_CLIENTS = {BROKER: "broker-json", INVESTOR: "manager-json"}
+FUNDS = tuple(f"{letter}{number}" for number in range(32) for letter in "AB")
+OPENING = time(9)  # also when the nodes archive
+PATIENCE_SECONDS = 150.0
+PACE = TaskIntervals(look=2.0)
+
+LinkFault = Callable[[SimulatedHost, Delivery], None]
+"""Carries a delivery in place of `SimulatedNetwork.deliver`."""
+
+
+@dataclass
+class ClientMessage:
+    """A message that a client sends to a member, and the answers that it has got on the link.
+
+    is_invalid: that member must reject it. is_safe: the network has come to rest since it was acknowledged.
+    """
+
+    sp: str
+    client: str
+    raw: bytes
+    trade: str = ""
+    reference: str = ""
+    is_invalid: bool = False
+    origin: str = ""
+    is_acknowledged: bool = False
+    is_safe: bool = False
+    answers: list[Delivery] = field(default_factory=list)
+
+
+class SimulatedNetwork:
+    """Everything that traffic and faults act on.
+
+    custody: each fund's custodian, if any. backups: each member's last. trade_date: of new trades.
+    """
+
+    def __init__(self, plan: SimulationPlan, folder: Path, story: Story, tasks: asyncio.TaskGroup) -> None:
+        self.plan, self.story, self._folder, self._tasks = plan, story, folder, tasks
+        self.ledger = MemoryLedger(plan.ledger_faults, plan.chance("ledger"))
+        self.custodians = SimulatedCustodians(
+            story, plan.chance("custodians"), lambda *sent: self.send(ClientMessage(*sent)), self.start
+        )
+        chance = plan.chance("custody")
+        self.custody = {fund: chance.choice(["bank-a", "bank-a", "bank-b", None]) for fund in FUNDS}
+        self.messages: dict[str, ClientMessage] = {}
+        self.link_faults: list[LinkFault] = []
+        self.backups: dict[str, Path] = {}
+        self.trade_date = DAY
+        self.work: list[asyncio.Task] = []
+        self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._skipped = timedelta()
+        self.hosts = [self._build_host(sp, sp) for sp in plan.served]
+        if plan.standby is not None:
+            self.hosts.append(self._build_host(plan.standby, f"{plan.standby}b"))
+        self.scene = Scene(self.ledger, {host.name: host for host in self.hosts})
+
+    def _build_host(self, sp: str, name: str) -> SimulatedHost:
+        plan, chance = self.plan, self.plan.chance(name)
+        network, keys = _found(plan.topology, plan.matching, plan.wait), keys_of(sp, plan.served[sp])
+        parts = (sp, self._folder / name / "data", self.ledger, self.list_clients(sp), network, keys)
+        host = SimulatedHost(*parts, name=name, story=self.story, chance=chance, pace=PACE)
+        host.link, host.ledger = SimulatedLink(host, self._transmit), CheckedConnection(self.ledger, host)
+        host.make_workers = judged_by(
+            chance.choice([0, 0, 1, 3]), takes=partial(chance.choice, [0.0, 0.0, 0.1])
+        )
+        host.skew = chance.uniform(0, 3)
+        host.clock = lambda: epoch_microseconds() + round((self._skipped.total_seconds() + host.skew) * 1e6)
+        standby = StandbySettings(host=name, primary=name == sp, takeover_after_seconds=plan.takeover_after)
+        changes = {
+            "data_folder": Path("data"),
+            "old_days": ArchivedDaysSettings(folder=Path("old-days"), after_days=5, at=OPENING),
+            "standby": standby if sp == plan.standby else None,
+        }
+        for part in ("data", "keys", "old-days"):
+            (host.home / part).mkdir(mode=0o700, parents=True)
+        write_node(host.home, network, Node(*parts).settings.model_copy(update=changes), "unused")
+        return host
+
+    def list_clients(self, sp: str) -> tuple[ClientSettings, ...]:
+        """Return the client files that a member should have now."""
+        firms, backup = self.plan.served[sp], self.plan.backup
+        clients = [client(NATIVE_CLIENTS[firm], backup=backup) for firm in firms]
+        for firm in (one for one in firms if one in JSON_CLIENTS):
+            own = {"name": JSON_CLIENTS[firm], "institution": firm, "backup": backup, "link": clients[0].link}
+            clients.append(ClientSettings.model_validate({"format": "canonical", **own}))
+        custody = {**self.custody, "F1": "bank-a", "F2": "bank-b"}
+        reads = {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"}
+        for name, firm in CUSTODIANS.items():
+            if firm in firms:
+                funds = tuple(fund for fund in custody if custody[fund] == name)
+                clients.append(custodian_settings("mt", reads, name=name, institution=firm, funds=funds))
+        return tuple(clients)
+
+    def list_providers(self, firm: str) -> list[str]:
+        """List the members that serve a firm."""
+        return [sp for sp, firms in self.plan.served.items() if firm in firms]
+
+    def find_active(self, sp: str) -> SimulatedHost | None:
+        """Return the host at which a member's clients can connect now."""
+        serving = [host for host in self.hosts if host.sp == sp and host.is_serving]
+        if len(serving) > 1:
+            self.story.fail("two hosts serve at once", sp)
+        return next(iter(serving), None)
+
+    async def await_active(self, sp: str) -> SimulatedHost:
+        """Wait until one of a member's hosts serves."""
+        return await wait_for(lambda: self.find_active(sp), float("inf"))
+
+    @property
+    def today(self) -> date:
+        """The true date."""
+        return (current_time(TOKYO) + self._skipped).date()
+
+    def skip_to(self, day: date, at: time) -> None:
+        """Move all wall clocks forward together."""
+        self._skipped = max(self._skipped, datetime.combine(day, at, TOKYO) - current_time())
+
+    def start(self, work: Coroutine) -> None:
+        """Run a task that the round waits for."""
+        self.work.append(self._tasks.create_task(work, name=work.__name__))
+
+    async def send(self, message: ClientMessage) -> None:
+        """Send as a client does: in order, and the same again until the member acknowledges it."""
+        message.origin = message.origin or f"file-{len(self.messages)}"
+        self.messages[message.origin] = message
+        arrival = Arrival(message.client, message.origin, message.raw)
+        async with self.locks[f"{message.client} at {message.sp}"]:
+            while (host := self.find_active(message.sp)) is None or not await host.link.submit(arrival):  # noqa: ASYNC110 - it reconnects
+                await asyncio.sleep(0.3)
+        message.is_acknowledged = True
+        if message.trade:
+            self.story.add(f"{message.client} -> {host.name}: {message.reference}", message.trade)
+
+    def _transmit(self, host: SimulatedHost, delivery: Delivery) -> None:
+        (self.link_faults[-1] if self.link_faults else self.deliver)(host, delivery)
+
+    def deliver(self, host: SimulatedHost, delivery: Delivery) -> None:
+        """Let a delivery reach its client."""
+        host.link.sent.append(delivery)
+        if delivery.client in CUSTODIANS:
+            self.custodians.receive(host.sp, host.name, delivery.client, delivery.raw)
+            return
+        self.story.add(f"{host.name} -> {delivery.client}: {delivery.kind} {delivery.answers}", "answers")
+        if (answered := self.messages.get(delivery.answers)) is not None:
+            for one in self.messages.values():  # it also answers the same bytes under another file name
+                if (one.sp, one.client, one.raw) == (host.sp, delivery.client, answered.raw):
+                    one.answers.append(delivery)
+
+    async def come_to_rest(self) -> bool:
+        """Wait until all faults have ended and nobody has work left; return whether that has happened."""
+        for pause in (PACE.look, 0):  # a round of the periodic tasks may find more
+            if not await wait_for(self._is_at_rest):
+                return False
+            await asyncio.sleep(pause)
+        for message in self.messages.values():
+            message.is_safe = True
+        for instruction in self.custodians.books.values():
+            instruction.is_known_answered = instruction.is_answered
+        return True
+
+    def _is_at_rest(self) -> bool:
+        self.work = [task for task in self.work if not task.done()]
+        is_up = all(host.is_up for host in self.hosts) and all(map(self.find_active, self.plan.served))
+        if self.work or not is_up or not all(host.is_at_rest() for host in self.hosts if host.is_serving):
+            return False
+        return len({host.head() for host in self.hosts}) == 1
+
+
+async def wait_for(condition: Callable[[], object], seconds: float = PATIENCE_SECONDS):
+    """Return the condition's first true value, or its false one after so many seconds."""
+    loop = asyncio.get_running_loop()
+    end = loop.time() + seconds
+    while not (found := condition()) and loop.time() < end:  # noqa: ASYNC110 - nothing signals it
+        await asyncio.sleep(0.25)
+    return found
+
+
+@cache
+def _found(topology: int, matching: str, wait: int | None) -> Network:
+    rules = {} if wait is None else {"provisional_after_seconds": wait}
+    if matching >= "matching/4":
+        rules["agreeing"] = OPEN_FIGURES
+    until = DAY + timedelta(days=200)
+    return founded(TOPOLOGIES[topology], matching, FUNDS, until=until, commission=TARIFF, **rules)

@@ -1,0 +1,155 @@
+"""Run a whole network from one plan: real nodes, parties and custodians, in virtual time."""
+
+import asyncio
+import traceback
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from datetime import datetime
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest.mock import patch
+
+import virtual_time
+from complete_ssis import queue_ssis
+from network_setup import BROKER, INVESTOR, RIVAL
+from scene import DAY
+from simulated_network import OPENING, SimulatedNetwork, wait_for
+from simulated_trades import ConversationTrade, NativeTrade, SimulatedTrade
+from simulation_checks import check_agreed_again, check_answered, check_instructed
+from simulation_faults import (
+    ARCHIVE_POLL_SECONDS,
+    FAULTS,
+    NEED_OLD_DAYS,
+    pass_week,
+    take_backup,
+    update_clients,
+)
+from simulation_plan import SimulationPlan
+from simulation_story import Story
+from standby_hosts import active_host, vote_for_takeover
+from store_invariants import check_stores
+from trades import TOKYO
+
+from node.consortium.network_state.ledger_time import to_microseconds
+from node.operations.backup.nightly_archiving import archive_nightly
+
+MEMORY = Path("/dev/shm")  # noqa: S108 - nothing here rests on a disk, and many disks are slow
+TUNING = {
+    # Match workers and second blocks are used even for little traffic.
+    "node.pipeline.replica.lookahead.WORTH_JUDGING": 1,
+    "node.pipeline.publishing.block_builder.WORTH_A_SECOND": 1,
+    # No real sleep, less idle polling, and no parsing of unchanged mappings.
+    "node.operations.backup.background_work.GENTLE_SHARE": 1,
+    "node.core.base.requests.LOOK_SECONDS": 1.0,
+    "node.core.store.internal_errors.POLL_SECONDS": 5.0,
+    "node.daemon.link_alarms.NEWS_SECONDS": 5.0,
+    "node.operations.monitoring.connectivity.PROBE_SECONDS": 10.0,
+    "node.pipeline.inbound.intake.LOOK_SECONDS": 2.0,
+    "node.pipeline.publishing.replication.FILES_SECONDS": 3.0,
+    "node.reporting.inspection.heartbeat.HEARTBEAT_SECONDS": 60.0,
+    "node.daemon.reload.clear_mapping_cache": lambda: None,
+}
+
+
+def simulate(plan: SimulationPlan, keep: Path | None = None) -> Story:
+    """Run a plan to its end or its first finding. keep: a new folder in which the hosts' files stay."""
+    story = Story(f"seed {plan.seed}, {plan.matching}")
+    with _tuned(), TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None) as folder:
+        virtual_time.run(_run(plan, keep or Path(folder), story))
+    return story
+
+
+@contextmanager
+def _tuned() -> Iterator[None]:
+    with ExitStack() as stack:
+        for name, value in TUNING.items():
+            stack.enter_context(patch(name, value))
+        stack.enter_context(patch.dict(archive_nightly.__kwdefaults__, minute=ARCHIVE_POLL_SECONDS))
+        yield
+
+
+class _RunEndedError(Exception):
+    """Cancels all tasks of a run."""
+
+
+async def _run(plan: SimulationPlan, folder: Path, story: Story) -> None:
+    asyncio.get_running_loop().virtual_time.begin_at(to_microseconds(datetime.combine(DAY, OPENING, TOKYO)))
+    try:
+        async with asyncio.TaskGroup() as tasks:
+            network = SimulatedNetwork(plan, folder, story, tasks)
+            for host in network.hosts:
+                tasks.create_task(host.supervise())
+            ends = [tasks.create_task(_play(network)), tasks.create_task(story.has_failed.wait())]
+            await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+            raise _RunEndedError
+    except* _RunEndedError:
+        pass
+    except* Exception as errors:  # noqa: BLE001 - a search goes on
+        error = errors.exceptions[0]
+        story.fail(type(error).__name__, "".join(traceback.format_exception(error, limit=-3)).strip())
+
+
+async def _play(network: SimulatedNetwork) -> None:
+    await _set_up(network)
+    trades: list[SimulatedTrade] = []
+    for number, faults in enumerate(network.plan.rounds):
+        if number and NEED_OLD_DAYS & set(faults):
+            await pass_week(network)
+        _add_trades(network, trades)
+        for trade in trades:
+            if trade.trade_date == network.trade_date:
+                network.start(trade.play())
+        for count, name in enumerate(faults):
+            network.start(_cause(network, name, f"fault {number}.{count}"))
+        await _check_round(network, trades)
+    network.story.add("the faults have ended, and every fund gets a custodian")
+    network.custody = {fund: custodian or "bank-a" for fund, custodian in network.custody.items()}
+    await asyncio.gather(*(update_clients(network, host) for host in network.hosts))
+    trades.append(ConversationTrade(network, len(trades), agrees_first=True, steps=0))
+    network.start(trades[-1].play())
+    await _check_round(network, trades)
+    check_agreed_again(network, trades[-1])
+    network.story.traffic.update(trades=len(trades), messages=len(network.messages))
+    await check_stores(network)
+
+
+async def _set_up(network: SimulatedNetwork) -> None:
+    """Approve SSIs, enable takeover, and take the first backups."""
+    assert await network.come_to_rest()
+    for firm in (BROKER, INVESTOR, RIVAL):
+        queue_ssis(network.scene.nodes[network.list_providers(firm)[0]], [firm])
+    if network.plan.standby is not None:
+        for host in network.hosts[:2]:
+            vote_for_takeover(host)
+        assert await wait_for(lambda: active_host(network.hosts[-1], network.plan.standby))
+    assert await network.come_to_rest()
+    if "restore" in network.plan.faults:
+        for sp, firms in network.plan.served.items():
+            if firms and sp != network.plan.standby:
+                await take_backup(network, sp)
+
+
+def _add_trades(network: SimulatedNetwork, trades: list[SimulatedTrade]) -> None:
+    """Add a plain trade in each round, a random conversation in each week, and one trade in FIX and CSV."""
+    is_new_week = not trades or trades[-1].trade_date != network.trade_date
+    trades.append(ConversationTrade(network, len(trades), agrees_first=True, steps=0))
+    if is_new_week:
+        trades.append(ConversationTrade(network, len(trades), agrees_first=trades[-1].chance.random() < 0.7))
+    if is_new_week and network.trade_date == DAY:
+        trades.append(NativeTrade(network, len(trades)))
+
+
+async def _cause(network: SimulatedNetwork, name: str, key: str) -> None:
+    chance = network.plan.chance(key)
+    await asyncio.sleep(chance.choice([0.5, 3, 8]) * chance.random())
+    await FAULTS[name](network, chance)
+
+
+async def _check_round(network: SimulatedNetwork, trades: list[SimulatedTrade]) -> None:
+    is_at_rest = await network.come_to_rest()
+    check_answered(network)
+    if not network.work:
+        check_instructed(network, trades)
+    if not is_at_rest:
+        busy = [host.name for host in network.hosts if not (host.is_up and host.is_at_rest())]
+        network.story.fail("work never ends", ", ".join([*busy, *(one.get_name() for one in network.work)]))

@@ -1,0 +1,67 @@
+"""The checks after each round. They see only the links and `yakujo trace`, never a store.
+
+The custodians themselves check each message as it arrives: one live instruction, and marked repetitions.
+"""
+
+import json
+from collections.abc import Sequence
+
+from simulated_custodians import CUSTODIANS, Instruction
+from simulated_network import JSON_CLIENTS, NATIVE_CLIENTS, SimulatedNetwork
+from simulated_trades import AgreedFund, SimulatedTrade
+
+
+def check_answered(network: SimulatedNetwork) -> None:
+    """Check that each acknowledged message of a party has an answer."""
+    for one in network.messages.values():
+        if one.is_acknowledged and one.client not in CUSTODIANS and not one.answers:
+            network.story.fail("no answer", f"{one.reference} of {one.client} at {one.sp}", one.trade)
+
+
+def check_instructed(network: SimulatedNetwork, trades: Sequence[SimulatedTrade]) -> None:
+    """Check that each agreed fund is instructed as agreed or visibly held, and that nothing else is live."""
+    agreed = set()
+    for trade in trades:
+        for fund, figures in trade.list_agreed().items():
+            agreed.add(trade.utis.get(fund))
+            for firm in trade.firms:
+                _check_fund(trade, firm, fund, figures)
+    for one in network.custodians.list_live():
+        if one.uti not in agreed:
+            network.story.fail("live without agreement", f"{one.reference} at {one.custodian}", one.uti)
+
+
+def _check_fund(trade: SimulatedTrade, firm: str, fund: str, agreed: AgreedFund) -> None:
+    network, uti, side = trade.network, trade.utis.get(fund, ""), NATIVE_CLIENTS[firm]
+    if live := network.custodians.list_live(firm, uti):
+        if not _has_figures(live[0], agreed):
+            text = f"{live[0].reference} has {' '.join(live[0].figures)}, not {' '.join(map(str, agreed))}"
+            network.story.fail("wrong figures", text, trade.name)
+        return
+    traces = filter(None, (trade.trace(sp, trade.reference) for sp in network.list_providers(firm)))
+    shown = [
+        one for found in traces for one in found.settling if (one.uti, one.institution.lower()) == (uti, side)
+    ]
+    reasons = [reason for one in shown if one.state == "held" for reason in one.why]
+    text = f"{fund} of the {side} is shown as {', '.join(one.state for one in shown) or 'nothing'}"
+    has_custodian = side == "broker" or network.custody.get(fund, "always") is not None
+    if not reasons:
+        network.story.fail("neither instructed nor held", text, trade.name)
+    elif trade.is_sound and has_custodian and trade.trade_date == network.trade_date:
+        network.story.fail("held without cause", f"{text}: {reasons[0]}", trade.name)
+    network.story.traffic["holds seen"] += 1
+
+
+def _has_figures(instruction: Instruction, agreed: AgreedFund) -> bool:
+    day = f"{agreed.day:%Y%m%d}" if agreed.day else instruction.figures[2]
+    return instruction.figures == (f"UNIT/{agreed.quantity},", f"JPY{agreed.net},", day)
+
+
+def check_agreed_again(network: SimulatedNetwork, trade: SimulatedTrade) -> None:
+    """Check that both parties have got a final match for a trade that began after the last fault."""
+    for client in JSON_CLIENTS.values():
+        sent = [one for one in network.messages.values() if (one.trade, one.client) == (trade.name, client)]
+        answers = [json.loads(answer.raw) for one in sent for answer in one.answers]
+        if not any((one["status"], one.get("finality", "final")) == ("matched", "final") for one in answers):
+            statuses = ", ".join(one["status"] for one in answers) or "nothing"
+            network.story.fail("not agreed after the faults", f"{client} has got {statuses}", trade.name)

@@ -1,0 +1,72 @@
+"""The plan of a simulation, drawn from one seed: the shape of the network, and its faults in each round."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from random import Random
+
+from memory_ledger import Faults
+from network_setup import BROKER, INVESTOR, RIVAL
+
+from canonical.contracts import NEWEST
+
+TOPOLOGIES: tuple[Mapping[str, tuple[str, ...]], ...] = (
+    {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": ()},
+    {"sp1": (BROKER,), "sp2": (INVESTOR, RIVAL), "sp3": (INVESTOR,)},  # one investor through two providers
+    {"sp1": (BROKER, RIVAL), "sp2": (INVESTOR,), "sp3": (BROKER, INVESTOR)},  # sp1 has both sides of some
+)
+
+
+@dataclass(frozen=True)
+class SimulationPlan:
+    """The plan of one run. rounds: the names of the faults that overlap in each.
+
+    standby: the member with two hosts, if any. takeover_after: its setting. wrong_clock: the one member whose
+    clocks may step. wait: the seconds until a result is provisional. backup: the clients' setting.
+    """
+
+    seed: int
+    rounds: tuple[tuple[str, ...], ...]
+    matching: str = NEWEST
+    topology: int = 0
+    standby: str | None = None
+    takeover_after: int | None = None
+    wrong_clock: str = "sp1"
+    ledger_faults: Faults | None = None
+    wait: int | None = None
+    backup: bool = False
+
+    @property
+    def served(self) -> Mapping[str, tuple[str, ...]]:
+        """The institutions of each member."""
+        return TOPOLOGIES[self.topology]
+
+    @property
+    def faults(self) -> set[str]:
+        """The faults of all rounds."""
+        return {name for names in self.rounds for name in names}
+
+    def chance(self, of: str) -> Random:
+        """Return the random numbers for one part of the run, which other parts do not disturb."""
+        return Random(f"{self.seed} {of}")
+
+
+def draw_plan(seed: int, faults: Sequence[str], matching: str = NEWEST) -> SimulationPlan:
+    """Draw a plan. It uses only some of the faults, so that these meet each other often."""
+    chance = Random(seed)
+    chosen = chance.sample(faults, min(len(faults), chance.randint(3, 7)))
+    rounds = tuple(
+        tuple(chance.choices(chosen, k=chance.randint(2, 4))) for _ in range(chance.choice([2, 2, 3]))
+    )
+    rates = [chance.choice([0.0, 0.0, 0.1, 0.3]) for _ in range(4)]
+    return SimulationPlan(
+        seed=seed,
+        matching=matching,
+        rounds=rounds,
+        topology=chance.choice([0, 0, 1, 1, 2]),
+        standby=chance.choice(["sp1", "sp2", "sp2"]) if {"takeover", "failback"} & set(chosen) else None,
+        takeover_after=chance.choice([None, None, 15]),
+        wrong_clock=chance.choice(["sp1", "sp1", "sp2", "sp3"]),
+        ledger_faults=Faults(*rates[:3], delay=chance.choice([0.001, 0.2]), late=rates[3]),
+        wait=chance.choice([None, 2, 20]),
+        backup=chance.random() < 0.3,
+    )
