@@ -10,7 +10,7 @@ from network_setup import BROKER, INVESTOR
 from simulation_story import Story
 
 CUSTODIANS = {"agent": BROKER, "bank-a": INVESTOR, "bank-b": INVESTOR}
-COPIES_MAX = 10
+COPIES_MAX = 7  # three from each of two hosts, and one from a person
 
 
 @dataclass

@@ -26,7 +26,7 @@ from node.consortium.setup.settings import ClientSettings, NodeSettings, load_se
 from node.core.base.requests import queue_request
 from node.core.keys.keyring import KeyRing
 from node.core.keys.xwing import encryption_key
-from node.core.store.archived_days import find_udf_error
+from node.core.store.connections import find_udf_error
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.daemon import compose
 from node.daemon.host_roles import HostRoles
@@ -50,7 +50,7 @@ _ON_DISK = " UNION ".join(f"SELECT 1 FROM {table} WHERE block = ?1" for table in
 
 @dataclass(kw_only=True)
 class SimulatedHost(Node):
-    """A node in either role. skew: the seconds by which its clock is ahead. downtime: after the next crash."""
+    """A node in either role. skew: how many seconds its clock is ahead. downtime: after the next crash."""
 
     name: str
     story: Story
@@ -171,6 +171,11 @@ class SimulatedHost(Node):
         except sqlite3.OperationalError as error:
             raise find_udf_error(error) or error from error
 
+    def rows(self, query: str, *values: object) -> list[tuple]:
+        """See Node. It reuses a connection, as each new one reads the whole schema."""
+        with self._asked() as connection:
+            return connection.execute(query, values).fetchall()
+
     def back_up(self) -> Path:
         """Do as `yakujo backup take`, and return the new vault."""
         vault = self.home.with_name(f"backup-{self.story.faults['backup']}")
@@ -179,7 +184,7 @@ class SimulatedHost(Node):
         return vault
 
     def restore(self, backup: Path, clients: Iterable[ClientSettings]) -> None:
-        """Replace all its files by a backup's, and redo the clients' files. One of two becomes the standby."""
+        """Restore its folder from a backup, and redo the clients' files. One of two becomes the standby."""
         now = self._now()
 
         def run_commands() -> tuple[str, ...]:
@@ -203,7 +208,7 @@ class SimulatedHost(Node):
 
 
 class SimulatedLink(MemoryLink):
-    """A host's link to all its clients. transmit: carries a delivery to its client, or raises as a link does."""
+    """A host's link to all its clients. transmit: carries a delivery, or raises as a link does."""
 
     def __init__(self, host: SimulatedHost, transmit: Callable[[SimulatedHost, Delivery], None]) -> None:
         super().__init__()
@@ -253,7 +258,7 @@ class CheckedConnection(Connection):
         name, story = message_id.rpartition("-")[0], self._host.story  # the digest depends on fresh keys
         story.add(f"{self._host.name} publishes block {name}", "ledger")
         if "takeover" not in name:
-            if name not in self.published and not self._host.watching.execute(_ON_DISK, (block,)).fetchall():
+            if name not in self.published and not self._host.rows(_ON_DISK, block):
                 story.fail("block published before it is stored", name)
             if self.published.setdefault(name, block) != block:
                 story.fail("two blocks under one number", name)

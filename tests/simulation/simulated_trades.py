@@ -34,7 +34,7 @@ class AgreedFund(NamedTuple):
 class SimulatedTrade:
     """A trade that its parties work on in each round of its week.
 
-    reference: finds it in `yakujo trace`. firms: those with custodians. is_sound: its figures must be instructed.
+    reference: finds it in `yakujo trace`. firms: those with custodians. is_sound: no statements conflict.
     """
 
     is_sound = True

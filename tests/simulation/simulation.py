@@ -21,6 +21,7 @@ from simulation_faults import (
     FAULTS,
     NEED_OLD_DAYS,
     pass_week,
+    resolve_doubts,
     take_backup,
     update_clients,
 )
@@ -79,9 +80,10 @@ async def _run(plan: SimulationPlan, folder: Path, story: Story) -> None:
             network = SimulatedNetwork(plan, folder, story, tasks)
             for host in network.hosts:
                 tasks.create_task(host.supervise())
+            tasks.create_task(resolve_doubts(network))
             ends = [tasks.create_task(_play(network)), tasks.create_task(story.has_failed.wait())]
             await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
-            raise _RunEndedError
+            raise _RunEndedError  # noqa: TRY301 - the way to end a task group
     except* _RunEndedError:
         pass
     except* Exception as errors:  # noqa: BLE001 - a search goes on

@@ -16,8 +16,8 @@ from simulated_custodians import CUSTODIANS
 from simulated_host import SimulatedHost
 from simulated_network import FUNDS, OPENING, LinkFault, SimulatedNetwork, wait_for
 
-from adapters.link import ClientUnreachableError, Delivery
-from node.daemon.operator_commands import READ_AGAIN, TAKE_OVER
+from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError
+from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, READ_AGAIN, TAKE_OVER
 
 ARCHIVE_POLL_SECONDS = 2.0
 DAY_SECONDS = 86_400
@@ -54,19 +54,32 @@ async def crash_on_send(network: SimulatedNetwork, chance: Random) -> None:
 
 
 async def doubt(network: SimulatedNetwork, chance: Random) -> None:
-    """Break connections in the middle of deliveries, of which some arrive. Each is hit once."""
-    hit = set()
+    """Break connections in the middle of some or all deliveries to custodians, and of a few to parties."""
+    share, arriving = chance.choice([0.5, 1.0]), chance.choice([0.0, 0.5, 1.0])
 
     def transmit(host: SimulatedHost, delivery: Delivery) -> None:
-        is_hit = delivery.id not in hit and chance.random() < (0.6 if delivery.client in CUSTODIANS else 0.1)
-        if not is_hit or chance.random() < 0.6:
+        is_hit = chance.random() < (share if delivery.client in CUSTODIANS else 0.1)
+        if not is_hit or chance.random() < arriving:
             network.deliver(host, delivery)
         if is_hit:
-            hit.add(delivery.id)
-            raise ClientUnreachableError("the connection broke before the confirmation")
+            network.story.traffic["deliveries in doubt"] += 1
+            raise DeliveryInDoubtError("the connection broke before the confirmation")
 
-    network.story.add_fault("doubt", "links lose confirmations for 8 s")
-    await _disturb_links(network, transmit, 8)
+    network.story.add_fault("doubt", f"{share:.0%} of instructions for 12 s; {arriving:.0%} of those arrive")
+    await _disturb_links(network, transmit, 12)
+
+
+async def resolve_doubts(network: SimulatedNetwork) -> None:
+    """Act on each alarm `in doubt`: ask the custodian, and run `yakujo resend` with or without --arrived."""
+    while True:
+        await asyncio.sleep(7)
+        for host in (one for one in network.hosts if one.is_serving):
+            for key in (one for one in host.alarms() if one.startswith("in doubt/")):
+                _, client, reference = key.split("/")
+                word = ARRIVED if reference in network.custodians.books else DELIVER_AGAIN
+                network.story.add(f"the operator of {host.name} resolves {reference}: {word}")
+                network.story.traffic["doubts left to a person"] += 1
+                host.command(word, client=client, reference=reference)
 
 
 async def custodian_away(network: SimulatedNetwork, chance: Random) -> None:

@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 
+from memory_link import unmarked
 from scene import Node, Scene, digest, first_answers, outcomes
 from simulated_custodians import CUSTODIANS
 from simulated_network import SimulatedNetwork, wait_for
@@ -58,7 +59,7 @@ def assert_one_state(scene: Scene) -> None:
 def assert_all_answered(network: SimulatedNetwork) -> None:
     """What a node took is kept and said in order; it is refused, or has one answer at each node."""
     scene, expected = network.scene, Counter[str]()
-    for node, client in ((node, client) for node in network.hosts for client in node.clients):
+    for node, client in ((host, one) for host in network.hosts for one in host.clients):
         taken = [one for one in network.messages.values() if (one.sp, one.client) == (node.sp, client.name)]
         kept = node.rows("SELECT bytes FROM raw WHERE client = ? ORDER BY id", client.name)
         assert kept == [(sent.raw,) for sent in taken]
@@ -103,8 +104,14 @@ def assert_delivered(node: Node) -> None:
         # What its institution has heard elsewhere, a backup keeps to itself: told before it was queued.
         query = "SELECT id, bytes FROM delivery WHERE client = ? AND delivered >= queued ORDER BY number"
         queued = node.rows(query, client.name)
-        assert [(one.id, one.raw) for one in node.link.to(client.name)] == queued
-        assert {(one.id, one.raw) for one in node.link.sent if one.client == client.name} == set(queued)
+        assert [(one.id, _unmark(one.raw)) for one in node.link.to(client.name)] == queued
+        assert {(one.id, _unmark(one.raw)) for one in node.link.sent if one.client == client.name} == set(
+            queued
+        )
         ids = {name for name, _ in queued}
         provisional = {name for name in ids if re.search(r"-\d+-p-\d+-", name)}
         assert {re.sub(r"-p(-\d+-)", r"\1", name) for name in provisional} <= ids
+
+
+def _unmark(raw: bytes) -> bytes:
+    return unmarked(raw).replace(b"{5:{PDE:}}", b"")
