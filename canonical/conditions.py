@@ -78,6 +78,7 @@ BINDING: Final = (
 _SPECIAL: Final = ("SPCU", "SPEX")
 """These move an entitlement against the market's calendar, so a silent side has not agreed to them."""
 _OPPOSITES: Final = (
+    _SPECIAL,
     ("CDIV", "XDIV"),
     ("CCPN", "XCPN"),
     ("CBNS", "XBNS"),
@@ -128,7 +129,12 @@ def overlay_conditions(general: Conditions | None, specific: Conditions | None) 
     """Combine two statements of one side, such as its block's and a fund's. The specific one prevails."""
     if general is None or specific is None:
         return specific or general
-    return general.model_copy(update=specific.model_dump(exclude_none=True))
+    stated = specific.model_dump(exclude_none=True)
+    for name in CODE_LISTS:
+        codes = list_codes(specific, name)
+        kept = (one for one in list_codes(general, name) if one not in _list_opposed(codes))
+        stated[name] = _sort_codes(tuple(dict.fromkeys((*codes, *kept)))[:CODES_MAX]) or None
+    return general.model_copy(update=stated)
 
 
 def list_codes(conditions: Conditions | None, name: str) -> tuple[str, ...]:
@@ -144,5 +150,8 @@ def _list_overruled(name: str, prevailing: tuple[str, ...], other: tuple[str, ..
     added = [one for one in other if one not in prevailing]
     if name not in CODE_LISTS or len(prevailing) + len(added) > CODES_MAX:
         return added if prevailing else []
-    opposed = [one for pair in _OPPOSITES if pair[0] in prevailing or pair[1] in prevailing for one in pair]
-    return [one for one in added if one in _SPECIAL or one in opposed]
+    return [one for one in added if one in _SPECIAL or one in _list_opposed(prevailing)]
+
+
+def _list_opposed(codes: tuple[str, ...]) -> list[str]:
+    return [one for pair in _OPPOSITES for one, opposite in (pair, pair[::-1]) if opposite in codes]

@@ -5,9 +5,9 @@ Every field of every message that a node reads is in one of four classes:
     read      the shipped mappings read it, and no money is misstated by a mapping that does not
     harmless  ignoring it changes nothing about the trade
     material  it changes quantity, money or the kind of transaction
-    condition it changes how the trade settles, and instructions cannot carry it
+    condition it changes how the trade settles
 
-`material_fields` rejects messages by the third class, and `settlement_annotations` has instructions held by
+`material_fields` rejects messages by the third class, and `stated_conditions` reads
 the fourth. The first two lists record the decision for all other fields, so that a test can show that none
 was overlooked.
 """
@@ -65,28 +65,34 @@ class MaterialFields(MappingModel):
 class ConditionFields(MappingModel):
     """Fields that state a condition of settlement. A FIX tag also counts in an account or a side.
 
-    values: only these are conditions. neutral: all but these are. neutral_for_bonds: a bond's accrued
-    interest already reflects these. own: the condition binds only its sender's instruction.
+    values: only these are conditions. neutral: all but these are. to: the field of `Conditions`; without
+    one, both instructions are held. codes: the canonical codes of those values that have others.
     """
 
     at: Words
     within: Words = ("",)
     values: Words = ()
     neutral: Words = ()
-    neutral_for_bonds: Words = ()
-    own: bool = False
+    to: str = ""
+    codes: dict[str, str] = Field(default={})
 
     @property
     def places(self) -> list[str]:
         """The fields' paths from the message."""
         return [f"{holder}/{at}".lstrip("/") for holder in self.within for at in self.at]
 
-    def binds(self, value: str, *, is_bond: bool) -> bool:
-        """Return whether a value asks for other than ordinary settlement."""
-        code = (value.lstrip("0") or "0") if value.isdecimal() else value.upper()
-        if not code or (is_bond and code in self.neutral_for_bonds):
-            return False
-        return code in self.values if self.values else code not in self.neutral
+    def binds(self, value: str) -> bool:
+        """Return whether a value states a condition."""
+        code = _normalize_code(value)
+        return bool(code) and (code in self.values if self.values else code not in self.neutral)
+
+    def translate(self, value: str) -> tuple[str, ...]:
+        """Return the canonical codes of a value."""
+        return tuple(self.codes.get(_normalize_code(value), "").split()) or (value.upper(),)
+
+
+def _normalize_code(value: str) -> str:
+    return (value.lstrip("0") or "0") if value.isdecimal() else value.upper()
 
 
 class CustodianFields(MappingModel):

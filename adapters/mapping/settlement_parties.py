@@ -3,6 +3,7 @@
 No mapping is involved, so that `settlement_annotations` finds the parties that any mapping leaves unread.
 """
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
@@ -11,6 +12,8 @@ from adapters.mapping.cash_party import BIC
 from adapters.mapping.converters import flatten_text
 from adapters.mapping.paths import Tree
 from canonical.message import Role
+
+PARTY_CODE: Final = re.compile(r"([A-Z0-9]{4,8})/([A-Za-z0-9.-]{1,34})")
 
 
 class Position(Enum):
@@ -27,13 +30,24 @@ class Position(Enum):
 
 
 class StatedParty(NamedTuple):
-    """A settlement party. side: None if unknown. field: its native name. name: its BIC, number or name."""
+    """A settlement party. side: None if unknown. field: its native name. name: its BIC, number or name.
+
+    scheme: the data source scheme of a number. is_participant: FIX marks it as a participant number.
+    """
 
     side: Role | None
     position: Position
     field: str
     name: str
     account: str = ""
+    scheme: str = ""
+    is_participant: bool = False
+
+    @property
+    def full_name(self) -> str:
+        """The name as a chain has it: a number after its scheme, if an instruction can write that."""
+        named = f"{self.scheme}/{self.name}"
+        return named if PARTY_CODE.fullmatch(named) else self.name
 
 
 class Sides(NamedTuple):
@@ -111,7 +125,7 @@ def _read_fix_party(party: Tree, side: Role, *, is_cash: bool) -> Iterator[State
         return
     if is_cash:
         position = _FIX_CASH_POSITIONS.get(role, Position.OTHER)
-    yield StatedParty(side, position, field, name)
+    yield StatedParty(side, position, field, name, is_participant=bool(name) and party.get("783") == "H")
     for one in _entries(party, "801"):
         if one.get("786") == ("15" if is_cash else "10"):
             yield StatedParty(side, position, field, name, one.get("785", ""))
@@ -129,7 +143,8 @@ def _read_mt(level: Tree, sides: Sides) -> Iterator[StatedParty]:
             for field in (one for one in entry if one.startswith("95") and one != "95ALTE"):
                 names = (_text(entry, field, part) for part in ("bic", "party", "name", "code"))
                 name = next(filter(None, names), _text(entry, field))
-                yield StatedParty(*positions.get(field, (None, Position.OTHER)), field, name, account)
+                side, position = positions.get(field, (None, Position.OTHER))
+                yield StatedParty(side, position, field, name, account, _text(entry, field, "issuer"))
     own_party = "95BUYR" if sides.author is sides.buyer else "95SELL"
     for trade in _entries(level, "CONFDET"):
         for entry in _entries(trade, "CONFPRTY"):
@@ -177,7 +192,8 @@ def _read_iso_party(holder: Tree, field: str, side: Role | None, position: Posit
             _text(party, "Id", "PrtryId", "Id") or _text(party, "Id", "NmAndAdr", "Nm") or _text(party, "Id")
         )
         account = _text(party, "SfkpgAcct", "Id") or _text(party, "SfkpgAcct") or _text(party, "CshAcct")
-        yield StatedParty(side, position, field, name, account)
+        scheme = _text(party, "Id", "PrtryId", "Issr") + _text(party, "Id", "PrtryId", "SchmeNm")
+        yield StatedParty(side, position, field, name, account, scheme)
 
 
 PARTY_READERS: Final[Mapping[str, Callable[[Tree, Sides], Iterator[StatedParty]]]] = {

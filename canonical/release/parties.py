@@ -3,10 +3,13 @@
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from canonical.chain_comparison import flatten_side
+from canonical.conditions import list_codes
+from canonical.message import Role
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.annotations import Annotation, AnnotationKind, StatedAnnotation
 from canonical.settlement.instruction import SettlementInstruction
-from canonical.settlement.participants import is_among, is_bic, list_details
+from canonical.settlement.participants import find_custodian, is_among, is_bic, list_details
 
 _BIC_OF_BANK: Final = 8  # characters before the branch code
 
@@ -49,11 +52,31 @@ def check_receiver(
             yield build_finding("no_ssi", owner)
     elif own is None and not recipient.knows_account and (has_ssis or recipient.bic):
         yield build_finding("no_ssi", owner)
+    elif own is not None and own.chain is not None:
+        yield from _check_own_chain(instruction, flatten_side(own), recipient)
+
+
+def _check_own_chain(
+    instruction: SettlementInstruction, chain: dict[str, str], recipient: Recipient
+) -> Iterator[Finding]:
+    """Check that a chain leaves no doubt about the bank that keeps the owner's account."""
+    owner, custodian, last = Supplier(instruction.role.value), chain.get("custodian"), chain.get("owner", "")
+    if custodian and is_among(custodian, (instruction.owner.bic,)):
+        yield build_finding("unread_party", owner, field="custodian", value=custodian)
+    elif custodian and "account" not in chain:
+        yield build_finding("no_ssi", owner)
+    elif not custodian and is_bic(last) and not is_among(last, (instruction.owner.bic,)):
+        if recipient.bic is None and instruction.role is Role.INVESTOR:  # its chain may end at its custodian
+            yield build_finding("no_receiver", Supplier.OPERATOR, client=recipient.name)
+        elif last[:_BIC_OF_BANK] == (recipient.bic or "")[:_BIC_OF_BANK] and not is_among(
+            last, (chain.get("agent"),)
+        ):
+            yield build_finding("no_ssi", owner)  # the account is the custodian's omnibus account
 
 
 def find_stated_custodian(instruction: SettlementInstruction) -> str | None:
-    """Return the BIC of the owner's agent, unless that is the owner itself."""
-    agent = instruction.own.agent if instruction.own else None
+    """Return the BIC of the owner's custodian, unless that is the owner itself."""
+    agent = find_custodian(instruction.own)
     return agent if agent and is_bic(agent) and not is_among(agent, (instruction.owner.bic,)) else None
 
 
@@ -64,6 +87,8 @@ def check_annotations(
     for author, one in annotations:
         supplier, is_own = Supplier(author.value), one.side is instruction.role
         stated = {"field": one.field.rpartition("/")[2], "value": one.value}
+        if _carries(instruction, one):
+            continue
         match one.kind:
             case AnnotationKind.CONDITION:
                 yield build_finding("condition", supplier, **stated)
@@ -79,6 +104,15 @@ def check_annotations(
                 yield build_finding("unread_details", supplier)
             case _:
                 pass
+
+
+def _carries(instruction: SettlementInstruction, stated: Annotation) -> bool:
+    """Return whether an instruction has a stated condition, or a further party of its counterparty."""
+    if stated.kind is AnnotationKind.CHAIN:
+        other = instruction.other
+        return other is not None and other.chain is not None and is_among(stated.value, list_details(other))
+    codes = list_codes(instruction.conditions, stated.field)
+    return stated.value in codes or codes == ("NPAR",)  # stricter than any threshold
 
 
 def _lacks(instruction: SettlementInstruction, stated: Annotation) -> bool:

@@ -9,6 +9,7 @@ from canonical.agreed import record
 from canonical.agreed.builder import build_fund, group_agreed_parts
 from canonical.agreed.from_messages import recover_lines
 from canonical.amounts import Charge, Fees, Money, Price
+from canonical.conditions import Conditions
 from canonical.contracts.matching.v1.lines import account_key
 from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import (
@@ -23,10 +24,13 @@ from canonical.result import Result, Source
 from canonical.settlement.annotations import (
     StatedAnnotation,
     find_annotations,
+    list_in_force,
     list_own_details,
+    list_settlements,
     read_notice_ssi,
     with_custodians,
 )
+from canonical.settlement.conditions import derive_conditions, list_required, list_stated_conditions
 from canonical.settlement.instruction import CounterpartyClaim
 from canonical.settlement.participants import is_among
 from canonical.submission import Submission
@@ -53,6 +57,7 @@ class AgreedFund:
     another than the trade's. settlement_amount: None unless all of the fund's parts have one in it.
     terms: the trade's, completed from the fund's messages. annotations: further parties, and conditions.
     stated_in: the source of the latest message in which each side states its own details.
+    conditions: those of each side's instruction.
     """
 
     account: FundAccount
@@ -74,6 +79,7 @@ class AgreedFund:
     terms: Terms | None = None
     annotations: tuple[StatedAnnotation, ...] = ()
     stated_in: dict[Role, str] = field(default_factory=dict)
+    conditions: dict[Role, Conditions | None] = field(default_factory=dict)
 
     @property
     def paid(self) -> Money:
@@ -89,16 +95,23 @@ class AgreedFund:
             own=self.sides.get(role),
             other=self.sides.get(other) or self.last_known.get(other),
             claim=CounterpartyClaim(place=theirs.place, side=getattr(theirs, role.value)),
+            conditions=self.conditions.get(role),
         )
+
+    def is_instructed_by(self, role: Role) -> bool:
+        """Return whether a side wants an instruction for this fund."""
+        conditions = self.conditions.get(role)
+        return conditions is None or not conditions.do_not_instruct
 
 
 class InstructedDetails(TypedDict):
-    """The fields of a SettlementInstruction that say where it settles."""
+    """The fields of a SettlementInstruction that say where and how it settles."""
 
     place: str | None
     own: SettlementSide | None
     other: SettlementSide | None
     claim: CounterpartyClaim
+    conditions: Conditions | None
 
 
 def add_settlement_details(
@@ -120,12 +133,28 @@ def add_settlement_details(
         if isinstance(message, ExecutionNotice) and _is_meant(raw, message, result.block.sources)
     ]
     states, found = group_agreed_parts(result), []
+    every = (details for _, message in (*past, *messages) for details in list_settlements(message))
+    has_conditions = any(one and one.conditions for one in every)
     for fund in funds:
         sources = [source for state in states[account_key(fund.account)] for source in state.sources]
         resting = [(raw, message) for raw, message in messages if _is_meant(raw, message, sources)]
         detailed = _with_details(fund, [message for _, message in resting], before, notices)
+        if has_conditions or fund.parts[0].conditions:
+            in_force = list_in_force(before, (*notices, *(one for _, one in resting)), fund.account)
+            detailed = _with_conditions(detailed, fund, in_force)
         found.append(replace(detailed, stated_in=_find_detail_sources((*past, *resting), fund.account)))
     return tuple(found)
+
+
+def _with_conditions(
+    detailed: AgreedFund, fund: record.AgreedFund, in_force: Sequence[Message]
+) -> AgreedFund:
+    stated = list(list_stated_conditions(fund, in_force))
+    return replace(
+        detailed,
+        conditions={role: derive_conditions(fund, stated, role) for role in Role},
+        annotations=tuple(dict.fromkeys((*detailed.annotations, *list_required(fund, stated)))),
+    )
 
 
 def _find_detail_sources(messages: Sequence[tuple[str, Message]], account: FundAccount) -> dict[Role, str]:

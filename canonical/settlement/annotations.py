@@ -1,9 +1,9 @@
-"""Annotations: what a message states about settlement, where the canonical layout has no field for it.
+"""Annotations: what a message states about settlement, where its matching version has no field for it.
 
 Messages travel on the ledger to nodes of earlier releases, which reject unknown fields. An annotation is
 therefore a line at the end of a message's remarks, which no matching version compares:
 
-    YKJO/["condition","22STCO","NPAR",null,["F1"]]
+    YKJO/["condition","partial_settlement","NPAR",null,["F1"]]
 
 So every provider of both sides reads the same annotations, also after a restore or a takeover.
 """
@@ -14,6 +14,7 @@ from typing import Final, NamedTuple, TypeVar
 from pydantic import TypeAdapter, ValidationError
 
 from canonical.base import Term
+from canonical.chain_comparison import flatten_side
 from canonical.identifiers import REMARK_CHARACTERS_MAX, FundAccount, Reference
 from canonical.message import ExecutionNotice, Message, Role, Said
 from canonical.trade import Allocation, FundFigures, Settlement, SettlementSide
@@ -33,7 +34,7 @@ class AnnotationKind(Term):
 
 
 class Annotation(NamedTuple):
-    """One stated value. field: its native name. side: whose it is. funds: their codes; all if empty."""
+    """One stated value. field: its name. side: whose it is. funds: their codes; all if empty."""
 
     kind: AnnotationKind
     field: Reference
@@ -100,6 +101,34 @@ def list_parts(message: Said) -> Sequence[Allocation | FundFigures]:
     return getattr(message, "allocations", ()) or getattr(message, "funds", ())
 
 
+def list_settlements(message: Said) -> list[Settlement | None]:
+    """List the settlement details of a message's funds, or those of a notice."""
+    if isinstance(message, ExecutionNotice):
+        return [message.settlement]
+    return [one.settlement for one in list_parts(message)]
+
+
+def with_settlements(message: _Message, settlements: Sequence[Settlement | None]) -> _Message:
+    """Replace the details that `list_settlements` lists."""
+    if settlements == list_settlements(message):
+        return message
+    if not (parts := list_parts(message)):
+        return message.model_copy(update={"settlement": settlements[0]})
+    pairs = zip(parts, settlements, strict=True)
+    name = "funds" if isinstance(parts[0], FundFigures) else "allocations"
+    return message.model_copy(update={name: tuple(a.model_copy(update={"settlement": b}) for a, b in pairs)})
+
+
+def list_in_force(
+    earlier: Sequence[Message], current: Sequence[Message], account: FundAccount
+) -> list[Message]:
+    """List the messages whose conditions apply to a fund: an affirmation or a consent does not end them."""
+    messages = [one for one in (*earlier, *current) if _concerns(one, account)]
+    replaced = {(one.author, one.replaces) for one in messages if one.replaces != one.reference}
+    latest = {(one.kind, getattr(one, "block", None) is None): one for one in messages}
+    return [*(one for one in latest.values() if (one.author, one.reference) not in replaced), *current]
+
+
 def find_annotations(
     earlier: Sequence[Message], current: Sequence[Message], account: FundAccount
 ) -> tuple[StatedAnnotation, ...]:
@@ -111,9 +140,7 @@ def find_annotations(
     if not any(one.remarks for one in (*earlier, *current)):
         return ()
     messages = [one for one in (*earlier, *current) if _concerns(one, account)]
-    replaced = {(one.author, one.replaces) for one in messages if one.replaces != one.reference}
-    latest = {(one.kind, getattr(one, "block", None) is None): one for one in messages}
-    in_force = [*current, *(one for one in latest.values() if (one.author, one.reference) not in replaced)]
+    in_force = list_in_force(earlier, current, account)
     sources: dict[tuple[Role | None, Role | None], Message] = {
         (one.author, side): one
         for one in messages
@@ -151,20 +178,24 @@ def read_notice_ssi(messages: Iterable[Message]) -> Settlement | None:
     """Return the broker's SSI as its latest execution notice states it, if it does."""
     notices = [one for one in messages if isinstance(one, ExecutionNotice)]
     for notice in reversed(notices):
+        if notice.settlement is not None and notice.settlement.broker is not None:
+            return Settlement(place=notice.settlement.place, broker=notice.settlement.broker)
         if ssi := {
             one.field: one.value for one in read_annotations(notice) if one.kind is AnnotationKind.SSI
         }:
-            side = SettlementSide(**{name: ssi.get(name) for name in SettlementSide.model_fields})
+            side = SettlementSide.model_validate(
+                {name: ssi.get(name) for name in SettlementSide.model_fields if name != "chain"}
+            )
             return Settlement(place=ssi.get("place"), broker=side)
     return None
 
 
 def list_own_details(message: Message) -> Iterator[Annotation]:
-    """Yield the agent and account that a message states for its author, as annotations."""
+    """Yield the parties and accounts that a message states for its author, as annotations."""
     for part in list_parts(message):
         own = getattr(
             with_custodians(part.settlement or Settlement(), message, part.account), message.author or ""
         )
-        for name in ("agent", "account"):
-            if value := getattr(own, name, None):
+        for name, value in flatten_side(own).items() if own else ():
+            if name not in ("participant", "account_name", "cash_agent", "cash_account"):
                 yield Annotation(AnnotationKind.DETAIL, name, value, message.author, (part.account.code,))

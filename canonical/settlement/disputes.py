@@ -1,15 +1,13 @@
 """Compares what the counterparty states about a firm's settlement details with the firm's own."""
 
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
+from canonical.chain_comparison import compare_chains
 from canonical.message import Role
 from canonical.settlement.instruction import SettlementInstruction
-from canonical.settlement.participants import parse_participant
+from canonical.settlement.participants import is_bic, parse_participant
 from canonical.settlement.standing_details import is_same_place
 from canonical.trade import SettlementSide
-
-_COMPARED: Final = ("agent", "participant", "account", "cash_agent", "cash_account")
-"""Not the account's name: it moves nothing, and firms spell it differently."""
 
 
 class Dispute(NamedTuple):
@@ -28,12 +26,11 @@ def find_disputes(instruction: SettlementInstruction) -> tuple[Dispute, ...]:
     found = []
     if place and claim.place and not is_same_place(place, claim.place):
         found.append(Dispute("settlement_place", place, claim.place))
-    own = (instruction.own or SettlementSide()).model_dump()
+    own = instruction.own or SettlementSide()
     if instruction.role is Role.INVESTOR:  # a broker without an account of its own lacks one
-        own["account"] = instruction.own_account
-    for name in _COMPARED:
-        ours, theirs = own[name], getattr(claim.side, name, None)
-        if ours and theirs and not _is_same(name, ours, theirs, place):
+        own = own.model_copy(update={"account": instruction.own_account})
+    for name, ours, theirs in compare_chains(own, claim.side):
+        if not _is_same(name, ours, theirs, place):
             found.append(Dispute(f"{instruction.role.value}_{name}", ours, theirs))
     return tuple(found)
 
@@ -46,4 +43,5 @@ def _is_same(name: str, ours: str, theirs: str, place: str | None) -> bool:
         if one and other:
             return one == other
         return (one.number if one else ours) == (other.number if other else theirs)
-    return is_same_place(ours, theirs) if name.endswith("agent") else ours == theirs
+    # A name moves nothing, and firms spell it differently.
+    return name == "account_name" or (name == "owner" and not (is_bic(ours) and is_bic(theirs)))

@@ -50,6 +50,16 @@ def cancellation_reference(instruction: str) -> str:
     return f"Y{_name('cancellation', instruction)}"[:REFERENCE_CHARACTERS]
 
 
+def release_reference(instruction: str) -> str:
+    """Derive the reference of the message that releases an instruction, from which it can be read again."""
+    return f"R{instruction[1:]}"
+
+
+def released_instruction(reference: str) -> str:
+    """Return the instruction that a release's reference stands for; any other reference as it is."""
+    return f"Y{reference[1:]}" if reference.startswith("R") else reference
+
+
 def _name(*parts: str) -> str:
     """Hash the parts to 32 letters and digits."""
     number = int(hashlib.sha256("\n".join(("yakujo 1", *parts)).encode()).hexdigest(), 16)

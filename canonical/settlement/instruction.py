@@ -2,6 +2,7 @@
 
 from canonical.amounts import Charge, Currency, Fees, Money, Price, Quantity
 from canonical.base import Canonical, Term
+from canonical.conditions import Conditions
 from canonical.identifiers import FundAccount, Party, Reference
 from canonical.message import Role
 from canonical.settlement.identifiers import InstructionReference, Uti
@@ -13,6 +14,7 @@ class Function(Term):
 
     NEW = "new"
     CANCEL = "cancel"
+    RELEASE = "release"  # of an instruction on hold: MT530, sese.030
 
 
 class Movement(Term):
@@ -37,17 +39,18 @@ class CounterpartyClaim(Canonical):
 
 
 class SettlementInstruction(Canonical):
-    """A settlement instruction to a custodian, or its cancellation.
+    """A settlement instruction to a custodian, its cancellation or its release.
 
     reference: of this message. cancels: the reference of the cancelled instruction. owner, role: the
     instructing firm and its side of the trade. common: a reference that both sides state.
     price: None if the fund's parts have several. own, other: the settlement details of the two sides;
-    `own.agent` is the custodian itself. place: the depository.
+    `own.agent` is the custodian, unless `own.chain` has one. place: the depository.
     net: the amount that is paid. If that is in another currency than the trade's, original_net is the net
     amount in the trade's, as are price and all other amounts, and exchange_rate is the rate as it was stated.
     settlement_currency: that other currency; the instruction is held while `net` is not in it.
     quantity_type: set by the node that sends the instruction, and never on the ledger.
     claim: kept only if it differs from the owner's details, which holds the instruction; never on the ledger.
+    conditions: the agreed ones and the owner's. releases: the reference of the released instruction.
     """
 
     function: Function
@@ -77,6 +80,13 @@ class SettlementInstruction(Canonical):
     own: SettlementSide | None = None
     other: SettlementSide | None = None
     claim: CounterpartyClaim | None = None
+    conditions: Conditions | None = None
+    releases: InstructionReference | None = None
+
+    @property
+    def is_on_hold(self) -> bool:
+        """Whether the custodian is to match the instruction, and settle it only after a release."""
+        return self.conditions is not None and bool(self.conditions.hold)
 
     @property
     def own_account(self) -> str:

@@ -11,8 +11,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from canonical.base import Term
+from canonical.conditions import ADVISORY
 from canonical.settlement.answer import CustodianAnswer
-from canonical.settlement.identifiers import cancellation_reference, instruction_reference
+from canonical.settlement.conditions import list_conditions
+from canonical.settlement.identifiers import cancellation_reference, instruction_reference, release_reference
 from canonical.settlement.instruction import Function, SettlementInstruction
 from canonical.settlement.lifecycle import Progress, State, progress_of
 from canonical.trade import TransactionType
@@ -98,7 +100,8 @@ def _needs_replacement(due: SettlementInstruction, last: Instructed) -> bool:
 def list_changes(due: SettlementInstruction, sent: SettlementInstruction) -> tuple[str, ...]:
     """Name the fields that decide what settles, and in which two instructions for one fund differ."""
     new, old = _settlement_terms(due), _settlement_terms(sent)
-    return tuple(name for name in new if new[name] != old[name])
+    changed = tuple(name for name in new if new[name] != old[name])
+    return (*changed, "hold") if due.is_on_hold and not sent.is_on_hold else changed  # a release ends one
 
 
 def _settlement_terms(one: SettlementInstruction) -> dict[str, object]:
@@ -112,12 +115,15 @@ def _settlement_terms(one: SettlementInstruction) -> dict[str, object]:
         "quantity": one.quantity,
         "net": (one.net.amount, one.net.currency, one.settlement_currency),
         "parties": (one.place, one.own, one.other),
+        "conditions": [
+            each for each in list_conditions(one.conditions) if each[0] not in (*ADVISORY, "hold")
+        ],
     }
 
 
 def _explanation(one: SettlementInstruction) -> tuple[object, ...]:
     """Return the fields for which a custodian may reject an instruction, although they move no money."""
-    return one.price, one.commission, one.consumption_tax, one.terms.venue, one.common
+    return one.price, one.commission, one.consumption_tax, one.terms.venue, one.common, one.conditions
 
 
 def _numbered(due: SettlementInstruction, number: int) -> SettlementInstruction:
@@ -129,3 +135,11 @@ def taking_back(told: SettlementInstruction) -> SettlementInstruction:
     """Build the cancellation of an instruction."""
     name = cancellation_reference(told.reference)
     return replace(told, function=Function.CANCEL, reference=name, cancels=told.reference)
+
+
+def build_release(instruction: SettlementInstruction) -> SettlementInstruction:
+    """Build the release of an instruction that was sent on hold."""
+    reference = release_reference(instruction.reference)
+    return replace(
+        instruction, function=Function.RELEASE, reference=reference, releases=instruction.reference
+    )

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from canonical.chain import ChainRole
 from canonical.trade import SettlementSide
 
 SCHEMES: Final[Mapping[str, str]] = MappingProxyType(
@@ -70,7 +71,17 @@ def list_details(side: SettlementSide | None) -> list[str | None]:
     if side is None:
         return []
     number = side.participant and side.participant.partition("/")[2]
-    return [side.agent, side.participant, number, side.account, side.cash_agent, side.cash_account]
+    found = [side.agent, side.participant, number, side.account, side.cash_agent, side.cash_account]
+    for one in side.chain or ():
+        found += (one.party, one.party and one.party.partition("/")[2], one.account)
+    return found
+
+
+def find_custodian(side: SettlementSide | None) -> str | None:
+    """Return the bank that keeps a side's account: its chain's custodian, or else its agent."""
+    if side is None:
+        return None
+    return next((one.party for one in side.chain or () if one.role is ChainRole.CUSTODIAN), side.agent)
 
 
 def is_among(value: str, known: Iterable[str | None]) -> bool:

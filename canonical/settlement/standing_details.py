@@ -16,6 +16,7 @@ from pydantic import Field
 from canonical.amounts import Currency
 from canonical.base import Canonical
 from canonical.identifiers import Bic, Code
+from canonical.settlement.participants import find_custodian
 from canonical.trade import SettlementSide
 
 _COUNTRY_LETTERS = 2
@@ -96,7 +97,7 @@ def _chosen_for_other_currency(details: tuple[StandingDetail, ...], traded: Trad
         return found
     other = _best(in_currency, payment)
     cash = other.own if other is not None and other.own is not None else SettlementSide()
-    if not (cash.agent and is_same_place(cash.agent, found.own.agent or "")):
+    if not ((bank := find_custodian(cash)) and is_same_place(bank, find_custodian(found.own) or "")):
         cash = SettlementSide()
     return replace(found, own=replace(found.own, cash_agent=cash.cash_agent, cash_account=cash.cash_account))
 

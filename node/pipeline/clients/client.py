@@ -41,7 +41,7 @@ from canonical.encoding import digest
 from canonical.message import Cancellation, Confirmation, Kind, Message, Role, Said
 from canonical.problems import Problem, Rule
 from canonical.result import Difference
-from canonical.settlement.annotations import list_parts, without_annotations
+from canonical.settlement.annotations import list_parts
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import Submission
 from node.consortium.network.network_file import Network
@@ -50,7 +50,7 @@ from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
 from node.pipeline.clients.instruction_address import address_instruction, describe_recipient
 from node.pipeline.clients.instruction_values import prepare_values
-from node.pipeline.clients.native_copies import adjust_copies
+from node.pipeline.clients.native_copies import adjust_written, prepare_copy
 from node.pipeline.clients.read_back import check_instruction
 
 _IN_SHADOW = 'this network is a shadow and answers nobody: the client needs a link of kind "copies"'
@@ -444,7 +444,7 @@ class Client:
         """
         beside = {"@now": current_time(self._zone), "@client": self._beside, **extra}
         messages: list[NativeMessage] = []
-        shown = without_annotations(value) if isinstance(value, Said) else value
+        shown = prepare_copy(self.format.kind, value) if isinstance(value, Said) else value
         tree = shown.model_dump(mode="python", exclude_none=True)
         if not isinstance(value, SettlementInstruction):
             tree = with_client_prices(tree, extra, self.settings.price_units)
@@ -452,8 +452,7 @@ class Client:
             if COPY in extra:
                 beside[COPY] = f"{extra[COPY]}-{number}"
             messages += write_tree(self.mapping(name), tree, beside)
-        if isinstance(value, Said):
-            messages = adjust_copies(self.format.kind, value, messages)
+        messages = adjust_written(self.format.kind, value, messages)
         if chosen is not None:
             messages = [messages[number] for number in chosen]
         if not messages:

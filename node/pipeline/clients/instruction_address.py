@@ -7,7 +7,7 @@ from typing import Final
 from adapters.mapping.rules import MappingFile
 from canonical.release.parties import Recipient, find_stated_custodian
 from canonical.settlement.instruction import SettlementInstruction
-from canonical.settlement.participants import is_among
+from canonical.settlement.participants import find_custodian, is_among
 from canonical.trade import SettlementSide
 from node.consortium.setup.settings import ClientSettings
 
@@ -20,6 +20,8 @@ def address_instruction(instruction: SettlementInstruction, recipient: Recipient
 
     Another bank stays: the release check holds such an instruction, and a cancellation follows its original.
     """
+    if (own := instruction.own) is not None and own.chain is not None:  # the custodian knows its own agents
+        instruction = replace(instruction, own=replace(own, agent=find_custodian(own), chain=None))
     if recipient.bic is None or recipient.differs_from(find_stated_custodian(instruction)):
         return instruction
     return replace(instruction, own=replace(instruction.own or SettlementSide(), agent=recipient.bic))

@@ -7,10 +7,21 @@ from typing import Final
 
 from adapters.format import NativeMessage
 from adapters.mapping.paths import find, parse_path, replace_text
-from adapters.mapping.settlement_annotations import SHORT_SALES
+from adapters.mapping.stated_conditions import SHORT_SALES
 from canonical.amounts import plain
 from canonical.message import Said
-from canonical.settlement.annotations import AnnotationKind, read_annotations
+from canonical.settlement.annotations import (
+    AnnotationKind,
+    list_settlements,
+    read_annotations,
+    without_annotations,
+)
+from canonical.settlement.instruction import SettlementInstruction
+from node.pipeline.clients.native_settlement import (
+    complete_copies,
+    complete_instruction,
+    with_conditions_in_remarks,
+)
 
 _SALES: Final = {"fix": "2", "iso20022": "SELL"}
 _PRICE_DIGITS_MAX: Final = {
@@ -19,17 +30,39 @@ _PRICE_DIGITS_MAX: Final = {
 }
 
 
+def prepare_copy(kind: str, message: Said) -> Said:
+    """Give a message the remarks that its copy shows. kind: of the format."""
+    return with_conditions_in_remarks(kind, without_annotations(message))
+
+
+def adjust_written(kind: str, value: object, written: list[NativeMessage]) -> list[NativeMessage]:
+    """Adjust the messages that were written for a copy or an instruction."""
+    if isinstance(value, SettlementInstruction):
+        return [complete_instruction(kind, value, one) for one in written]
+    return adjust_copies(kind, value, written) if isinstance(value, Said) else written
+
+
 def adjust_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> list[NativeMessage]:
-    """Mark a short sale, and round a price that is too long for its field. kind: of the format."""
-    return [_round_price(kind, _mark_short_sale(kind, message, one)) for one in copies]
+    """Add chains and conditions, and round a price that is too long for its field. kind: of the format."""
+    return [
+        _round_price(kind, _mark_short_sale(kind, message, one))
+        for one in complete_copies(kind, message, copies)
+    ]
 
 
 def _mark_short_sale(kind: str, message: Said, copy: NativeMessage) -> NativeMessage:
     place, codes = SHORT_SALES.get(kind, ("", {}))
-    for one in read_annotations(message):
-        for code, meaning in codes.items():
-            if one.kind is AnnotationKind.SHORT_SALE and one.value == meaning and not one.funds:
-                return replace(copy, fields=replace_text(copy.fields, parse_path(place), _SALES[kind], code))
+    stated = {
+        one.conditions.short_sale if one and one.conditions else None for one in list_settlements(message)
+    }
+    noted = {
+        one.value
+        for one in read_annotations(message)
+        if one.kind is AnnotationKind.SHORT_SALE and not one.funds
+    }
+    for code, meaning in codes.items():
+        if (noted or stated) == {meaning}:
+            return replace(copy, fields=replace_text(copy.fields, parse_path(place), _SALES[kind], code))
     return copy
 
 

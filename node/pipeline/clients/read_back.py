@@ -14,6 +14,7 @@ from canonical.settlement.instruction import Function, QuantityType, SettlementI
 from canonical.settlement.participants import identify_agent, is_among, list_details
 from canonical.trade import SettlementSide, Side, TransactionType
 from node.pipeline.clients.instruction_address import sets_account, takes_receiver
+from node.pipeline.clients.settlement_read_back import compare_standard, list_unwritten
 from node.pipeline.clients.standard_instructions import Reading, find_reader
 
 _OPTIONAL: Final = frozenset(
@@ -28,6 +29,7 @@ _CHECKED: Final = frozenset(
         *("reference", "cancels", "function", "movement", "terms", "account", "quantity", "quantity_type"),
         *("price", "gross", "commission", "consumption_tax", "accrued", "net", "place", "own", "other"),
         *("settlement_currency", "original_net", "exchange_rate", "owner", "counterparty", "@parties"),
+        *("conditions", "releases"),
     )
 )
 """The fields of an instruction that are compared in a firm's own layout."""
@@ -45,8 +47,8 @@ def check_instruction(
     written: Sequence[bytes],
 ) -> None:
     """Raise ReadBackError unless `written` decodes to the instruction. values: its derived values."""
-    kind = instruction.terms.transaction_type
-    if instruction.function is Function.NEW and kind not in (None, TransactionType.TRADE):
+    kind, is_new = instruction.terms.transaction_type, instruction.function is Function.NEW
+    if is_new and kind not in (None, TransactionType.TRADE):
         raise ReadBackError(
             f"the transaction is marked as {kind}, not as a trade: instruct it by other means"
         )
@@ -58,12 +60,14 @@ def check_instruction(
             continue
         if (read := find_reader(mapping.message)) is None:
             wrong = list(_compare_own_layout(mapping, messages, document))
+            wrong += list_unwritten(instruction, mapping, document) if is_new else ()
             if instruction.original_net is not None and not _writes_paid_currency(mapping):
                 wrong.append("the currency of the net amount")
         elif len(own := [one for one in messages if find_reader(one.message) is read]) != 1:
             wrong = ["the number of messages"]
         else:
             wrong = list(_compare(instruction, read(own[0]), mapping))
+            wrong += compare_standard(instruction, mapping.format, own[0]) if is_new else ()
         if wrong:
             raise ReadBackError(
                 f"the {mapping.message} that was written differs from the agreed trade in "
@@ -78,6 +82,8 @@ def _compare(instruction: SettlementInstruction, reading: Reading, mapping: Mapp
         del agreed["own account"]  # the custodian's mapping is the only one that knows it
     if not (instruction.own and instruction.own.cash_account):
         del agreed["own cash account"]
+    if instruction.is_on_hold and instruction.function is Function.NEW and mapping.format == "swift_mt":
+        agreed["function"] = "hold"
     if instruction.place is None:
         del agreed["place of settlement"]
     for name, value in reading.items():
@@ -103,6 +109,8 @@ def _compare_parties(
         names = list_details(SettlementSide(agent=other.agent, participant=other.participant))
         if not is_among(reading["counterparty's agent"] or "", names):
             yield "counterparty's agent"
+    if other is not None and other.chain is not None:
+        return  # `compare_standard` compares each of its parties
     if firm.bic and (name := reading["counterparty"]) and not is_among(name, (firm.bic, firm.lei)):
         yield "counterparty"
     if other is not None and other.account and reading["counterparty's account"] not in (None, other.account):
@@ -115,6 +123,7 @@ def _agreed(instruction: SettlementInstruction) -> Reading:
     is_face = instruction.quantity_type is QuantityType.FACE_AMOUNT
     return {
         "function": instruction.function.value,
+        "released reference": instruction.releases,
         "reference": instruction.reference,
         "cancelled reference": instruction.cancels,
         "direction": instruction.movement.value,

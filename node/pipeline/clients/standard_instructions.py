@@ -35,7 +35,7 @@ def _read_mt(decoded: NativeMessage) -> Reading:
     settled: dict[str, dict[str, str]] = next((entry for entry in blocks if "19SETT" in entry), {})
     net, original, result, rate = (settled.get(name, {}) for name in (*_MT_SETTLED, "92EXCH"))
     return {
-        "function": {"NEWM": "new", "CANC": "cancel"}.get(at("GENL/23/function")),
+        "function": {"NEWM": "new", "PREA": "hold", "CANC": "cancel"}.get(at("GENL/23/function")),
         "reference": at("GENL/20SEME/reference"),
         "cancelled reference": at("GENL/LINK/20PREV/reference"),
         "direction": movement,

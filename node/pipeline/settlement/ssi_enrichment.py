@@ -8,9 +8,11 @@ import sqlite3
 from collections.abc import Sequence
 from dataclasses import replace
 
+from canonical.chain_comparison import compare_chains, flatten_side
 from canonical.settlement.disputes import Dispute, find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
 from canonical.settlement.next_step import Instructed, Standing, next_instruction
+from canonical.settlement.participants import find_custodian, is_among
 from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen, is_same_place
 from canonical.trade import SettlementSide
 from node.consortium.network_state.ledger_time import to_local_time
@@ -86,6 +88,11 @@ def choose_ssi(
 
 def with_accounts(stated: SettlementSide, known: SettlementSide | None) -> SettlementSide:
     """Add the known accounts that are left out by details with the same agent, and no other account."""
+    if known is not None and known.chain is not None and is_part_of_chain(stated, known):
+        stated = replace(stated, agent=known.agent, participant=known.participant, chain=known.chain)
+    if stated.chain is not None and known is not None:  # an account is at the custodian, whatever its agent
+        flat = (replace(one, agent=find_custodian(one), chain=None) for one in (stated, known))
+        return replace(with_accounts(*flat), agent=stated.agent, chain=stated.chain)
     if known is not None and stated.agent is None and _lacks_only_bic(stated, known):
         stated = replace(stated, agent=known.agent)
     if known is None or not is_same_place(stated.agent or "", known.agent or ""):
@@ -97,6 +104,18 @@ def with_accounts(stated: SettlementSide, known: SettlementSide | None) -> Settl
         bank = stated.cash_agent or known.cash_agent
         stated = replace(stated, cash_agent=bank, cash_account=known.cash_account)
     return replace(stated, account=known.account)
+
+
+def is_part_of_chain(stated: SettlementSide, known: SettlementSide) -> bool:
+    """Return whether an SSI's chain has every party and securities account that a message states."""
+    named = flatten_side(stated).keys() - {"account_name", "cash_agent", "cash_account", "agent", "account"}
+    differing = {name for name, _, _ in compare_chains(stated, known)}
+    has_agent = stated.agent is None or is_among(stated.agent, (known.agent, find_custodian(known)))
+    return (
+        has_agent
+        and named <= flatten_side(known).keys()
+        and differing.isdisjoint((*named, "agent", "account"))
+    )
 
 
 def _lacks_only_bic(stated: SettlementSide, known: SettlementSide) -> bool:

@@ -5,6 +5,7 @@ So each party sees on the trade date what the other will instruct. Details that 
 
 import sqlite3
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TypeVar
 
 from canonical.message import (
@@ -28,7 +29,7 @@ from canonical.settlement.standing_details import StandingDetail, Traded, TwoFit
 from canonical.submission import Submission
 from canonical.trade import Allocation, FundFigures, Settlement, Terms
 from node.pipeline.settlement.ssi import find_ssis, has_fund_ssis
-from node.pipeline.settlement.ssi_enrichment import with_accounts
+from node.pipeline.settlement.ssi_enrichment import is_part_of_chain, with_accounts
 
 _Choose = Callable[[Traded], StandingDetail | None]
 _Part = TypeVar("_Part", Allocation, FundFigures)
@@ -60,6 +61,8 @@ def add_ssi_to_notice(
 
     A notice names no fund, so a broker with SSIs for single funds has to confirm.
     """
+    if notice.settlement is not None and notice.settlement.broker is not None:
+        return submission
     terms, book = notice.terms, find_ssis(connection, submission.sender, "")
     traded = Traded("", notice.block.price.currency, terms.instrument.isin, None, terms.settlement_date)
     try:
@@ -68,6 +71,9 @@ def add_ssi_to_notice(
         return submission
     if found is None or found.own is None or has_fund_ssis(connection, submission.sender):
         return submission
+    if found.own.chain is not None:  # such an SSI exists only from matching/6 on
+        details = replace(notice.settlement or Settlement(), place=found.place, broker=found.own)
+        return submission.model_copy(update={"messages": (replace(notice, settlement=details),)})
     fields = {"place": found.place, **found.own.model_dump()}
     ssi = (
         Annotation(AnnotationKind.SSI, name, value[:VALUE_CHARACTERS_MAX])
@@ -95,20 +101,28 @@ def _with_details(message: Message, role: Role, choose: _Choose) -> Message:
 
 
 def _filled(part: _Part, currency: str, terms: Terms, role: Role, choose: _Choose) -> _Part:
-    """Add the sender's SSI to a fund, unless it already names the sender's agent."""
+    """Add the sender's SSI to a fund. One that names the sender's agent gets only the rest of its chain."""
     said = part.settlement or Settlement()
     own = getattr(said, role.value)
-    if own is not None and (own.agent or own.participant):
-        return part
+    has_agent = own is not None and bool(own.agent or own.participant)
     isin, settles = terms.instrument.isin, terms.settlement_date
     traded = Traded(part.account.code, currency, isin, said.place, settles, other_currency(part))
-    found = choose(traded)
+    try:
+        found = choose(traded)
+    except TwoFitError:
+        if has_agent:
+            return part
+        raise
+    if has_agent and not (found and found.own and found.own.chain and is_part_of_chain(own, found.own)):
+        return part
     if found is None or (said.place and found.place and not is_same_place(said.place, found.place)):
         return part
     completed = found.own
     if own is not None:
         completed = with_accounts(own, found.own)
-        if found.own is None or completed.agent is None:  # another account than the SSI's
+        if found.own is None or (
+            completed.agent is None and not (completed.chain and completed.participant)
+        ):  # another account than the SSI's
             return part
         completed = completed.model_copy(update={"participant": found.own.participant})
     details = {"place": said.place or found.place, role.value: completed}

@@ -1,0 +1,98 @@
+"""Adds settlement chains and conditions to the copies and instructions that a mapping has written."""
+
+import re
+from collections.abc import Sequence
+from copy import deepcopy
+from dataclasses import replace
+from typing import Final, TypeVar
+
+from adapters.format import NativeMessage
+from adapters.mapping.paths import Tree
+from adapters.mapping.written_chain import name_owner, write_fix_chain, write_iso_chain, write_mt_chain
+from adapters.mapping.written_conditions import has_copy_field, write_iso_conditions, write_mt_conditions
+from canonical.chain import ChainParty
+from canonical.contracts.facade import Stating
+from canonical.identifiers import REMARK_CHARACTERS_MAX
+from canonical.message import Role, Said
+from canonical.settlement.annotations import list_parts, list_settlements
+from canonical.settlement.conditions import list_conditions, mark_short_delivery
+from canonical.settlement.instruction import Function, Movement, SettlementInstruction
+from canonical.trade import Settlement, Side
+from node.pipeline.clients.known_settlement import has_chains_or_conditions
+
+_WRITERS: Final = {
+    "swift_mt": (write_mt_chain, write_mt_conditions),
+    "iso20022": (write_iso_chain, write_iso_conditions),
+}
+_INSTRUCTIONS: Final = ("MT541", "MT543", "sese.023")
+_TRADES: Final = ("MT513", "MT514", "MT515", "MT518", "setr.027")
+_ACCOUNT: Final = re.compile(r"[A-Za-z0-9/?:().,'+ -]{1,35}")
+_Message = TypeVar("_Message", bound=Said)
+
+
+def complete_instruction(
+    kind: str, instruction: SettlementInstruction, native: NativeMessage
+) -> NativeMessage:
+    """Add the counterparty's chain and the conditions to a standard instruction. kind: of the format."""
+    chain, conditions = instruction.other.chain if instruction.other else None, instruction.conditions
+    if not (chain or conditions) or kind not in _WRITERS or not native.message.startswith(_INSTRUCTIONS):
+        return native
+    fields, (write_chain, write_conditions) = deepcopy(native.fields), _WRITERS[kind]
+    if chain is not None:
+        is_buyer = instruction.movement is Movement.DELIVER
+        write_chain(fields, name_owner(chain, instruction.counterparty), is_buyer=is_buyer)
+    if conditions is not None:
+        if instruction.function is Function.CANCEL:
+            conditions = replace(conditions, hold=None, standing_fx=None)
+        write_conditions(fields, mark_short_delivery(conditions))
+    return replace(native, fields=fields)
+
+
+def complete_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> Sequence[NativeMessage]:
+    """Add each fund's chains and conditions to the copies of a message. kind: of the format."""
+    if not isinstance(message, Stating) or not has_chains_or_conditions(message):
+        return copies
+    copies = [replace(one, fields=deepcopy(one.fields)) for one in copies]
+    heads: list[Tree] = [one.fields for one in copies if kind == "fix" or one.message.startswith(_TRADES)]
+    levels = [account for head in heads for account in head.get("78", ())] or heads
+    stated = list_settlements(message)
+    if len(levels) - len(stated) in (0, 1):  # the block's message may come first
+        for level, details in zip(levels[-len(stated) :], stated, strict=True):
+            _complete_fund(kind, message, level, details or Settlement())
+    return copies
+
+
+def _complete_fund(kind: str, message: Stating, level: Tree, details: Settlement) -> None:
+    for role in Role:
+        if stated := getattr(getattr(details, role.value), "chain", None):
+            chain = [_fit_account(one) for one in name_owner(stated, getattr(message, role.value))]
+            if kind in _WRITERS:
+                is_buyer = (role is Role.INVESTOR) is (message.terms.side is Side.BUY)
+                _WRITERS[kind][0](level, chain, is_buyer=is_buyer)
+            else:
+                write_fix_chain(level, chain, role)
+    if details.conditions is not None and kind in _WRITERS:
+        _WRITERS[kind][1](level, details.conditions)
+
+
+def _fit_account(party: ChainParty) -> ChainParty:
+    """Leave out an account for which the standards have no room, so that the copy is still sent."""
+    return party if _ACCOUNT.fullmatch(party.account or "") else replace(party, account=None)
+
+
+def with_conditions_in_remarks(kind: str, message: _Message) -> _Message:
+    """Begin a copy's remarks with the conditions for which its format has no field."""
+    stated, funds_of = list_settlements(message), dict[tuple[str, str], list[int]]()
+    for number, details in enumerate(stated):
+        for condition in list_conditions(details.conditions) if details else ():
+            funds_of.setdefault(condition, []).append(number)
+    texts = []
+    for (name, code), funds in funds_of.items():
+        codes = [list_parts(message)[one].account.code for one in funds if len(funds) < len(stated)]
+        if not has_copy_field(kind, name, code) or (codes and name == "short_sale"):
+            text = f"{name} {code}".replace("_", " ").removesuffix(" true").removesuffix(" short")
+            texts.append(f"{text} ({' '.join(codes)})" if codes else text)
+    if not texts:
+        return message
+    remarks = f"Conditions: {', '.join(texts)}. {message.remarks or ''}"
+    return message.model_copy(update={"remarks": remarks[:REMARK_CHARACTERS_MAX].strip()})
