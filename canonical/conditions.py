@@ -6,7 +6,7 @@ Values are the codes of ISO 15022, with the data source scheme in front of a pro
 from collections.abc import Iterator
 from typing import Annotated, Final, Literal, NamedTuple
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, BeforeValidator, Field
 
 from canonical.base import Canonical
 
@@ -17,9 +17,17 @@ def _sort_codes(codes: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(sorted(set(codes)))
 
 
+def _split_codes(value: object) -> object:
+    """Accept a list that a mapping has read from one field, such as "SPEX XRTS"."""
+    return value.split() if isinstance(value, str) else value
+
+
 Indicator = Annotated[str, Field(pattern=r"^([A-Z0-9]{1,8}/)?[A-Z0-9]{4}$")]
 Indicators = Annotated[
-    tuple[Indicator, ...], Field(min_length=1, max_length=CODES_MAX), AfterValidator(_sort_codes)
+    tuple[Indicator, ...],
+    Field(min_length=1, max_length=CODES_MAX),
+    BeforeValidator(_split_codes),
+    AfterValidator(_sort_codes),
 ]
 SafekeepingPlace = Annotated[
     str, Field(pattern=r"^(CUST|ICSD|NCSD|SHHE)/[A-Z0-9]{4}[A-Z]{2}[A-Z0-9]{2}([A-Z0-9]{3})?$")

@@ -1,10 +1,10 @@
-"""Reads the statuses of an MT548, a sese.024 and a sese.027, each with its reasons."""
+"""Reads the statuses of an MT548, a sese.024, sese.027 and sese.031, each with its reasons."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from canonical.settlement.answer import Stage
-from canonical.settlement.markers import Marker
+from canonical.settlement.markers import RELEASE_REJECTED, Marker
 from canonical.settlement.reason_words import REASONS
 
 _OF_INSTRUCTION: Mapping[str, Stage] = {
@@ -31,6 +31,11 @@ _OF_CANCELLATION: Mapping[str, Stage] = {
     "Rjctd": Stage.CANCEL_REFUSED,
 }
 """Stages by sese.027 element name."""
+_OF_RELEASE: Mapping[str, Stage] = {
+    **dict.fromkeys(("AckdAccptd", "Cmpltd", "Pdg"), Stage.PROCESSING),
+    **dict.fromkeys(("Rjctd", "Dnd"), Stage.PENDING),
+}
+"""Stages by sese.031 element name. An instruction whose release is rejected stays pending."""
 _OF_MT548: Mapping[str, Stage] = {
     "IPRC//PACK": Stage.ACCEPTED,
     "IPRC//CGEN": Stage.ACCEPTED,
@@ -47,6 +52,8 @@ _OF_MT548: Mapping[str, Stage] = {
     "CPRC//CAND": Stage.CANCELLED,
     "CPRC//DEND": Stage.CANCEL_REFUSED,
     "CPRC//REJT": Stage.CANCEL_REFUSED,
+    **dict.fromkeys(("TPRC//PACK", "TPRC//MODC", "TPRC//MODP"), Stage.PROCESSING),
+    **dict.fromkeys(("TPRC//REJT", "TPRC//DEND"), Stage.PENDING),
     "MTCH//MACH": Stage.MATCHED,
     "MTCH//NMAT": Stage.UNMATCHED,
     "INMH//MACH": Stage.PROCESSING,
@@ -66,7 +73,8 @@ def read_mt548_statuses(found: Any, _: object) -> list[dict[str, Any]]:
             if name.startswith("25") and isinstance(field, dict):
                 code = f"{name[2:]}/{field.get('issuer', '')}/{field.get('code', '')}"
                 known = _OF_MT548.get(code)
-                statuses.append({"stage": known, "reasons": reasons} if known else unknown_status(code))
+                status = {"stage": known, "reasons": reasons} if known else unknown_status(code)
+                statuses.append(_of_release(status) if name == "25TPRC" else status)
     return statuses
 
 
@@ -95,6 +103,18 @@ def read_instruction_statuses(found: Any, _: object) -> list[dict[str, Any]]:
 def read_cancellation_statuses(found: Any, _: object) -> list[dict[str, Any]]:
     """Read the statuses of a cancellation request, with reasons, from a sese.027."""
     return _statuses(_OF_CANCELLATION, found)
+
+
+def read_release_statuses(found: Any, _: object) -> list[dict[str, Any]]:
+    """Read the status of a release from a sese.031, as a status of its instruction."""
+    return [_of_release(one) for one in _statuses(_OF_RELEASE, found)]
+
+
+def _of_release(status: dict[str, Any]) -> dict[str, Any]:
+    """Give a rejected release the reason that its instruction is still on hold."""
+    if status["stage"] is not Stage.PENDING:
+        return status
+    return status | {"reasons": (RELEASE_REJECTED.model_dump(), *status["reasons"])}
 
 
 def _statuses(known: Mapping[str, Stage], found: Any) -> list[dict[str, Any]]:

@@ -6,6 +6,7 @@ from functools import reduce
 from typing import Final, NamedTuple
 
 from canonical.agreed.record import AgreedFund
+from canonical.chain_comparison import flatten_side
 from canonical.conditions import (
     ADVISORY,
     BINDING,
@@ -18,7 +19,7 @@ from canonical.conditions import (
 )
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.settlement.annotations import Annotation, AnnotationKind, StatedAnnotation, list_parts
-from canonical.trade import Side
+from canonical.trade import Settlement, Side
 
 _USUAL: Final = (
     "TRAD",
@@ -119,3 +120,29 @@ def mark_short_delivery(conditions: Conditions) -> Conditions:
     if conditions.short_sale is None:
         return conditions
     return replace(conditions, short_sale=None, delivery=(*(conditions.delivery or ()), "SHOR"))
+
+
+def flatten_settlement(details: Settlement | None) -> dict[str, str]:
+    """Return all stated details and conditions, by the names that differences have."""
+    if details is None:
+        return {}
+    found = {"settlement_place": details.place, "standing_instruction": details.standing}
+    for role in Role:
+        if (side := getattr(details, role.value)) is not None:
+            found |= {f"{role.value}_{name}": text for name, text in flatten_side(side).items()}
+    for name, _ in list_conditions(details.conditions):
+        found[f"condition_{name}"] = " ".join(list_codes(details.conditions, name))
+    return {name: text for name, text in found.items() if text}
+
+
+def adopt_conditions(own: Settlement | None, prevailing: Conditions | None) -> Settlement | None:
+    """Replace the conditions that bind both sides with the prevailing ones, and keep all other details."""
+    if prevailing is None and (own is None or own.conditions is None):
+        return own
+    own = own or Settlement()
+    merged = merge_conditions(prevailing, own.conditions)
+    found = (own.conditions or NO_CONDITIONS).model_copy(
+        update={one: getattr(merged, one, None) for one in BINDING}
+    )
+    adopted = replace(own, conditions=None if found == NO_CONDITIONS else found)
+    return None if adopted == Settlement() else adopted

@@ -20,6 +20,7 @@ from canonical.settlement.answer import (
 )
 
 _PREFIX: Final = "YKJO/"
+RELEASE_REJECTED: Final = Reason(code="PREA", text="the release was rejected")
 
 
 class Marker(Term):
@@ -54,6 +55,14 @@ def as_repairable(status: CustodianStatus) -> CustodianStatus:
         return replace(status, stage=Stage.FAILING)
     marker = Reason(code=Marker.REJECTED.value, text="the custodian has rejected the instruction")
     return CustodianStatus(stage=Stage.FAILING, reasons=(*status.reasons[: REASONS_MAX - 1], marker))
+
+
+def as_still_on_hold(status: CustodianStatus) -> CustodianStatus:
+    """Rewrite the rejection of a release, by the custodian or by SWIFT, as a status of its instruction."""
+    if status.stage is not Stage.REFUSED and marker_of(status) not in (Marker.NAK, Marker.ABORTED):
+        return status
+    reasons = [one for one in status.reasons if not one.code.startswith(_PREFIX)]
+    return CustodianStatus(stage=Stage.PENDING, reasons=(RELEASE_REJECTED, *reasons[: REASONS_MAX - 1]))
 
 
 def marker_of(status: CustodianStatus) -> str | None:

@@ -47,6 +47,11 @@ class StandingDetail(Canonical):
         return (self.account, self.market, self.currency, self.security)
 
     @property
+    def has_chain(self) -> bool:
+        """Whether it names more than one agent and one account."""
+        return self.own is not None and self.own.chain is not None
+
+    @property
     def is_end(self) -> bool:
         """Whether this entry only ends the earlier SSI with the same keys."""
         return self.place is None and self.own is None

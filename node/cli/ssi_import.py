@@ -9,7 +9,7 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.base.identity import is_same_person
 from node.core.base.list_files import read_list_rows
 from node.operations.governance.act_submission import submit_entries
-from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, build_ssi_entry
+from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, build_ssi_entry, supports_chains
 from node.pipeline.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi_rows
 from node.reporting.inspection.store_reader import open_reader
 from node.web.users.roster import Roster
@@ -29,6 +29,8 @@ def propose_details(
     with open_reader(settings) as view:
         if institution not in view.register.now.served_by(view.settings.sp):
             raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
+        if any(one.has_chain for one in details) and not supports_chains(view.connection, view.register):
+            raise SetupError(f"{file}: a chain needs matching/6: until then, state one agent and one account")
         name, full_name = _identify(settings, institution, person)
         parts = [details[first : first + DETAILS_MAX] for first in range(0, len(details), DETAILS_MAX)]
         entries = [

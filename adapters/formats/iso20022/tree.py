@@ -36,12 +36,53 @@ TREES = {
     **{f"sese.026.001.{version:02}": "sese.025.001.13" for version in range(1, 13)},
     **{f"sese.026.002.{version:02}": "sese.025.002.11" for version in range(1, 11)},
     **{f"sese.027.001.{version:02}": "sese.027.001.09" for version in range(1, 10)},
+    # A release and its status use the types of the instruction: see `_RELEASE_PARTS`.
+    "sese.030.002.09": "sese.023.002.11",
+    "sese.031.002.09": "sese.023.002.11",
+    "sese.031.001.09": "sese.023.002.11",
     "head.001.001.01": "head.001.001.02",
     "head.001.001.02": "head.001.001.02",
     "head.001.001.03": "head.001.001.04",
     "head.001.001.04": "head.001.001.04",
     "head.002.001.01": "head.002.001.01",
 }
+
+_RELEASE_ROOTS = {
+    "sese.030": "SctiesSttlmCondsModReq Release 1..1",
+    "sese.031": "SctiesSttlmCondModStsAdvc ReleaseAdvice 1..1",
+}
+_RELEASE_ACCOUNT = ("AcctOwnr PartyIdentification156 0..1", "SfkpgAcct SecuritiesAccount30 0..1")
+_RELEASE_PARTS = {
+    "Release": [*_RELEASE_ACCOUNT, "ReqDtls ReleaseDetails 1..*"],
+    "ReleaseDetails": ["Ref ReleaseReferences 1..1", "HldInd HoldIndicator7 0..1"],
+    "ReleaseReferences": [
+        *(
+            f"{name}TxId Max35Text 0..1"
+            for name in ("AcctOwnr", "AcctSvcr", "MktInfrstrctr", "CtrPtyMktInfrstrctr", "Prcr")
+        ),
+        *(f"{name}Id Max70Text 0..1" for name in ("Pool", "Cmon", "Trad")),
+    ],
+    "ReleaseAdvice": [
+        "ReqRef Max35Text 1..1",
+        *_RELEASE_ACCOUNT,
+        "ReqDtls ReleaseDetails 0..1",
+        "PrcgSts ReleaseStatusChoice 1..1",
+        "SplmtryData SupplementaryData1 0..*",
+    ],
+    "ReleaseStatusChoice": [
+        f"{name} ReleaseStatus 1..1" for name in ("AckdAccptd", "Rjctd", "Cmpltd", "Dnd", "Pdg")
+    ],
+    "ReleaseStatus": ["NoSpcfdRsn Max35Text 0..1", "Rsn ReleaseReason 0..*", "AddtlRsnInf Max350Text 0..1"],
+    "ReleaseReason": [
+        "Cd ReleaseReasonChoice 0..1",
+        "Id Max35Text 0..1",
+        "Issr Max35Text 0..1",
+        "SchmeNm Max35Text 0..1",
+        "AddtlRsnInf Max350Text 0..1",
+    ],
+    "ReleaseReasonChoice": ["Cd Max35Text 1..1", "Prtry GenericIdentification30 1..1"],
+}
+"""The part of sese.030 and sese.031 that concerns a hold."""
 
 
 def resolve_version(message: str) -> str | None:
@@ -123,6 +164,10 @@ def load_tree(message: str) -> GroupElement:
     """
     source = resources.files("adapters.formats.iso20022") / "trees" / f"{TREES[message]}.json"
     table = cast(_Table, json.loads(source.read_text(encoding="utf-8")))
+    if root := _RELEASE_ROOTS.get(message[:NAME_LENGTH]):
+        table["parts"]["Document"] = {"sequence": [root]}
+        for name, lines in _RELEASE_PARTS.items():
+            table["parts"][name] = {"choice": lines} if name.endswith("Choice") else {"sequence": lines}
     return _Compiler(_as_reversal(table) if message.startswith("sese.026") else table).root()
 
 

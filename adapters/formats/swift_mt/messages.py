@@ -286,6 +286,17 @@ MESSAGES: Final = {
         OTHRPRTY*
         REPO
     """,
+    "530": """
+        GENL!
+            20 C SEME!
+            23! G
+            98 ACE PREP
+            95 PR ACOW
+            97 ABD SAFE!
+        REQD!*
+            20! C PREV ?
+            22! F SETT PRTL PRIR ?
+    """,
     "541": _INSTRUCTION,
     "543": _INSTRUCTION,
     "544": _CONFIRMATION,

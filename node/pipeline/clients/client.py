@@ -48,7 +48,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.package_data import shared_folder
 from node.consortium.setup.settings import ClientSettings, SettingsError
 from node.pipeline.clients.answer_prices import dump_differences, with_client_prices
-from node.pipeline.clients.instruction_address import address_instruction, describe_recipient
+from node.pipeline.clients.instruction_address import address_instruction, describe_recipient, select_mappings
 from node.pipeline.clients.instruction_values import prepare_values
 from node.pipeline.clients.native_copies import adjust_written, prepare_copy
 from node.pipeline.clients.read_back import check_instruction
@@ -406,18 +406,20 @@ class Client:
         return self._written(self._writers(name), with_plain_id(answer), {"@echo": {}}) if name else []
 
     def instruct(self, instruction: SettlementInstruction) -> list[bytes]:
-        """Encode a settlement instruction or its cancellation for a custodian.
+        """Encode a settlement instruction, its cancellation or its release for a custodian.
 
         Raises ValueError if no mapping writes it, or the bytes do not read back as agreed.
         """
         instruction = address_instruction(instruction, self.recipient)
         extra = {"@client": self._beside, **prepare_values(instruction, self.instructions)}
-        written = self._written(self.settings.instructions, instruction, extra)
+        chosen = select_mappings(instruction, self.settings.instructions, self.instructions)
+        written = self._written(chosen, instruction, extra)
         if not written:
-            what = "cancels an instruction to" if instruction.cancels is not None else "instructs to"
+            function = instruction.function.value
+            what = "instructs to" if function == "new" else f"{function}s an instruction to"
             names = ", ".join(self.settings.instructions)
             raise ValueError(f"no mapping {what} {instruction.movement.value}: `instructions` has {names}")
-        check_instruction(instruction, extra, self.instructions, self.format, written)
+        check_instruction(instruction, extra, [self.mapping(one) for one in chosen], self.format, written)
         return written
 
     def _writers(self, name: str) -> Sequence[str]:

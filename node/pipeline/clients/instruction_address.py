@@ -12,7 +12,13 @@ from canonical.trade import SettlementSide
 from node.consortium.setup.settings import ClientSettings
 
 _RECEIVER: Final = ("header/receiver", "AppHdr/To/FIId/FinInstnId/BICFI")
-_OWN_ACCOUNT: Final = ("FIAC/97SAFE/account", "QtyAndAcctDtls/SfkpgAcct/Id", "SfkpgAcct/Id")
+_OWN_ACCOUNT: Final = (
+    "FIAC/97SAFE/account",
+    "GENL/97SAFE/account",
+    "QtyAndAcctDtls/SfkpgAcct/Id",
+    "SfkpgAcct/Id",
+)
+_RELEASES: Final = {"swift_mt": ("MT530",), "iso20022": ("sese.030",)}
 
 
 def address_instruction(instruction: SettlementInstruction, recipient: Recipient) -> SettlementInstruction:
@@ -25,6 +31,25 @@ def address_instruction(instruction: SettlementInstruction, recipient: Recipient
     if recipient.bic is None or recipient.differs_from(find_stated_custodian(instruction)):
         return instruction
     return replace(instruction, own=replace(instruction.own or SettlementSide(), agent=recipient.bic))
+
+
+def select_mappings(
+    message: SettlementInstruction, names: Sequence[str], mappings: Sequence[MappingFile]
+) -> Sequence[str]:
+    """Name the custodian's mappings that may write a message.
+
+    A release needs one that writes `releases`. The standard's need not be listed, unless the other mappings
+    give the receiver or the account themselves.
+    """
+    if message.releases is None:
+        return names
+    own = [
+        name
+        for name, one in zip(names, mappings, strict=True)
+        if any("releases" in rule.to for rule in one.field)
+    ]
+    is_plain = all(takes_receiver(one) and not sets_account(one) for one in mappings)
+    return own or (_RELEASES.get(mappings[0].format, ()) if is_plain else ())
 
 
 def describe_recipient(settings: ClientSettings, mappings: Sequence[MappingFile]) -> Recipient:

@@ -21,6 +21,7 @@ from canonical.message import (
 )
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.trade import Settlement
+from node.pipeline.clients.known_settlement import fit_settlement, has_unknown_settlement
 
 WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
 
@@ -34,6 +35,7 @@ class FittedMessages(NamedTuple):
 
 def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
     """Fit one submission's messages to a matching version. contract: its name or id; None if stopped."""
+    messages = tuple(fit_settlement(one, contract) for one in messages)
     if supports_bonds(contract):
         return FittedMessages(messages, ())
     found: list[Problem] = []
@@ -67,6 +69,8 @@ def cancels_one_fund(message: Message) -> bool:
 
 def has_unsupported_fields(message: Message, contract: str | None) -> bool:
     """Return whether a message has fields that some nodes on this matching version do not know."""
+    if has_unknown_settlement(message, contract):
+        return True
     if supports_bonds(contract):
         return False
     return _has_bond_fields(message) or _has_unknown_details(message, contract)

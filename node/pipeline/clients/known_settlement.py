@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from canonical.chain_comparison import flatten_side
+from canonical.contracts import WITH_AGREED_TRADE
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.settlement.annotations import (
     Annotation,
@@ -29,9 +30,14 @@ def has_chains_or_conditions(message: Message) -> bool:
     )
 
 
-def with_settlement_annotated(message: Message) -> Message:
-    """Move these fields into annotations, for which the release check holds the instructions concerned."""
-    if not has_chains_or_conditions(message) or message.author is None:
+def has_unknown_settlement(message: Message, contract: str | None) -> bool:
+    """Return whether a message has such fields, and this matching version has not."""
+    return (contract or "").partition(":")[0] not in WITH_AGREED_TRADE and has_chains_or_conditions(message)
+
+
+def fit_settlement(message: Message, contract: str | None) -> Message:
+    """Move unknown fields into annotations, for which the release check holds the instructions concerned."""
+    if not has_unknown_settlement(message, contract) or message.author is None:
         return message
     parts, stated = list_parts(message), list_settlements(message)
     terms, found = getattr(message, "terms", None), list(read_annotations(message))

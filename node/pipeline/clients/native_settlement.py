@@ -1,7 +1,7 @@
 """Adds settlement chains and conditions to the copies and instructions that a mapping has written."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from copy import deepcopy
 from dataclasses import replace
 from typing import Final, TypeVar
@@ -17,6 +17,7 @@ from canonical.message import Role, Said
 from canonical.settlement.annotations import list_parts, list_settlements
 from canonical.settlement.conditions import list_conditions, mark_short_delivery
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
+from canonical.settlement.participants import find_custodian
 from canonical.trade import Settlement, Side
 from node.pipeline.clients.known_settlement import has_chains_or_conditions
 
@@ -84,7 +85,7 @@ def with_conditions_in_remarks(kind: str, message: _Message) -> _Message:
     """Begin a copy's remarks with the conditions for which its format has no field."""
     stated, funds_of = list_settlements(message), dict[tuple[str, str], list[int]]()
     for number, details in enumerate(stated):
-        for condition in list_conditions(details.conditions) if details else ():
+        for condition in _list_for_remarks(kind, details) if details else ():
             funds_of.setdefault(condition, []).append(number)
     texts = []
     for (name, code), funds in funds_of.items():
@@ -94,5 +95,14 @@ def with_conditions_in_remarks(kind: str, message: _Message) -> _Message:
             texts.append(f"{text} ({' '.join(codes)})" if codes else text)
     if not texts:
         return message
-    remarks = f"Conditions: {', '.join(texts)}. {message.remarks or ''}"
+    remarks = f"Settlement: {', '.join(texts)}. {message.remarks or ''}"
     return message.model_copy(update={"remarks": remarks[:REMARK_CHARACTERS_MAX].strip()})
+
+
+def _list_for_remarks(kind: str, details: Settlement) -> Iterator[tuple[str, str]]:
+    """Yield the conditions, and for a firm's own layout the custodians at which the accounts are."""
+    yield from list_conditions(details.conditions)
+    for role in Role if kind not in (*_WRITERS, "fix") else ():
+        side = getattr(details, role.value)
+        if (custodian := find_custodian(side)) and custodian != side.agent:
+            yield f"{role.value}_custodian", custodian

@@ -14,7 +14,7 @@ from node.pipeline.clients.client import Client
 DAMAGED_FILE: Final = "damaged file"
 """The code of a file whose signatures cannot be checked, because its frame is broken."""
 
-_INSTRUCTIONS: Final = ("MT540", "MT541", "MT542", "MT543")
+_INSTRUCTIONS: Final = ("MT530", "MT540", "MT541", "MT542", "MT543")
 _UNPRINTABLE: Final = re.compile(r"[^ -~]|`")
 _FIRM_CHARACTERS: Final = 8  # of a BIC
 _TEXT_CHARACTERS_MAX: Final = 70

@@ -194,7 +194,8 @@ def _expected(rule: FieldRule, document: Tree) -> Any:
     value = next((found for path in rule.to_paths if (found := get_first(document, path)) is not None), None)
     if value is None or rule.to[0].endswith("account_name"):
         return None
-    return str(value) if rule.convert == "text" and not rule.native_codes else native_text(rule, value)
+    is_plain = rule.convert == "text" and not rule.native_codes and not isinstance(value, tuple)
+    return str(value) if is_plain else native_text(rule, value)
 
 
 def _is_same(found: Any, expected: str) -> bool:

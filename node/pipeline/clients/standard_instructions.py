@@ -1,4 +1,4 @@
-"""Read an MT541, MT543, sese.023 or sese.020 by the standards' own field names.
+"""Read a standard instruction, cancellation or release by the standards' own field names.
 
 No mapping is involved, so that node.pipeline.clients.read_back catches a wrong mapping.
 """
@@ -137,7 +137,28 @@ def _read_iso_cancellation(decoded: NativeMessage) -> Reading:
     }
 
 
+def _read_mt_release(decoded: NativeMessage) -> Reading:
+    at = _lookup(decoded)
+    return {
+        "function": "release" if at("REQD/22SETT/code") == "YPRE" else None,
+        "reference": at("GENL/20SEME/reference"),
+        "released reference": at("REQD/20PREV/reference"),
+        "own account": at("GENL/97SAFE/account"),
+    }
+
+
+def _read_iso_release(decoded: NativeMessage) -> Reading:
+    at = _lookup(decoded)
+    return {
+        "function": "release" if at("ReqDtls/HldInd/Ind") in ("false", "0") else None,
+        "released reference": at("ReqDtls/Ref/AcctOwnrTxId"),
+        "own account": at("SfkpgAcct/Id"),
+    }
+
+
 _READERS: Final[Mapping[str, Callable[[NativeMessage], Reading]]] = {
+    "MT530": _read_mt_release,
+    "sese.030": _read_iso_release,
     "MT541": _read_mt,
     "MT543": _read_mt,
     "sese.023": _read_iso_instruction,

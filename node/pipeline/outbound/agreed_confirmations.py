@@ -14,10 +14,12 @@ from typing import NamedTuple
 
 from adapters.mapping.replaced_allocations import match_replaced_allocations
 from canonical.agreed.record import AgreedPart, AgreedTrade
+from canonical.conditions import Conditions, merge_conditions
 from canonical.contracts.facade import figures_of
 from canonical.message import Confirmation, Kind, Message, Role, part_reference
 from canonical.result import Source
 from canonical.settlement.agreed import other_currency, without_cash
+from canonical.settlement.conditions import adopt_conditions
 from canonical.trade import FUNDS_MAX, FundFigures, Terms
 
 
@@ -173,12 +175,13 @@ def _draft_parts(
         line = lines.get(part.id)
         if line is None:
             if not as_stated:
-                yield _Draft(part.id, part.figures, part.terms, None)
+                yield _Draft(part.id, _with_conditions(part.figures, part.conditions), part.terms, None)
             continue
         figures, terms = line.figures, line.message.terms
         if not as_stated and _amounts(figures) != _amounts(part.figures):
             own = {"reference": figures.reference, "settlement": figures.settlement}
             figures = part.figures.model_copy(update=own)
+        figures = figures if as_stated else _with_conditions(figures, part.conditions)
         yield _Draft(
             part.id, figures, terms if as_stated or _is_same_deal(terms, part.terms) else part.terms, line
         )
@@ -238,13 +241,24 @@ def _with_brokers_details(figures: FundFigures, earlier: ConfirmedPart | None) -
         details = (
             details if other_currency(earlier.figures) == other_currency(figures) else without_cash(details)
         )
+    details = adopt_conditions(details, _binding_conditions(figures))
     return figures.model_copy(update={"reference": earlier.figures.reference, "settlement": details})
 
 
 def _differs(draft: _Draft, held: ConfirmedPart | None) -> bool:
     if held is None or not _is_same_deal(held.message.terms, draft.terms):
         return True
-    return _amounts(held.figures) != _amounts(draft.figures)
+    return any(read(held.figures) != read(draft.figures) for read in (_amounts, _binding_conditions))
+
+
+def _binding_conditions(figures: FundFigures) -> Conditions | None:
+    return merge_conditions(figures.settlement.conditions, None) if figures.settlement else None
+
+
+def _with_conditions(figures: FundFigures, agreed: Conditions | None) -> FundFigures:
+    if _binding_conditions(figures) == agreed:
+        return figures
+    return figures.model_copy(update={"settlement": adopt_conditions(figures.settlement, agreed)})
 
 
 def _amounts(figures: FundFigures) -> dict[str, str]:

@@ -11,6 +11,7 @@ from canonical.release.finding import Finding
 from canonical.settlement.answer import Stage
 from canonical.settlement.lifecycle import State, delivered
 from canonical.settlement.next_step import Standing
+from canonical.settlement.participants import find_custodian
 from canonical.settlement.quantity_type import DOUBTS, KindDoubt
 from canonical.settlement.reason_words import (
     LACKING,
@@ -118,7 +119,7 @@ def build_fund_status(
         net=told.net,
         lacks=lacks,
         turn=who_acts(status) if status is not None else Turn.NOBODY,
-        custodian=(told.own.agent or "") if told.own is not None else "",
+        custodian=find_custodian(told.own) or "",
         is_second=any(map(_is_live, earlier)),
         doubt=hold.doubt if hold is not None else None,
         hold=hold,

@@ -290,7 +290,7 @@ class SettlementInstructor:
         role = Role.BROKER if lei == agreed.broker else Role.INVESTOR
         parties = {one: self._party(one) for one in (agreed.broker, agreed.investor)}
         other = agreed.investor if role is Role.BROKER else agreed.broker
-        for fund in funds:
+        for fund in (one for one in funds if one.is_instructed_by(role)):
             yield (
                 account_key(fund.account),
                 SettlementInstruction(

@@ -1,11 +1,13 @@
 """Parse SSIs as users enter them: in a form on the page, or as rows of a CSV file."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from pydantic import ValidationError
 
 from adapters.mapping.human_input import parse_typed_date
+from canonical.chain import ChainParty, ChainRole
+from canonical.settlement.participants import is_bic
 from canonical.settlement.standing_details import StandingDetail
 from node.core.base.list_files import ListRow
 
@@ -19,9 +21,20 @@ SIDE: Final = {
     "cash_account": "cash_account",
 }
 """What is typed of one's own side, by the names that canonical/trade.py has for it."""
-FIELDS: Final = (*KEYS, "since", "place", *SIDE)
-_AS_TYPED = frozenset({"account", "participant", "safekeeping", "account_name", "cash_account"})
-"""The fields that keep their letter case; all others are upper-cased."""
+CHAIN: Final = (
+    "custodian",
+    "custodian_account",
+    "agent_account",
+    "owner",
+    "intermediary",
+    "intermediary_account",
+    "intermediary2",
+    "intermediary2_account",
+)
+"""The further parties of a chain, as `flatten_side` names them."""
+FIELDS: Final = (*KEYS, "since", "place", *SIDE, *CHAIN)
+_AS_TYPED = frozenset({"account", "participant", "safekeeping", "account_name", "owner"})
+"""The fields that keep their letter case, as do all accounts; all others are upper-cased."""
 
 
 class SsiFieldsError(ValueError):
@@ -36,17 +49,54 @@ class SsiFieldsError(ValueError):
 def normalize_ssi_fields(fields: Mapping[str, str | None]) -> dict[str, str]:
     """Return all SSI fields trimmed, with codes in capitals and missing fields empty."""
     stripped = {name: (fields.get(name) or "").strip() for name in FIELDS}
-    return {name: text if name in _AS_TYPED else text.upper() for name, text in stripped.items()}
+    return {
+        name: text if name in _AS_TYPED or name.endswith("_account") else text.upper()
+        for name, text in stripped.items()
+    }
 
 
 def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> StandingDetail:
     """Parse entered fields into an SSI. Raises SsiFieldsError, which cites `line` if given."""
     typed: dict[str, Any] = {name: text or None for name, text in normalize_ssi_fields(fields).items()}
     side = {detail: typed.pop(name) for name, detail in SIDE.items()}
+    chain = {name: typed.pop(name) for name in CHAIN}
+    if wrong := dict(_check_chain(chain, has_agent=bool(side["agent"] or side["participant"]))):
+        raise SsiFieldsError(wrong, line)
+    side["chain"] = _build_chain(chain)
     try:
         return StandingDetail.model_validate({**typed, "own": side if any(side.values()) else None})
     except ValidationError as error:
         raise SsiFieldsError({_field(one["loc"]): one["msg"] for one in error.errors()}, line) from error
+
+
+def _check_chain(chain: Mapping[str, str | None], *, has_agent: bool) -> Iterator[tuple[str, str]]:
+    """Yield each faulty field of a chain with its error."""
+    if any(chain.values()) and not has_agent:
+        yield "agent", "a chain begins with an agent or a participant number"
+    for name, text in chain.items():
+        try:
+            ChainParty(role=ChainRole.OWNER, party=text)
+        except ValidationError as error:
+            yield name, error.errors()[0]["msg"]
+    for name, behind in (
+        ("custodian", "intermediary"),
+        ("intermediary", "intermediary2"),
+        ("intermediary2", ""),
+    ):
+        if (chain[name] or chain[f"{name}_account"] or chain.get(behind)) and not is_bic(chain[name]):
+            yield name, "the chain needs this party's BIC"
+
+
+def _build_chain(chain: Mapping[str, str | None]) -> list[ChainParty] | None:
+    parties = (
+        ChainParty(
+            role=ChainRole(name.removesuffix("2")),
+            party=chain.get(name),
+            account=chain.get(f"{name}_account"),
+        )
+        for name in ("agent", "intermediary2", "intermediary", "custodian", "owner")
+    )
+    return [one for one in parties if one.party or one.account] or None
 
 
 def parse_ssi_rows(rows: Iterable[ListRow]) -> tuple[StandingDetail, ...]:

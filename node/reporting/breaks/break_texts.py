@@ -76,6 +76,8 @@ def field_name(field: str) -> Words:
     """Name a canonical field, or a fee by its kind."""
     if f"field_{field}" in TEXTS["en"]:
         return words(f"field_{field}")
+    if field.startswith("condition_") and f"ssi_{field}" in TEXTS["en"]:
+        return words(f"ssi_{field}")
     key = field.removeprefix("total_")
     if (amount := FUND_AMOUNTS.get(key)) is not None:
         name = Words(en=amount.english, ja=amount.japanese)

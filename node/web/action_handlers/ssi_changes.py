@@ -27,6 +27,7 @@ from node.pipeline.settlement.ssi import (
     SsiProposal,
     build_ssi_entry,
     list_ssi_changes,
+    supports_chains,
 )
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.users.user import User
@@ -50,6 +51,13 @@ async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping
         return ActionResponse(ActionStatus.CHANGED)
     if not 1 <= len(details) <= DETAILS_MAX:
         return ActionResponse(ActionStatus.CHANGED)
+
+    def is_supported() -> bool:
+        with tools.view() as view:
+            return supports_chains(view.connection, view.register)
+
+    if any(one.has_chain for one in details) and not await asyncio.to_thread(is_supported):
+        return ActionResponse(ActionStatus.FORBIDDEN)
 
     def waiting(known: tuple[SsiChange, ...]) -> SsiChange | None:
         return next((one for one in known if one.answer is None and one.proposed.details == details), None)

@@ -1,15 +1,17 @@
 """The values before and after an action: its messages, against those that they replace, cancel or answer."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from canonical.amounts import plain
+from canonical.chain_comparison import flatten_side
 from canonical.contracts.facade import account_key, figures_of
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Affirmation, AllocationInstruction, Cancellation, ChangeResponse, Message
+from canonical.settlement.conditions import flatten_settlement
 from canonical.settlement.standing_details import StandingDetail
-from canonical.trade import Allocation, FundFigures, Settlement
+from canonical.trade import Allocation, FundFigures
 from node.core.store import decrypted_table
 from node.pipeline.history.by_reference import has_same_parties
 from node.pipeline.history.trade_results import read_history
@@ -32,8 +34,7 @@ _ADOPTING = ("accept", "affirm", "confirm", "pair")
 _CONSENTING = ("consent", "cancel")
 _OPTIONAL = ("gross", "isin", "japan_code")  # some formats have no place for them
 _FUND_ORDER = ("quantity", "price", *FUND_AMOUNTS)
-_SETTLEMENT_NAMES = {"place": "settlement_place", "standing": "standing_instruction"}
-SETTLEMENT_PREFIXES = ("broker_", "investor_", *_SETTLEMENT_NAMES.values())
+SETTLEMENT_PREFIXES = ("broker_", "investor_", "settlement_place", "standing_instruction")
 
 
 def compare_messages(
@@ -88,7 +89,7 @@ def compare_ssis(change: SsiChange, earlier: Iterable[SsiChange]) -> Iterator[Au
 
 
 def _ssi_values(detail: StandingDetail, of: StandingDetail) -> Values:
-    own = detail.own.model_dump(exclude_none=True) if detail.own is not None else {}
+    own = flatten_side(detail.own) if detail.own is not None else {}
     values = {"since": detail.since.isoformat(), "place": detail.place or "", **own}
     return {(of.account or "", f"ssi_{name}"): text for name, text in values.items()}
 
@@ -229,16 +230,5 @@ def _fund_values(part: Allocation | FundFigures) -> dict[str, str]:
     else:
         values = {"quantity": plain(part.quantity), "price": plain(part.price.value) if part.price else ""}
         values["settlement_currency"] = part.settlement_currency or ""
-    values |= _settlement_values(part.settlement)
+    values |= flatten_settlement(part.settlement)
     return {name: text for name, text in values.items() if text}
-
-
-def _settlement_values(settlement: Settlement | None) -> dict[str, str]:
-    found = dict[str, str]()
-    stated: Mapping[str, Any] = settlement.model_dump(exclude_none=True) if settlement is not None else {}
-    for name, value in stated.items():
-        if isinstance(value, str):
-            found[_SETTLEMENT_NAMES[name]] = value
-        else:
-            found |= {f"{name}_{part}": text for part, text in value.items()}
-    return found

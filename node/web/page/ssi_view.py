@@ -11,12 +11,20 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
+from canonical.chain_comparison import flatten_side
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.settlement.ssi import ApprovedSsi, SsiChange, list_approved_ssis, list_ssi_changes
+from node.pipeline.settlement.ssi import (
+    ApprovedSsi,
+    SsiChange,
+    list_approved_ssis,
+    list_ssi_changes,
+    supports_chains,
+)
 from node.pipeline.settlement.ssi_input import (
+    CHAIN,
     FIELDS,
     KEYS,
     SIDE,
@@ -108,12 +116,19 @@ async def _page(
         waiting = [_waiting(one, entries, reader, sources) for one in every if one.answer is None]
         return {
             "rows": rows,
+            "chain": CHAIN if supports_chains(store.connection, store.register) else (),
             "waiting": waiting,
             "filled": _filled(chain(rows, *(chain(*one.rows) for one in waiting))),
             "typed": {name: (typed or first).get(name, "") for name in FIELDS},
         }
 
-    values = {"told": told, "wrong": frozenset(wrong), "keys": KEYS, "fields": FIELDS, "today": today}
+    values = {
+        "told": told,
+        "wrong": frozenset(wrong),
+        "keys": KEYS,
+        "fields": FIELDS[: -len(CHAIN)],
+        "today": today,
+    }
     values |= {"can_propose": reader.person.may(Permission.ACT), "is_typed": typed is not None}
     return ViewResult("details.html", {**values, **await sources.ask(question)})
 
@@ -135,8 +150,8 @@ def _standing(entries: Iterable[ApprovedSsi], today: date) -> list[ApprovedSsi]:
 
 
 def _row(detail: StandingDetail, change: SsiChange | None = None) -> SsiRow:
-    side = detail.own
-    parts = [getattr(side, name, None) for name in SIDE.values()]
+    side = flatten_side(detail.own) if detail.own is not None else {}
+    parts = [side.get(name) for name in (*SIDE.values(), *CHAIN)]
     values = (*detail.keys, detail.since.isoformat(), detail.place, *parts)
     people = (change.proposed, change.answer) if change is not None else ()
     return SsiRow(

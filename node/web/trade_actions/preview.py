@@ -13,6 +13,7 @@ from canonical.contracts.facade import account_key, block_values, figures_of, te
 from canonical.currencies import MINOR_UNITS
 from canonical.message import AllocationInstruction, Cancellation, Message
 from canonical.rules.rounding import Mode
+from canonical.settlement.conditions import adopt_conditions, flatten_settlement
 from canonical.trade import Allocation, FundFigures, Side
 from node.consortium.setup.page_settings import Act
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction
@@ -21,7 +22,6 @@ from node.web.trade_actions.restatement import Calculated, Stating, figures_by_a
 _Place = tuple[str, int]  # an account key and the number of its part; ("", 0) for the block
 _Snapshot = dict[_Place, dict[str, str]]
 _BLOCK: _Place = ("", 0)
-_DETAIL_NAMES = {"place": "settlement_place", "standing": "standing_instruction"}
 _OPTIONAL_AMOUNTS = ("fees", "accrued", "settlement_amount")
 _CORRECTING = (Act.CORRECT, Act.PAIR)
 
@@ -145,19 +145,11 @@ def _snapshot_of_funds(parts: Iterable[Allocation | FundFigures], *, with_detail
         if part.price is not None:
             values["price"] = plain(part.price.value)
         if with_details and part.settlement is not None:
-            values |= _flattened(part.settlement.model_dump(mode="json", exclude_none=True))
+            values |= flatten_settlement(part.settlement)
+        elif part.settlement is not None:  # an affirmation also accepts the binding conditions
+            values |= flatten_settlement(adopt_conditions(None, part.settlement.conditions))
         found[key, counts[key]] = values
         counts[key] += 1
-    return found
-
-
-def _flattened(tree: dict[str, object], prefix: str = "") -> dict[str, str]:
-    found = dict[str, str]()
-    for name, value in tree.items():
-        if isinstance(value, dict):
-            found |= _flattened(value, f"{prefix}{name}_")
-        else:
-            found[_DETAIL_NAMES.get(prefix + name, prefix + name)] = str(value)
     return found
 
 

@@ -22,6 +22,7 @@ from canonical.message import (
     Message,
 )
 from canonical.settlement.agreed import other_currency, without_cash
+from canonical.settlement.conditions import adopt_conditions
 from canonical.trade import Allocation, BlockFigures, BondTerms, FundFigures, Settlement, Terms
 
 UNNAMED = "-"
@@ -195,9 +196,10 @@ def _allocated(part: Allocation, fund: FundFigures, *, is_first: bool) -> Alloca
 
 def _own_details(own: Allocation | FundFigures, theirs: FundFigures) -> Settlement | None:
     """Return our settlement details for their figures. Our cash account may be for another currency."""
-    if own.settlement is None or other_currency(own) == other_currency(theirs):
-        return own.settlement
-    return without_cash(own.settlement)
+    details = adopt_conditions(own.settlement, theirs.settlement.conditions if theirs.settlement else None)
+    return (
+        details if details is None or other_currency(own) == other_currency(theirs) else without_cash(details)
+    )
 
 
 def _with_bond(terms: Terms, theirs: BondTerms | None) -> Terms:
@@ -210,8 +212,9 @@ def _with_bond(terms: Terms, theirs: BondTerms | None) -> Terms:
 
 
 def _nameless(fund: FundFigures) -> FundFigures:
-    """Strip the counterparty's own reference and settlement details."""
-    return fund.model_copy(update={"reference": None, "settlement": None})
+    """Strip the counterparty's own reference and settlement details, but keep what binds both."""
+    details = adopt_conditions(None, fund.settlement.conditions if fund.settlement else None)
+    return fund.model_copy(update={"reference": None, "settlement": details})
 
 
 def _terms(own: Terms, theirs: Terms) -> Terms:

@@ -16,7 +16,7 @@ from adapters.mapping.field_readers import list_field_readers
 from adapters.mapping.rules import MappingFile
 
 FIX_DICTIONARIES = ("FIX.4.2", "FIX.4.4", "FIX.5.0SP2", "FIXT.1.1")
-INSTRUCTIONS = ("541", "543")  # a node only writes them
+INSTRUCTIONS = ("530", "541", "543")  # a node only writes them
 
 
 def reading(kind: str, *, custodian: bool = False) -> list[MappingFile]:

@@ -1,0 +1,234 @@
+"""From matching/6 on, chains and conditions reach copies and instructions."""
+
+import re
+from dataclasses import replace
+from functools import cache, partial
+
+import pytest
+import stated_messages
+from custodians import custodian_of
+from instruction_samples import assert_valid, instruction
+from network_setup import client, network
+
+from canonical.chain_comparison import compare_chains, flatten_side
+from canonical.conditions import Conditions, compare_conditions, merge_conditions, overlay_conditions
+from canonical.message import MESSAGE, Message
+from canonical.release.parties import Recipient, check_receiver
+from canonical.settlement.annotations import list_settlements, with_settlements
+from canonical.settlement.instruction import Movement
+from canonical.settlement.next_step import build_release, list_changes, taking_back
+from canonical.trade import Settlement, SettlementSide
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.known_fields import fit_to_version, has_unsupported_fields
+from node.pipeline.settlement.ssi_enrichment import with_accounts
+from node.pipeline.settlement.ssi_input import SsiFieldsError, parse_ssi
+
+fix, mt, iso = (partial(getattr(stated_messages, one), version="matching/6") for one in ("fix", "mt", "iso"))
+GLOBAL = {"agent": "SUBCHKHH", "custodian": "GLOBGB2L", "custodian_account": "OMNI", "account": "A1"}
+LONGEST = GLOBAL | {"agent_account": "CSD7", "intermediary2": "INTBSGSG", "intermediary": "INTALULL"}
+EVERY = Conditions(
+    hold=True,
+    safekeeping_place="NCSD/DAKVDEFF",
+    borrowing="YBOR",
+    standing_fx="SINO",
+    partial_settlement="NPAR",
+    short_sale="short",
+    trade=("SPEX", "XDIV"),
+    delivery=("NOMC",),
+    transaction="SUBS",
+    stamp_duty="CRST/GBSX",
+    ownership_change="NBEN",
+    registration="YREG",
+    restriction="144A",
+    gross_settlement="YRTG",
+    cash_system="GROS",
+    settlement_system="YSET",
+    netting="YNET",
+    central_counterparty="YCCP",
+    guarantee_letter="YLEG",
+)
+
+
+def side(named: dict[str, str]) -> SettlementSide:
+    return parse_ssi(named | {"since": "2026-01-01", "safekeeping": named.get("account")}).own
+
+
+def stated(message: Message) -> Settlement:
+    assert MESSAGE.validate_json(message.model_dump_json()) == message
+    assert "YKJO/" not in (message.remarks or "")
+    return list_settlements(message)[0]
+
+
+def compact(raw: bytes) -> str:
+    return re.sub(r":16[RS]:\w+|\s|</\w+>", "", raw.decode()).replace("\x01", "|")
+
+
+@cache
+def custodian(standard: str) -> Client:
+    return custodian_of(standard, {})
+
+
+def instructed(standard: str, movement: Movement = Movement.RECEIVE, **changes) -> str:
+    [raw] = custodian(standard).instruct(replace(instruction(movement), **changes))
+    assert_valid(raw, standard)
+    return compact(raw)
+
+
+@pytest.mark.parametrize(
+    ("write", "parties", "expected"),
+    [
+        (fix, "30 SUBCHKHH,28 GLOBGB2L OMNI,27 ASMGJPJT A1", GLOBAL),
+        (fix, "27 ASMGJPJT A1,28 GLOBGB2L OMNI,31 SUBCHKHH", GLOBAL),
+        (fix, "30 SUBCHKHH,28 GLOBGB2L A1", {"agent": "SUBCHKHH", "custodian": "GLOBGB2L", "account": "A1"}),
+        (fix, "30 SUBCHKHH CSD7,29 INTBSGSG,29 INTALULL,28 GLOBGB2L OMNI,27 ASMGJPJT A1", LONGEST),
+        (mt, "SELL BRKAJPJT A1,DECU GLOBGB2L OMNI,DEI1 INTALULL,DEI2 INTBSGSG,DEAG SUBCHKHH CSD7", LONGEST),
+        (mt, "SELL AFFLGB2L A1,DEAG SUBCHKHH", {"agent": "SUBCHKHH", "owner": "AFFLGB2L", "account": "A1"}),
+        (iso, "SUBCHKHH CSD7,INTBSGSG,INTALULL,GLOBGB2L OMNI,ASMGJPJT A1", LONGEST),
+    ],
+)
+def test_each_party_is_read_with_its_own_account(write, parties, expected):
+    message = write(*parties.split(","))
+    read = getattr(stated(message), message.author.value)
+    assert (flatten_side(read), read) == (expected, side(expected))
+    [fitted], _ = fit_to_version((message,), "matching/5")
+    assert [has_unsupported_fields(one, "matching/5") for one in (message, fitted)] == [True, False]
+
+
+def test_an_instruction_has_the_counterpartys_chain():
+    expected = (
+        ":95P::SELL//AFFLGB2L:97A::SAFE//A1:95P::DECU//GLOBGB2L:97A::SAFE//OMNI:95P::DEI1//INTALULL"
+        ":95P::DEI2//INTBSGSG:95P::DEAG//SUBCHKHH:97A::SAFE//CSD7:95P::PSET"
+    )
+    other = side(LONGEST | {"owner": "AFFLGB2L"})
+    assert expected in instructed("mt", other=other)
+    assert expected.replace("SELL", "BUYR").replace("::DE", "::RE") in instructed(
+        "mt", Movement.DELIVER, other=other
+    )
+    assert (
+        "<Pty1><Id><AnyBIC>SUBCHKHH<Pty2><Id><AnyBIC>GLOBGB2L<SfkpgAcct><Id>OMNI"
+        "<Pty3><Id><NmAndAdr><Nm>Pension<SfkpgAcct><Id>A1"
+    ) in instructed("iso", other=side(GLOBAL | {"owner": "Pension"}))
+
+
+@pytest.mark.parametrize("standard", ["mt", "iso"])
+def test_an_instruction_goes_to_the_global_custodian_on_the_funds_account(standard: str):
+    text = instructed(standard, own=side(GLOBAL))
+    assert re.search(r"(I541|<BICFI>)GLOBGB2L.*(SAFE//|<SfkpgAcct><Id>)A1", text)
+    assert not re.search("SUBCHKHH|OMNI", text)
+
+
+@pytest.mark.parametrize(
+    ("own", "bic", "expected"),
+    [
+        (GLOBAL, "GLOBGB2L", []),
+        (GLOBAL, "SUBCHKHH", ["other_custodian"]),
+        (GLOBAL | {"account": ""}, None, ["no_ssi"]),
+        ({"agent": "SUBCHKHH", "owner": "GLOBGB2L", "account": "OMNI"}, None, ["no_receiver"]),
+        ({"participant": "901", "owner": "GLOBGB2L", "account": "OMNI"}, "GLOBGB2L", ["no_ssi"]),
+        ({"agent": "GLOBGB2L", "owner": "FUNDLULL", "account": "A1"}, "GLOBGB2L", []),
+    ],
+)
+def test_an_omnibus_account_is_never_instructed(own, bic, expected):
+    due = replace(instruction(Movement.RECEIVE), own=side(own))
+    assert [one.code for one in check_receiver(due, Recipient("bank", bic), has_ssis=True)] == expected
+
+
+@pytest.mark.parametrize(("agent", "differences"), [("GLOBGB2LXXX", 0), ("SUBCHKHH", 0), ("OTHRJPJT", 1)])
+def test_one_bank_of_a_chain_stands_for_it(agent: str, differences: int):
+    short = SettlementSide(agent=agent)
+    assert len(list(compare_chains(short, side(GLOBAL)))) == differences
+    assert with_accounts(short, side(GLOBAL)) == (short if differences else side(GLOBAL))
+    other_account = replace(short, account="B2")
+    assert with_accounts(other_account, side(GLOBAL)).account == "B2"
+
+
+@pytest.mark.parametrize("missing", ["agent", "custodian", "intermediary"])
+def test_an_ssi_with_a_gap_is_rejected(missing: str):
+    with pytest.raises(SsiFieldsError, match=f"^{missing}: "):
+        side(LONGEST | {missing: ""})
+
+
+def test_conditions_are_read_alike_in_mt_and_iso_20022():
+    expected = Conditions(do_not_instruct=True, partial_settlement="NPAR", stamp_duty="CRST/GBSX")
+    assert (
+        stated(mt(trade="SETG//NOGE", settlement="SETR//TRAD STCO//NPAR STAM/CRST/GBSX")).conditions
+        == expected
+    )
+    parameters = (
+        "<SttlmInstrGnrtn><Cd>NOGE</Cd></SttlmInstrGnrtn><PrtlSttlmInd>0</PrtlSttlmInd>"
+        "<StmpDtyTaxBsis><Id>GBSX</Id><Issr>CRST</Issr></StmpDtyTaxBsis>"
+    )
+    assert stated(iso(parameters=parameters)).conditions == expected
+    assert "YKJO/" in mt(settlement="SETR//TRAD STCO//NPAR STCO//PART").remarks
+
+
+def test_an_instruction_has_every_condition():
+    text = instructed("mt", Movement.DELIVER, conditions=EVERY)
+    for one in (
+        "23G:PREA",
+        "TTCO//SPEX",
+        "94F::SAFE//NCSD/DAKVDEFF",
+        "SETR//SUBS",
+        "STCO//NPAR",
+        "STCO//SHOR",
+        "STAM/CRST/GBSX",
+    ):
+        assert one in text
+    text = instructed("iso", Movement.DELIVER, conditions=EVERY)
+    assert (
+        "<HldInd><Ind>true<SctiesTxTp><Cd>SUBS<SttlmTxCond><Cd>NOMC<SttlmTxCond><Cd>SHOR<PrtlSttlmInd>NPAR"
+        in text
+    )
+
+
+def test_a_hold_is_released_or_cancelled_by_the_standards_message():
+    free = replace(instruction(Movement.RECEIVE), own=side(GLOBAL))
+    held = replace(free, conditions=Conditions(hold=True))
+    [command], [request] = (custodian(one).instruct(build_release(held)) for one in ("mt", "iso"))
+    assert re.search(f"I530GLOBGB2L.*SAFE//A1:20C::PREV//{held.reference}:22F::SETT//YPRE", compact(command))
+    assert f"<Id>A1<ReqDtls><Ref><AcctOwnrTxId>{held.reference}<HldInd><Ind>false" in compact(request)
+    assert b":23G:CANC" in custodian("mt").instruct(taking_back(held))[0]
+    assert (list_changes(held, free), list_changes(free, held)) == (("hold",), ())
+
+
+@pytest.mark.parametrize(
+    ("name", "mapping", "expected"),
+    [
+        ("fix", "AK", r"782=GLOBGB2L\|783=B\|784=28\|801=1\|785=OMNI.*784=27\|801=1\|785=A1"),
+        ("fix", "AS", r"58=Settlement:hold,.*stampdutyCRST/GBSX.*785=OMNI"),
+        (
+            "mt-broker",
+            "MT515",
+            "TTCO//SPEX.*TPRO//Settlement:hold.*STCO//NPAR.*DECU//GLOBGB2L:97A::SAFE//OMNI",
+        ),
+        ("iso", "setr.027", "<Cd>SPEX.*<HldInd>true.*<Pty2><Id><AnyBIC>GLOBGB2L<SfkpgAcct>OMNI"),
+    ],
+)
+def test_a_copy_has_chain_and_conditions(name: str, mapping: str, expected: str):
+    message = with_settlements(mt(), [Settlement(broker=side(GLOBAL), conditions=EVERY)])
+    message = message.model_copy(update={"block": fix().block})
+    receiver = Client(client(name, copies={"confirmation": mapping}), network(), "YKJOJPJT")
+    assert re.search(expected, compact(b"".join(receiver.copy(message))))
+
+
+@pytest.mark.parametrize(
+    ("broker", "investor", "breaks", "agreed"),
+    [
+        ({"trade": "SPEX"}, {"trade": "SPCU"}, [True], {"trade": "SPEX"}),
+        ({"trade": "SPEX"}, {}, [True], {"trade": "SPEX"}),
+        ({}, {"trade": "SPCU"}, [True], None),
+        ({"trade": "XDIV"}, {"trade": "CDIV GTDL"}, [True], {"trade": "GTDL XDIV"}),
+        ({"stamp_duty": "CRST/GBSX"}, {"stamp_duty": "CRST/GB0X"}, [True], {"stamp_duty": "CRST/GBSX"}),
+        ({"hold": True}, {"transaction": "PLAC"}, [], {"transaction": "PLAC"}),
+        ({"partial_settlement": "PART"}, {"partial_settlement": "NPAR"}, [False], None),
+    ],
+)
+def test_only_conditions_that_bind_both_sides_break_and_are_agreed(broker, investor, breaks, agreed):
+    both = Conditions(**broker), Conditions(**investor)
+    assert [one.is_break for one in compare_conditions(*both)] == breaks
+    assert merge_conditions(*both) == (agreed and Conditions(**agreed))
+
+
+def test_a_funds_codes_add_to_its_blocks():
+    block, fund = Conditions(trade=("CDIV", "SPEX")), Conditions(trade=("XDIV",))
+    assert overlay_conditions(block, fund).trade == ("SPEX", "XDIV")
