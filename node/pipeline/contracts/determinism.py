@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "6c8278adc9cdbc3172543c9da3b175f8d514f5b929bf1c46dbcf41160a179b61"
+JUDGED = "003d7c84e03fe0403b703b547358fd0259852a8b50032a938854fb4649b90cf9"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

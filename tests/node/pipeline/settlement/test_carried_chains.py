@@ -195,7 +195,7 @@ def test_a_hold_is_released_or_cancelled_by_the_standards_message():
     ("name", "mapping", "expected"),
     [
         ("fix", "AK", r"782=GLOBGB2L\|783=B\|784=28\|801=1\|785=OMNI.*784=27\|801=1\|785=A1"),
-        ("fix", "AS", r"58=Settlement:hold,.*stampdutyCRST/GBSX.*785=OMNI"),
+        ("fix", "J", r"^(?=.*58=Settlement:hold,.*stampdutyCRST/GBSX).*785=OMNI"),
         (
             "mt-broker",
             "MT515",
@@ -205,9 +205,10 @@ def test_a_hold_is_released_or_cancelled_by_the_standards_message():
     ],
 )
 def test_a_copy_has_chain_and_conditions(name: str, mapping: str, expected: str):
-    message = with_settlements(mt(), [Settlement(broker=side(GLOBAL), conditions=EVERY)])
-    message = message.model_copy(update={"block": fix().block})
-    receiver = Client(client(name, copies={"confirmation": mapping}), network(), "YKJOJPJT")
+    message = with_settlements(
+        fix() if mapping == "J" else mt(), [Settlement(broker=side(GLOBAL), conditions=EVERY)]
+    )
+    receiver = Client(client(name, copies={message.kind.value: mapping}), network(), "YKJOJPJT")
     assert re.search(expected, compact(b"".join(receiver.copy(message))))
 
 
