@@ -4,6 +4,7 @@ from typing import Annotated
 
 import typer
 
+from node.cli.host_role import refuse_on_standby
 from node.cli.options import HERE, PATIENCE, Folder, NoWait, Wait, load_node_settings, make_console
 from node.core.base.exit_codes import FOUND
 from node.operations.governance.act_submission import submit_entries
@@ -37,6 +38,7 @@ def cancelled(
 
     The institution's other SPs are informed too. The replacement instruction is then sent.
     """
+    refuse_on_standby(folder)
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
         entries = build_phone_cancellation(view, reference, person)

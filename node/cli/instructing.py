@@ -4,6 +4,7 @@ from typing import Annotated
 
 import typer
 
+from node.cli.host_role import refuse_on_standby
 from node.cli.options import HERE, PATIENCE, Folder, NoWait, Wait, load_node_settings, make_console
 from node.core.base.exit_codes import FOUND
 from node.operations.governance.act_submission import submit_entries
@@ -28,6 +29,7 @@ def instructing(
     unaffected: their changes and cancellations still reach the custodian, so keep its file until they have
     settled. Instructing first starts automatically once a node has a custodian's file.
     """
+    refuse_on_standby(folder)
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
         entry = build_instructing_switch(view, institution, begins=begins)

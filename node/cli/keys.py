@@ -8,6 +8,7 @@ from typing import Annotated, Any
 import typer
 
 from adapters.secret_files import read_secret
+from node.cli.host_role import refuse_on_standby
 from node.cli.keys_api import api
 from node.cli.keys_own import add, key_list, protect, reader, renew
 from node.cli.options import (
@@ -100,6 +101,7 @@ def grant(
     grant includes the documents that the institution has agreed on with others, such as rules. A grant cannot
     be revoked.
     """
+    refuse_on_standby(folder)
     settings = load_node_settings(folder)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
     with open_reader(settings) as view:
@@ -141,6 +143,7 @@ def announce(
     Access granted to a daily key ends when that day's key is destroyed. Access granted to the long-lived key
     does not. The node itself publishes the keys for future days.
     """
+    refuse_on_standby(folder)
     settings = load_node_settings(folder)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
     with open_reader(settings) as view:
@@ -160,6 +163,7 @@ def rotate(
 
     Use it if one of today's keys may be compromised. Each relationship gets a new key with its next message.
     """
+    refuse_on_standby(folder)
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
         entries = build_retirements(view, institution)

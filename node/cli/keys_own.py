@@ -7,6 +7,7 @@ import typer
 
 from adapters.durable_files import replace_durably
 from adapters.secret_files import read_secret, read_secret_text
+from node.cli.host_role import refuse_on_standby
 from node.cli.options import (
     HERE,
     AsJson,
@@ -70,6 +71,7 @@ def add(
     Then restart the node so that it has the keys. After that the institution runs `yakujo delegate`, and any
     member runs `yakujo submit`.
     """
+    refuse_on_standby(folder)
     settings = load_owner_settings(folder)
     check_names(settings.sp, [institution])
     keys = add_institution(settings.keys_folder, institution, load_key_protection(settings))
@@ -88,6 +90,7 @@ def renew(folder: Folder = HERE) -> None:
     of the members have run `yakujo replace-key`, and then with the new one. When you run this command again
     after a completed change, the new key takes the place of the old one.
     """
+    refuse_on_standby(folder)
     settings = load_owner_settings(folder)
     wrapping = load_key_protection(settings)
     _promote(settings)

@@ -10,6 +10,7 @@ from typing import Annotated
 import typer
 from rich.table import Table
 
+from node.cli.host_role import refuse_on_standby
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
@@ -115,6 +116,7 @@ def add(
     `yakujo reload` activates the user. To revoke access, delete the file and reload again: that signs the
     user out.
     """
+    refuse_on_standby(folder)
     file = user_file(folder, name)
     if file.exists():
         raise SettingsError(f"{file} exists and is not overwritten: edit it")
@@ -145,6 +147,7 @@ def password(name: Name, folder: Folder = HERE) -> None:
 
     The password applies after `yakujo reload`, which also signs the user out.
     """
+    refuse_on_standby(folder)
     file = user_file(folder, name)
     load_settings_file(file, PersonSettings)
     text = typer.prompt("New password", hide_input=True, confirmation_prompt="The same again")
@@ -240,6 +243,7 @@ def _cell(value: object) -> object:
 
 
 def _invite(name: str, folder: Path) -> None:
+    refuse_on_standby(folder)
     settings = load_lenient_settings(folder)
     if settings.page is None:
         raise SettingsError(f"{settings.file} has no [page]: add it, with a port, and restart the node")

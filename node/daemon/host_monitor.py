@@ -18,9 +18,10 @@ from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.alarms import sync_alarms
 from node.core.store.store import Store
+from node.daemon.settings_transfer import answer_settings_request
 from node.daemon.standby import BEHIND_SECONDS_MAX, Standby
 from node.operations.monitoring.connectivity import OUTAGE_SECONDS
-from node.pipeline.clients.settings_digests import digest_shared_settings
+from node.pipeline.clients.settings_digests import LoadedDigests
 from node.pipeline.publishing.host_state import read_active_host
 from node.pipeline.publishing.lease import HostLease
 from node.reporting.inspection.host_status import HostStatus, write_host_status
@@ -63,24 +64,34 @@ class HostMonitor:
         ledger: Ledger,
         lease: HostLease,
         standby: Standby | None,
+        *,
+        loaded: LoadedDigests,
     ) -> None:
         settings = current()
         assert settings.standby is not None, "only a host with [standby] has another"
         self._current, self._sp, self._own = current, settings.sp, settings.standby
         self._ring, self._store, self._ledger = ring, store, ledger
-        self._lease, self._standby = lease, standby
+        self._lease, self._standby, self._loaded = lease, standby, loaded
         self._digests: dict[str, str] = {}
         self._other: HostReport | None = None
         self._answered = self._leased = lease.timing.clock()
 
     async def run(self) -> None:
         """Respond to the other host, and poll it, until cancelled."""
-        self._digests = await asyncio.to_thread(digest_shared_settings, self._current(), self._ring)
+        await self._read_digests()
         address = host_address(self._sp, is_standby=self._standby is not None)
         answering = self._ledger.answer(address, self._answer)
         await run_together((("responses", answering), ("polls", self._poll())))
 
-    async def _answer(self, _: bytes) -> bytes:
+    async def _read_digests(self) -> None:
+        is_standby = self._standby is not None
+        self._digests = await asyncio.to_thread(
+            self._loaded.read, self._current(), self._ring, is_standby=is_standby
+        )
+
+    async def _answer(self, question: bytes) -> bytes:
+        if question and self._standby is None:
+            return await asyncio.to_thread(answer_settings_request, self._current(), self._ring, question)
         return self._report().model_dump_json().encode()
 
     def _report(self) -> HostReport:
@@ -98,6 +109,8 @@ class HostMonitor:
         timing, other = self._lease.timing, host_address(self._sp, is_standby=self._standby is None)
         while True:
             for _ in range(_POLLS_PER_DIGEST):
+                if self._current().file is not None and self._loaded.is_stale(self._current()):
+                    await self._read_digests()
                 with suppress(LedgerUnavailableError, ValidationError):
                     self._other = HostReport.model_validate_json(await self._ledger.ask(other, b""))
                     self._answered = timing.clock()
@@ -105,7 +118,7 @@ class HostMonitor:
                 with suppress(OSError):  # the disk's watchdog reports the cause
                     await asyncio.to_thread(write_host_status, self._current().data_folder, status)
                 await asyncio.sleep(_LOOKS_PER_POLL * timing.look)
-            self._digests = await asyncio.to_thread(digest_shared_settings, self._current(), self._ring)
+            await self._read_digests()
 
     def _update(self, connection: sqlite3.Connection) -> HostStatus:
         """Bring the alarms up to date, and return the status."""

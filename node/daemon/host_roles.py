@@ -6,7 +6,7 @@ A standby runs the replica and nothing that could publish or deliver: no publish
 import asyncio
 import sqlite3
 from collections.abc import Callable, Coroutine, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
@@ -24,14 +24,15 @@ from node.core.ledger.ledger import Ledger
 from node.core.store.internal_errors import collect_reports, keep_running
 from node.core.store.store import Store
 from node.daemon.host_monitor import HostMonitor
-from node.daemon.operator_commands import READ_AGAIN, TAKE_OVER, OperatorCommand
 from node.daemon.periodic_tasks import PeriodicTasks, TaskIntervals
-from node.daemon.reload import OperatorResult
 from node.daemon.standby import Standby
+from node.daemon.standby_commands import StandbyCommands
 from node.daemon.startup import LedgerAttachment
 from node.daemon.takeover_hooks import before_serving, record_handlers
 from node.operations.backup.archive_alarms import watch_archive_files
 from node.operations.backup.nightly_archiving import archive_nightly
+from node.pipeline.clients.settings_digests import LoadedDigests
+from node.pipeline.clients.settings_files import KNOWN_FILE
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.publishing.host_state import (
     HostSupersededError,
@@ -53,7 +54,6 @@ from node.reporting.trade_index.background_update import purge_destroyed_days
 Serve = Callable[[], Coroutine[Any, Any, None]]
 
 log = structlog.get_logger(__name__)
-_ON_STANDBY = "this host is a standby, and serves no clients: run the command on the active host"
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +73,7 @@ class HostRoles:
     apply_settings: Callable[[NodeSettings], None]
     pace: TaskIntervals = TaskIntervals()  # noqa: RUF009 - immutable
     guarded: LedgerAttachment | None = None
+    _loaded: LoadedDigests = field(default_factory=LoadedDigests)
 
     async def run(self, serve: Serve) -> None:
         """Run until cancelled. serve: runs the active role.
@@ -104,9 +105,8 @@ class HostRoles:
         await serve()
 
     async def _serve_until_superseded(self, serve: Serve) -> None:
-        monitor = HostMonitor(self.current, self.ring, self.store, self.ledger, self.lease, None)
         try:
-            await run_together((("active host", serve()), ("other host", self._restarted(monitor))))
+            await run_together((("active host", serve()), ("other host", self._monitor(None))))
         except* HostSupersededError:
             log.warning("another host has taken over: this host is a standby from now on")
         finally:
@@ -114,6 +114,18 @@ class HostRoles:
 
     async def _follow(self, own: StandbySettings) -> None:
         """Follow the ledger until this host is active."""
+        folder = self.current().data_folder
+        (folder / KNOWN_FILE).unlink(missing_ok=True)  # it describes the active role
+        commands = StandbyCommands(self.current, self.apply_settings, self.ring, self.store, self.ledger)
+        async with asyncio.TaskGroup() as group:
+            orders = group.create_task(serve_requests(folder, commands.answer), name="orders")
+            await self._run_replica(own, commands)
+            while commands.reloaded.is_set():
+                await self._run_replica(own, commands)
+            orders.cancel()
+
+    async def _run_replica(self, own: StandbySettings, commands: StandbyCommands) -> None:
+        """Run the standby's tasks until this host is active, or its settings are reloaded."""
         settings = self.current()
         build = partial(build_replica, settings, self.network, self.ring, self.store, self.ledger)
         *_, handlers, replica = await build(changed=asyncio.Event(), records=record_handlers(settings))
@@ -132,18 +144,20 @@ class HostRoles:
             following = group.create_task(run_together(tasks), name="standby")
             log.info("node runs as a standby", sp=settings.sp, host=own.host)
             self.ready()
-            await standby.wait_until_active()
+            commands.attach(standby, handlers.register)
+            active = group.create_task(standby.wait_until_active(), name="takeover")
+            reloaded = group.create_task(commands.reloaded.wait(), name="reload")
+            await asyncio.wait((active, reloaded), return_when=asyncio.FIRST_COMPLETED)
             await asyncio.sleep(2 * self.lease.timing.look)  # for the response to `yakujo takeover`
-            following.cancel()
+            for task in (following, active, reloaded):
+                task.cancel()
 
     def _standby_tasks(self, settings: NodeSettings, standby: Standby) -> Iterator[NamedTask]:
         def guard() -> WatchdogState | None:
             return self.guarded.guard.state if self.guarded is not None else None
 
-        monitor = HostMonitor(self.current, self.ring, self.store, self.ledger, self.lease, standby)
         yield "silence", standby.watch()
-        yield "other host", self._restarted(monitor)
-        yield "orders", serve_requests(settings.data_folder, partial(_answer, standby))
+        yield "other host", self._monitor(standby)
         yield "heartbeat", write_heartbeats(settings.data_folder, partial(collect_sessions, {}), guard)
 
     def _upkeep(
@@ -172,7 +186,9 @@ class HostRoles:
         if self.guarded is not None and self.guarded.routes is not None:
             yield "routes", self.guarded.routes.run(handlers.register, self.store, replica.caught_up)
 
-    def _restarted(self, monitor: HostMonitor) -> Coroutine[Any, Any, None]:
+    def _monitor(self, standby: Standby | None) -> Coroutine[Any, Any, None]:
+        parts = (self.current, self.ring, self.store, self.ledger, self.lease)
+        monitor = HostMonitor(*parts, standby, loaded=self._loaded)
         return keep_running(self.current().data_folder, "other host", monitor.run)
 
 
@@ -188,14 +204,3 @@ def _choose_role(connection: sqlite3.Connection, sp: str, own: StandbySettings) 
 
 def _demote(connection: sqlite3.Connection) -> None:
     begin_following(connection, StandbyOrigin.DEMOTED)
-
-
-async def _answer(standby: Standby, question: bytes) -> bytes:
-    order = OperatorCommand.model_validate_json(question)
-    if order.word == TAKE_OVER:
-        result = await standby.take_over()
-    elif order.word == READ_AGAIN:
-        result = OperatorResult(refused=("this host is a standby: restart it, which no client notices",))
-    else:
-        result = OperatorResult(refused=(_ON_STANDBY,))
-    return result.model_dump_json().encode()

@@ -35,6 +35,7 @@ ARRIVED = "arrived"
 RETRY = "retry"
 DISMISS = "dismiss"
 TAKE_OVER = "take over"
+FETCH_SETTINGS = "fetch settings"
 KEPT = 20
 
 
@@ -134,7 +135,7 @@ class OperatorCommandHandler:
             outcome = await self._retrying.retry_all()
         elif order.word == DISMISS:
             outcome = await self._retrying.dismiss(order.reference)
-        elif order.word == TAKE_OVER:
+        elif order.word in (TAKE_OVER, FETCH_SETTINGS):
             outcome = OperatorResult(refused=("this host is no standby: run the command on the standby",))
         else:
             outcome = await self._order(order)

@@ -78,6 +78,19 @@ def add_person(host: Daemon) -> None:
     done("reload", host.folder)
 
 
+def carry_settings_over(a: Daemon, b: Daemon) -> None:
+    """Change a client on the active host only."""
+    file = a.folder / "clients" / "broker-files.toml"
+    file.write_text("missing_after_seconds = 77\n" + re.sub(r"missing_after_seconds.*", "", file.read_text()))
+    assert "`yakujo reload` there first" in refusal("reload", b.folder, "--from-active")
+    done("reload", a.folder)
+    until(lambda: host_of(b)["settings_differ"] == ["client broker-files"])
+    assert "clients/broker-files.toml: copied" in yakujo("reload", b.folder, "--from-active").stdout
+    until(lambda: host_of(a)["settings_differ"] == [])
+    for command in (("propose", "takeover"), ("resend", "broker-files"), ("page", "invite", "sato")):
+        assert refusal(*command, b.folder).endswith("on the active host, a")
+
+
 def read_people(host: Daemon) -> dict[str, str]:
     """The standby also copies a file that is still being written, so its name alone proves nothing."""
     return {path.name: path.read_text() for path in host.folder.glob("people/*.toml")}
@@ -113,6 +126,7 @@ def test_a_frozen_host_is_taken_over_and_returns_as_the_standby(tmp_path: Path):
             add_person(a)  # after the backup
             until(lambda: read_people(b) == read_people(a) and is_ready(ports["a"]))
             assert not is_ready(ports["b"])
+            carry_settings_over(a, b)
 
             frozen = (a.process.pid, int((a.folder / "data" / "nats" / "nats.pid").read_text()))
             try:

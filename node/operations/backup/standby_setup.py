@@ -12,6 +12,7 @@ from node.consortium.setup.settings import SettingsError, load_settings
 from node.consortium.setup.standby_settings import StandbySettings
 from node.core.base.private_file import write_private
 from node.core.store.store import STORE_FILE, close_store, open_store
+from node.operations.backup.settings_copy import record_baseline
 from node.operations.recovery.backup_start import restore_node_store
 from node.pipeline.publishing.host_state import StandbyOrigin, begin_following
 from node.reporting.inspection.possible_loss import LOSS_FILE
@@ -34,6 +35,7 @@ def make_standby(folder: Path, own: StandbySettings) -> int:
     settings = load_settings(folder / NODE_FILE)
     kept = restore_node_store(settings).backup_sequence or 0
     (settings.data_folder / LOSS_FILE).unlink(missing_ok=True)  # the active host has lost nothing
+    record_baseline(settings)
     path = settings.data_folder / STORE_FILE
     with lock_data_folder(settings.data_folder), closing(open_store(path)) as connection:
         begin_following(connection, StandbyOrigin.COPY)

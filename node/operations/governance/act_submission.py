@@ -41,6 +41,7 @@ from node.core.store.write_lock import WriteLock
 from node.operations.governance.admissions import find_admission_problem
 from node.operations.governance.documents import document_entries
 from node.operations.governance.version_rollback import find_rollback_problem
+from node.pipeline.publishing.host_state import check_active
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import StoreReader, open_reader
@@ -214,6 +215,7 @@ def _remedy_of_card(register: NetworkState, member: Member) -> str:
 
 def _check_member(view: StoreReader, register: NetworkState) -> None:
     sp = view.settings.sp
+    check_active(view.connection, sp)
     if not register.is_member(sp):
         raise NoMemberError(
             f"{sp} is not a member, as far as this node has read the ledger: ask a member to submit it"

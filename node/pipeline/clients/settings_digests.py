@@ -18,6 +18,31 @@ from node.pipeline.clients.settings_files import digest_files
 _OF_ONE_HOST = frozenset({"host", "certificate_file", "key_file"})
 
 
+class LoadedDigests:
+    """The digests of a running host's settings, with each client's files as they were when it was loaded."""
+
+    def __init__(self) -> None:
+        self._clients: object = None
+        self._loaded: dict[str, str] = {}
+
+    def is_stale(self, settings: NodeSettings) -> bool:
+        """Return whether the clients were loaded again since the last `read`."""
+        return settings.clients is not self._clients
+
+    def read(self, settings: NodeSettings, ring: KeyRing, *, is_standby: bool) -> dict[str, str]:
+        """Return the digests by part.
+
+        A takeover reads some files again, so a standby's client whose files have changed equals no other.
+        """
+        found = digest_shared_settings(settings, ring)
+        if self.is_stale(settings):
+            self._clients = settings.clients
+            self._loaded = {part: digest for part, digest in found.items() if part.startswith("client ")}
+        for part, digest in self._loaded.items():
+            found[part] = "not loaded" if is_standby and found.get(part) != digest else digest
+        return found
+
+
 def digest_shared_settings(settings: NodeSettings, ring: KeyRing) -> dict[str, str]:
     """Return a digest for each part: keys, node.toml, people, and each client with its mappings.
 
@@ -49,6 +74,12 @@ def digest_shared_settings(settings: NodeSettings, ring: KeyRing) -> dict[str, s
     }
 
 
+def list_host_fields(part: BaseModel) -> frozenset[str]:
+    """Return the names of the fields, besides paths, in which the two hosts may differ."""
+    is_connecting = isinstance(part, LinkSettings) and part.listen_address is None
+    return _OF_ONE_HOST if is_connecting else _OF_ONE_HOST | {"port"}
+
+
 def _contents(*files: Path) -> list[str]:
     return sorted(digest_files(files).values())
 
@@ -56,9 +87,7 @@ def _contents(*files: Path) -> list[str]:
 def _values(part: object) -> Iterator[str]:
     """Yield a setting's values in a fixed order. A path stands for its file's contents."""
     if isinstance(part, BaseModel):
-        is_connecting = isinstance(part, LinkSettings) and part.listen_address is None
-        own = _OF_ONE_HOST if is_connecting else _OF_ONE_HOST | {"port"}
-        for name in sorted(type(part).model_fields.keys() - own):
+        for name in sorted(type(part).model_fields.keys() - list_host_fields(part)):
             yield name
             yield from _values(getattr(part, name))
     elif isinstance(part, Path):

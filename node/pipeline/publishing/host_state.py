@@ -40,6 +40,22 @@ class HostSupersededError(YakujoError):
         self.active = active
 
 
+class OnStandbyError(YakujoError):
+    """A command that writes was run on a standby, where its effect would be lost."""
+
+
+def check_active(connection: sqlite3.Connection, sp: str) -> None:
+    """Raise OnStandbyError if this store is a standby's."""
+    if is_following(connection):
+        raise OnStandbyError(describe_standby(connection, sp))
+
+
+def describe_standby(connection: sqlite3.Connection, sp: str) -> str:
+    """Return the text with which a standby refuses a command."""
+    active = read_active_host(connection, sp).name or "the one with primary = true"
+    return f"this host is a standby: run the command on the active host, {active}"
+
+
 def read_active_host(connection: sqlite3.Connection, sp: str) -> ActiveHost:
     """Return a member's active host, as far as this store has read the ledger."""
     return ActiveHost(read_setting(connection, f"host/{sp}"), epoch_of(read_last_number(connection, sp)))
