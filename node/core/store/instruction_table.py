@@ -151,6 +151,13 @@ def delete_destroyed(connection: sqlite3.Connection) -> None:
     connection.execute(declare(query, "instruction"))
 
 
+def list_without_trade(connection: sqlite3.Connection, lei: str, day: str) -> list[str]:
+    """List an institution's instructions up to a trade date whose trades this node cannot read."""
+    query = """SELECT reference FROM instruction WHERE institution = ?
+        AND position NOT IN (SELECT position FROM said) AND instruction ->> '$.terms.trade_date' <= ?"""
+    return [name for (name,) in fetch_all(connection, declare(query, "instruction said"), lei, day)]
+
+
 def incomplete_trades(connection: sqlite3.Connection, lei: str) -> list[str]:
     """Return the trades for which an institution has an incomplete instruction."""
     query = "SELECT DISTINCT trade FROM instruction WHERE institution = ? AND standing = 'incomplete'"

@@ -175,6 +175,7 @@ class CustodianResponseHandler:
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
         """Delete an institution's custodian responses of a destroyed day."""
+        self._dispatches.forget(connection, lei, day)
         connection.execute(
             "DELETE FROM custodian_answer WHERE institution = ? AND day = ?", (lei, day.isoformat())
         )

@@ -3,6 +3,7 @@
 The first record that sends a message counts, so two hosts or providers never both send it.
 """
 
+import datetime
 import sqlite3
 from collections.abc import Sequence
 
@@ -60,6 +61,15 @@ class DispatchReader:
                 self._queue(connection, record)
         for trade in filter(None, changed):
             self._instructor.advance(connection, lei, trade)
+
+    def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
+        """Delete a destroyed day's instructions that this node knows only from another provider's records."""
+        if self._deliveries.is_restoring():
+            return  # their trades may be matched at the end of the replay
+        for reference in instruction_table.list_without_trade(connection, lei, day.isoformat()):
+            if instruction_table.read_dispatch(connection, reference).sender != self._deliveries.sp:
+                clear_hold(connection, reference)
+                instruction_table.delete(connection, reference)
 
     def _is_applied(
         self, connection: sqlite3.Connection, author: str, record: DispatchRecord, known: DispatchState

@@ -23,7 +23,7 @@ from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import Turn, lacking, who_acts
 from node.core.store import instruction_table
 from node.pipeline.settlement.contradictions import Contradiction, list_contradictions
-from node.pipeline.settlement.holds import HoldReason, InstructionHold
+from node.pipeline.settlement.holds import UNRECORDED, HoldReason, InstructionHold
 from node.pipeline.settlement.inherited_instructions import list_open_changes
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 
@@ -166,6 +166,8 @@ def _hold_in_words(hold: InstructionHold | None) -> Iterator[tuple[str, str]]:
     elif hold is not None and hold.list_findings():
         for reason, remedy in map(describe_finding, hold.list_findings()):
             yield render_both("release_held_reason", reason=reason, remedy=remedy)
+    elif hold == UNRECORDED:
+        yield render_both("hold_unrecorded")
     elif hold is not None:
         details = f" ({', '.join(hold.details)})" if hold.details else ""
         yield render_both(f"hold_{hold.reason}", details=details)

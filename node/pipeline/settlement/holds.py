@@ -5,8 +5,9 @@ if it withdraws it instead (`withdraw_unsent`). Holds are rows of `setting`, whi
 so a reload cannot race with a worker.
 """
 
+import json
 import sqlite3
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 from adapters.messages import CodedText
@@ -95,7 +96,8 @@ _WAITING = f"""
     ), '{HoldReason.NO_CUSTODIAN}') FROM setting AS waits WHERE waits.name GLOB ?2 ORDER BY waits.rowid
 """  # noqa: S608 - constants
 _ACCOUNT = """
-    SELECT substr(account, instr(account, ':') + 1) FROM instruction WHERE reference = ?1 OR taken_back = ?1
+    SELECT substr(account, instr(account, ':') + 1), recipients FROM instruction
+    WHERE reference = ?1 OR taken_back = ?1
 """
 _SPEAKING = "SELECT institution FROM spoke JOIN instructing USING (institution) WHERE sp = ?"
 
@@ -186,12 +188,7 @@ def raise_hold_alarms(
 ) -> None:
     """Raise alarms for the holds that an operator can end. known: the institutions with a custodian here."""
     waiting = list_held_messages(connection)
-    unfiled = dict[str, set[str]]()
-    for reference, lei, hold in waiting:
-        if hold.reason is HoldReason.NO_CUSTODIAN:
-            unfiled.setdefault(lei, set()).update(
-                code for (code,) in fetch_all(connection, declare(_ACCOUNT, "instruction", text=1), reference)
-            )
+    unfiled = [one for one in waiting if one[2].reason is HoldReason.NO_CUSTODIAN]
     _raise_missing_custodian_alarms(connection, sp, network, known, unfiled)
     unlisted = {lei for _, lei, hold in waiting if hold.doubt not in (None, KindDoubt.PRICE)}
     found = {
@@ -212,9 +209,10 @@ def _raise_missing_custodian_alarms(
     sp: str,
     network: Network,
     known: Collection[str],
-    unfiled: dict[str, set[str]],
+    unfiled: Sequence[tuple[str, str, InstructionHold]],
 ) -> None:
-    """Raise an alarm for each institution that lacks a custodian here. unfiled: its funds that wait."""
+    """Raise an alarm for each institution that lacks a custodian here. unfiled: the messages held so."""
+    lacking = {lei for _, lei, _ in unfiled}
     speaking = {
         lei
         for (lei,) in fetch_all(connection, _SPEAKING, sp)
@@ -224,12 +222,23 @@ def _raise_missing_custodian_alarms(
     }
     found = {
         f"{_FILE_ALARM}{lei}": CodedText("alarm_custodian_missing", name=network.by_lei[lei].name)
-        for lei in sorted((speaking | unfiled.keys()).difference(known))
+        for lei in sorted((speaking | lacking).difference(known))
     }
-    for lei in sorted(unfiled.keys() & set(known)):
-        found[f"{_FILE_ALARM}{lei}"] = CodedText(
-            "alarm_custodian_missing_funds",
-            name=network.by_lei[lei].name,
-            funds=", ".join(sorted(unfiled[lei])),
-        )
+    for lei in sorted(lacking.intersection(known)):
+        held = {reference: hold for reference, owner, hold in unfiled if owner == lei}
+        found[f"{_FILE_ALARM}{lei}"] = _describe_missing(connection, network.by_lei[lei].name, held)
     sync_alarms(connection, _FILE_ALARM, found)
+
+
+def _describe_missing(
+    connection: sqlite3.Connection, name: str, held: dict[str, InstructionHold]
+) -> CodedText:
+    """Name the funds without a custodian, or else the removed clients that have their instructions."""
+    statement = declare(_ACCOUNT, "instruction", text=1)
+    rows = [row for reference in held for row in fetch_all(connection, statement, reference)]
+    if funds := ", ".join(sorted({fund for fund, recipients in rows if not recipients})):
+        is_doubtful = UNRECORDED in held.values()
+        code = "alarm_custodian_unrecorded" if is_doubtful else "alarm_custodian_missing_funds"
+        return CodedText(code, name=name, funds=funds)
+    clients = {client for _, recipients in rows for client in json.loads(recipients)}
+    return CodedText("alarm_custodian_removed", name=name, clients=", ".join(sorted(clients)))

@@ -39,6 +39,8 @@ class DispatchRecovery:
                 which = (stored.institution, stored.trade, reference)
                 review = partial(self._review, connection, stored, reference, outcome, outage)
                 attempt_message(connection, self._deliveries, which, review)
+            else:  # its instruction's day is destroyed
+                delivery_table.skip_repetition(connection, reference)
 
     def _review(
         self,

@@ -14,7 +14,7 @@ from canonical.settlement.reason_words import (
 from canonical.settlement.reconciliation import Discrepancy
 from canonical.settlement.would_fail import knows_best
 from node.pipeline.settlement.fund_status import FundSettlementStatus
-from node.pipeline.settlement.holds import HoldReason
+from node.pipeline.settlement.holds import UNRECORDED, HoldReason
 from node.pipeline.settlement.inherited_instructions import UNPROVEN
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.fail_texts import FailText, describe_detail, describe_fail
@@ -50,7 +50,8 @@ def list_exceptions(
     if fund.hold is None:
         return
     if fund.hold.reason is HoldReason.NO_CUSTODIAN:
-        yield SettlementException(None, Acts.YOU, describe_fail("fail_no_custodian"))
+        code = "fail_unrecorded" if fund.hold == UNRECORDED else "fail_no_custodian"
+        yield SettlementException(None, Acts.YOU, describe_fail(code))
     elif fund.hold.reason is HoldReason.UNWRITABLE and fund.hold.details:
         yield from (_unwritable(field, reader, counterparty) for field in fund.hold.details)
     elif fund.hold.reason is HoldReason.UNWRITABLE:
