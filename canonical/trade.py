@@ -117,11 +117,15 @@ class Terms(Canonical):
 
 
 class BlockFigures(Canonical):
-    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed."""
+    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed.
+
+    settlement_currency: of a notice, where it is not the trade's; always None before matching/6.
+    """
 
     quantity: Quantity
     price: Price
     gross: Charge | None = None
+    settlement_currency: Currency | None = None
 
 
 class SettlementSide(Canonical):

@@ -16,6 +16,9 @@ MINOR_PRICE_UNITS: Final = {
 }
 """The codes in which exchanges quote prices, each a hundredth of its ISO 4217 currency."""
 
+MARKET_CURRENCIES: Final = {"CNH": "CNY"}
+"""Traders' codes that ISO 4217 lacks. Offshore renminbi is paid as CNY."""
+
 
 class CurrencyRule(MappingModel):
     """The default currency of a message's prices and amounts. at: native paths; the first filled counts."""

@@ -46,6 +46,7 @@ class MaterialFields(MappingModel):
     currency of the message.
     when: the fields are material only if all these conditions hold. unless: only if none of these holds.
     even_if_read: the layout cannot hold what the field means, so a rule that reads it does not help.
+    descriptive: the fields pass if the message states amounts, and these add up without them.
     """
 
     at: Words
@@ -60,6 +61,7 @@ class MaterialFields(MappingModel):
     when: dict[str, tuple[str, ...]] = Field(default={})
     unless: dict[str, tuple[str, ...]] = Field(default={})
     even_if_read: bool = False
+    descriptive: bool = False
 
 
 class ConditionFields(MappingModel):

@@ -4,7 +4,7 @@ from decimal import Decimal
 from typing import Any
 
 from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.currency import MINOR_PRICE_UNITS
+from adapters.mapping.currency import MARKET_CURRENCIES, MINOR_PRICE_UNITS
 from adapters.mapping.machine_values import hundredth_of_price
 from canonical.amounts import Charge, plain
 from canonical.currencies import MINOR_UNITS
@@ -76,6 +76,7 @@ def write_rate_direction(value: Any, _: object) -> str | None:
 def read_currency(text: str, _: RuleOptions) -> str:
     """Decode the currency of a payment. Nobody pays in a minor unit, so GBX stands for GBP."""
     code = MINOR_PRICE_UNITS.get(text) or (text.upper() if text.islower() else text)
+    code = MARKET_CURRENCIES.get(code, code)
     if code not in MINOR_UNITS:
         raise ConversionError(Rule.UNKNOWN_CODE, "not an ISO 4217 currency: send its three letters")
     return code

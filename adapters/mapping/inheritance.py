@@ -26,7 +26,9 @@ Likeness = Callable[[Table], object]
 
 LEAVES_OUT, IGNORES = "leaves_out", "ignores"
 _CHOICE = re.compile(r"\[[^]]*\]")
-_IGNORABLE = re.compile(r"terms/(bond/|@index_ratio)|settlement_(amount|currency)|@rate_by|@original_net")
+_IGNORABLE = re.compile(
+    r"terms/(bond/|@index_ratio)|settlement_(amount|currency)|@rate_by|@original_net|@quote|step_out"
+)
 
 
 class ExtensionError(ValueError):

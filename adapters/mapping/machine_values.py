@@ -6,7 +6,7 @@ from decimal import Decimal
 from canonical.amounts import DIGITS_MAX
 from canonical.currencies import MINOR_UNITS
 
-PRICE_DECIMALS_MAX = 10  # as in canonical.amounts.Rate
+PRICE_DECIMALS_MAX = 10  # finer prices are rounded, but for binary fractions
 BINARY_DIGITS = 15  # exact decimal digits of a 64-bit float; further ones are noise
 _FIX_TIME = re.compile(r"^([0-9]{4})([0-9]{2})([0-9]{2})-([0-9:.]+)$")
 
@@ -20,15 +20,23 @@ def normalize_decimals(kind: str, text: str, value: Decimal, currency: str) -> D
         return value
     if kind != "value":
         return _without_binary_rest(value, currency)
-    # Larger values cannot be rounded, and are rejected later.
-    return round(value, PRICE_DECIMALS_MAX) if value.adjusted() < DIGITS_MAX else value
+    return _round_price(value)
 
 
 def hundredth_of_price(value: Decimal) -> Decimal:
     """Convert a price in percent or pence to that of one unit: exactly, within the canonical precision."""
-    price = value.scaleb(-2)
+    return _round_price(value.scaleb(-2))
+
+
+def is_binary_fraction(price: Decimal) -> bool:
+    """Return whether a price is a whole number of 1,024ths of a percent, as those of US Treasuries are."""
+    return price.adjusted() <= 0 and not price * 102_400 % 1
+
+
+def _round_price(price: Decimal) -> Decimal:
+    # Larger values cannot be rounded, and are rejected later.
     is_finer = price.adjusted() < DIGITS_MAX and round(price, PRICE_DECIMALS_MAX) != price
-    return round(price, PRICE_DECIMALS_MAX) if is_finer else price
+    return round(price, PRICE_DECIMALS_MAX) if is_finer and not is_binary_fraction(price) else price
 
 
 def _without_binary_rest(amount: Decimal, currency: str) -> Decimal:

@@ -16,6 +16,7 @@ from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
 from adapters.mapping.bond_terms import normalize_factor, sign_days_accrued
 from adapters.mapping.canonical_errors import build_native_problem, validate_document
+from adapters.mapping.descriptive_fields import amounts_add_up, may_be_descriptive
 from adapters.mapping.free_text import sanitize_remark
 from adapters.mapping.material_fields import drop_follow_on_problems, unread_material_fields
 from adapters.mapping.multipart import is_head_of_several, is_relevant, own_problems, read_parts
@@ -124,16 +125,17 @@ def _read(
 ) -> MappingResult:
     says = tuple(rule for rule in mapping.says if rule.holds(head.fields))
     kinds = tuple(rule.kind for rule in says)
-    if not kinds and mapping.otherwise_silent:
+    if not kinds and mapping.is_silent(head.fields):
         return MappingResult((), (), "", None, ())
     wanted = _wanted(says or mapping.says)
     reading = read_parts(mapping, parts, given, wanted)
     problems: tuple[Problem, ...] = ()
     messages: tuple[Message, ...] = ()
     unread = unread_material_fields(mapping, kinds, parts, given)
-    if not unread and not reading.problems and not _complete(mapping, reading.document, complete):
+    may_pass = not unread or may_be_descriptive(mapping.format, unread, reading.document)
+    if may_pass and not reading.problems and not _complete(mapping, reading.document, complete):
         messages = _messages(says, reading.document)
-    if not messages:
+    if not messages or (unread and not amounts_add_up(messages)):
         reading = read_parts(mapping, parts, given, wanted, traced=True)
         unread = unread_material_fields(mapping, kinds, parts, given, reading.problems)
         reading.problems[:0] = unread
@@ -331,6 +333,7 @@ def _unsupported_variant(mapping: MappingFile, head: NativeMessage) -> Iterator[
         return
     unmet = [c for c in mapping.says[0].conditions if not c.holds(head.fields)]
     fitting = {c.place for says in mapping.says for c in says.conditions if c.holds(head.fields)}
+    unmet = unmet or [c for c in mapping.says[0].exceptions if c.holds(head.fields)]
     for condition in [c for c in unmet if c.place not in fitting] or unmet[:1]:
         value = get_first(head.fields, parse_path(condition.place))
         codes = _listed(_handled(mapping, condition.place, head))
@@ -338,7 +341,7 @@ def _unsupported_variant(mapping: MappingFile, head: NativeMessage) -> Iterator[
             field=condition.place,
             value=shortened(value) if isinstance(value, str) else "",
             rule=Rule.UNSUPPORTED,
-            text=f"this variant of {mapping.message} is not handled: send {codes or 'a value'} here",
+            text=f"this variant of {mapping.message} is not handled: send {codes or ('another value' if value else 'a value')} here",
             line=head.line,
         )
 

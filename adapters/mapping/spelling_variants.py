@@ -12,7 +12,7 @@ from typing import Any, Final
 from adapters.charsets import UNSEEN
 from adapters.format import NativeMessage
 from adapters.mapping.human_input import is_dash
-from adapters.mapping.paths import ABSENT, PRESENT, parse_path
+from adapters.mapping.paths import ABSENT, PRESENT, parse_path, replace_text
 from adapters.mapping.rules import MappingFile, RuleLevel
 
 Words = dict[str, dict[str, str]]
@@ -73,6 +73,9 @@ def normalize_spelling(mapping: MappingFile, part: NativeMessage) -> NativeMessa
             words[name].get(_plain(text), text) if name in words else UNSEEN.sub("", text).strip()
         ),
     )
+    for place, codes in mapping.synonyms.items():
+        for synonym, code in codes.items():
+            fields = replace_text(fields, parse_path(place), synonym, code)
     return part if fields == part.fields else replace(part, fields=fields)
 
 

@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any, TypeAlias
 
 from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.currency import MINOR_PRICE_UNITS
+from adapters.mapping.currency import MARKET_CURRENCIES, MINOR_PRICE_UNITS
 from adapters.mapping.paths import Getter, Setter, Tree, compile_getter, compile_setter, find
 from adapters.mapping.rules import FieldRule, RuleLevel
 from canonical.currencies import MINOR_UNITS
@@ -152,8 +152,9 @@ def _with_own(currency: Any, options: RuleOptions) -> RuleOptions:
 
 
 def normalize_currency(text: str) -> str:
-    """Convert an all-lowercase currency code to capitals. "GBp" is left alone: it means pence."""
-    return text.upper() if text.islower() else text
+    """Return the ISO 4217 form of a code such as usd or CNH. "GBp" is left alone: it means pence."""
+    code = text.upper() if text.islower() else text
+    return MARKET_CURRENCIES.get(code, code)
 
 
 @lru_cache(maxsize=256)

@@ -82,7 +82,7 @@ def deal_of(
         currency=currency,
         quantity=block.quantity,
         price=block.price.value,
-        venue=terms.venue,
+        venue=terms.market,
         order_format=terms.order_format,
         portions=tuple(_portion(part) for part in parts),
         isin=terms.instrument.isin,

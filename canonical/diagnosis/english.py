@@ -54,6 +54,11 @@ FEES = {
     FeeKind.LOCAL_COMMISSION: "local commission",
     FeeKind.LOCAL_TAX: "local tax",
     FeeKind.OTHER: "other fee",
+    FeeKind.RESEARCH: "research fee",
+    FeeKind.WITHHOLDING_TAX: "withholding tax",
+    FeeKind.MARKUP: "mark-up",
+    FeeKind.REBATE: "rebate",
+    FeeKind.SHARED_COMMISSION: "shared commission",
 }
 _PHRASES: dict[Aspect, dict[str, str]] = {
     Aspect.TIMES: {"1": "books it once", "2": "books it twice"},

@@ -5,6 +5,7 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from canonical.amounts import plain, total
+from canonical.charges import pair_charges
 from canonical.message import Role
 from canonical.release.evidence import Claim
 from canonical.release.signed_rules import TradeRules, is_tolerated
@@ -45,6 +46,13 @@ def compare_claim(recorded: Claim, stated: Claim, role: Role, rules: TradeRules)
     yield from compare_terms(recorded.terms, stated.terms)
     yield from _compare_currencies(recorded.figures, stated.figures)
     ours, theirs = read_figures(recorded.figures), read_figures(stated.figures)
+    if recorded.figures.fees != stated.figures.fees:  # formats label one charge differently
+        commission, tax, *fees = pair_charges(recorded.figures, stated.figures)
+        for one in (commission, tax):
+            ours[one.field], theirs[one.field] = one.broker, one.investor
+        ours["fees"], theirs["fees"] = total(one.broker for one in fees), total(one.investor for one in fees)
+    if stated.figures.step_out is not None:
+        yield Deviation("quantity", format_number(recorded.figures.quantity), "0")
     pairs = {name: (ours[name], theirs[name]) for name in ours if theirs.get(name, ours[name]) != ours[name]}
     currency = recorded.figures.net.currency
     codes = {name: _judge(name, pair, role, rules, currency) for name, pair in pairs.items()}

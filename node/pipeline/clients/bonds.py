@@ -10,7 +10,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.machine_values import PRICE_DECIMALS_MAX, hundredth_of_price
+from adapters.mapping.machine_values import PRICE_DECIMALS_MAX, hundredth_of_price, is_binary_fraction
 from adapters.mapping.paths import Tree
 from adapters.mapping.price_units import PER_UNIT, PERCENT, PRICE_BY
 from adapters.messages import CodedText
@@ -40,7 +40,8 @@ class PriceEvidence:
     in_percent, per_unit: it states that unit. is_face: whether the quantity is a face amount; None if it does
     not say. has_bond_sign: it has a field that shares lack, such as a maturity. always_percent: it names a
     kind of bond that is never traded by the piece. may_be_pence: its mapping may divide by 100 to turn pence
-    into pounds. minor_unit: the code of the minor unit of its prices, such as GBX.
+    into pounds. minor_unit: the code of the minor unit of its prices, such as GBX. in_pieces: it counts and
+    prices by the piece.
     """
 
     in_percent: bool = False
@@ -50,6 +51,7 @@ class PriceEvidence:
     always_percent: bool = False
     may_be_pence: bool = False
     minor_unit: str = ""
+    in_pieces: bool = False
 
 
 NO_EVIDENCE: Final = PriceEvidence()
@@ -84,6 +86,16 @@ def complete_bond(document: Tree, evidence: PriceEvidence, kind: SecurityKind | 
     elif "factor" in bond:
         problems.append(_problem("terms/bond/factor", CodedText("bond_factor_without_face")))
     return problems
+
+
+def is_per_piece(document: Tree, evidence: PriceEvidence) -> bool:
+    """Return whether a bond is stated by the piece, at prices that cannot be percentages."""
+    is_stated = evidence.in_pieces or document.get(PRICE_BY) == PER_UNIT
+    if not is_stated or evidence.in_percent or evidence.always_percent or read_factor(document) != 1:
+        return False
+    lowest = min((price["value"] for _, price in _prices(document)), default=0)
+    fitting = list(_amounts_fit_percent(document, Decimal(100)))  # that is, they fit the price itself
+    return all(fitting) and lowest > (FACE_PRICE_MAX if fitting else _USUAL_PERCENT[1])
 
 
 def read_factor(document: Tree) -> Decimal:
@@ -167,6 +179,10 @@ def _convert_prices(document: Tree) -> None:
     for _, part in _parts(document):
         if (value := _value(part)) is not None:
             price = part["price"] = {**part["price"], "value": hundredth_of_price(value)}
+            if price["value"].as_tuple().exponent < -PRICE_DECIMALS_MAX and is_binary_fraction(
+                price["value"]
+            ):
+                price.pop("decimals", None)  # it is exact
             if isinstance(decimals := price.get("decimals"), int) and decimals <= PRICE_DECIMALS_MAX:
                 price["decimals"] = min(decimals + 2, PRICE_DECIMALS_MAX)
 

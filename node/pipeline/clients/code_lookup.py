@@ -1,6 +1,6 @@
 """Resolve a message's parties, instruments and accounts against the network's master data.
 
-A message may name a party by BIC or local code, a security by its Japanese code, and a fund by the broker's
+A message may name a party by BIC or local code, a security by a national code, and a fund by the broker's
 alias. The ledger uses one identifier for each; unknown codes are reported to the client.
 """
 
@@ -18,14 +18,14 @@ from adapters.mapping.converters import CONVERTERS
 from adapters.messages import CodedText
 from canonical.base import Canonical
 from canonical.calendar import Calendar
-from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party
+from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party, SecurityScheme
 from canonical.message import Affirmation, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.security import SecurityTerms
 from canonical.trade import Terms
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.clients.venues import find_foreign_sign
+from node.pipeline.clients.venues import find_foreign_sign, is_in_japan
 
 _UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
 _UNKNOWN_SECURITY = "not a security of this network: check the code, or have the security added"
@@ -34,6 +34,7 @@ _BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
 _ORDINARY = 4  # characters of the code of ordinary shares
 _WITH_CUSIP = ("US", "CA", "BM", "KY", "VG", "BS", "MH", "PA", "PR")  # the ISIN is built from it
 _WITH_SEDOL = ("GB00", "IE00", "JE00", "GG00", "IM00")
+_CODE_LENGTHS: dict[str, int] = {SecurityScheme.CUSIP: 9, SecurityScheme.SEDOL: 7}
 _COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one raw message
 
 
@@ -83,7 +84,10 @@ class MasterDataIndex:
         investor = changes["investor"].lei
         for name in ("allocations", "funds"):
             if hasattr(message, name):
-                changes[name] = tuple(self._parts(getattr(message, name), name, investor, problems))
+                parts = self._parts(getattr(message, name), name, investor, problems)
+                changes[name] = tuple(
+                    self._step_in(one, changes["broker"]) if one.step_out else one for one in parts
+                )
         if isinstance(message, Affirmation) and message.account is not None:
             changes["account"] = self._account(
                 message.account, "", investor, []
@@ -92,6 +96,14 @@ class MasterDataIndex:
             return message, tuple(problems)
         resolved: Message = message.model_copy(update=changes)
         return resolved, ()
+
+    def _step_in(self, part: Any, broker: Party) -> Any:
+        """Remove the mark of a step-out if the message's own broker is the one that steps in."""
+        code, own = part.step_out.broker or "", self.institution(broker)
+        is_own = own is not None and (
+            own is self._firm(code) or code in (own.lei, *(one.code for one in own.codes))
+        )
+        return part.model_copy(update={"step_out": None}) if is_own else part
 
     def _common(self, message: Message, problems: list[Problem]) -> dict[str, Any]:
         """Resolve the parties and terms, which all messages from one raw message share."""
@@ -102,8 +114,8 @@ class MasterDataIndex:
         self._check_relationship(changes, problems)
         terms = getattr(message, "terms", None)
         if terms is not None:
-            instrument = self._instrument(terms.instrument, problems)
-            if terms.instrument.isin is None and instrument.isin is not None:
+            instrument = self._instrument(terms.instrument, problems, terms.listing_market or terms.venue)
+            if terms.instrument.isin is None and terms.instrument.codes is None and instrument.isin:
                 problems += _check_japan_code(message, terms)
             changes["terms"] = terms.model_copy(update={"instrument": instrument})
         return changes
@@ -155,6 +167,33 @@ class MasterDataIndex:
         """Return the ISIN of a mapped instrument: as stated, or by its Japanese code; else empty."""
         known = None if codes.get("isin") else self._share(codes.get("japan_code") or "")
         return known.isin if known is not None else codes.get("isin") or ""
+
+    def find_by_code(self, scheme: str, code: str, market: str | None = None) -> str:
+        """Return the ISIN for a code of a `SecurityScheme`; else empty. A local code needs its market."""
+        if scheme in _CODE_LENGTHS:
+            return self.find_by_national_code(code) if len(code) == _CODE_LENGTHS[scheme] else ""
+        return self.find_isin({"japan_code": code}) if market == "JP" or is_in_japan(market) else ""
+
+    def contradicts(self, isin: str, scheme: str, code: str, market: str | None = None) -> bool:
+        """Return whether a code cannot be of this ISIN. An unknown SEDOL may be that of a second listing."""
+        if own := self.find_by_code(scheme, code, market):
+            return own != isin
+        is_cusip = scheme == SecurityScheme.CUSIP and len(code) == _CODE_LENGTHS[scheme]
+        return is_cusip and isin.startswith(("US", "CA")) and code.upper() not in isin
+
+    def resolve_codes(self, instrument: Instrument, market: str | None) -> Instrument | Problem:
+        """Replace an instrument's `codes` by the ISIN. market: the trade's, for codes that name none."""
+        codes = [(one.scheme, one.code, one.market or market) for one in instrument.codes or ()]
+        isin = instrument.isin or next(filter(None, (self.find_by_code(*one) for one in codes)), "")
+        for number, one in enumerate(codes):
+            if not isin or self.contradicts(isin, *one):
+                text = (
+                    CodedText("security_codes_differ", isin=isin) if isin else describe_unknown_code(one[0])
+                )
+                return _problem(
+                    f"terms/instrument/codes/{number}/code", one[1], Rule.UNKNOWN_INSTRUMENT, text
+                )
+        return Instrument(isin=isin, japan_code=instrument.japan_code)
 
     def find_by_national_code(self, code: str) -> str:
         """Return the only listed ISIN that contains a CUSIP or SEDOL; else empty."""
@@ -241,7 +280,15 @@ class MasterDataIndex:
             text = "you have no relationship with this counterparty: both sides must set it up first"
             problems.append(_problem("broker", broker, Rule.NOT_ALLOWED, text))
 
-    def _instrument(self, instrument: Instrument, problems: list[Problem]) -> Instrument:
+    def _instrument(
+        self, instrument: Instrument, problems: list[Problem], market: str | None = None
+    ) -> Instrument:
+        if instrument.codes is not None:
+            resolved = self.resolve_codes(instrument, market)
+            if isinstance(resolved, Problem):
+                problems.append(resolved)
+                return instrument
+            instrument = resolved
         found: list[Security | None] = []
         if instrument.isin is not None:
             found.append(self._by_isin.get(instrument.isin))
@@ -286,10 +333,17 @@ class MasterDataIndex:
         return account or said
 
 
+def describe_unknown_code(scheme: str) -> CodedText:
+    """Return the cause for a code that identifies no security."""
+    if scheme in _CODE_LENGTHS:
+        return CodedText("security_code_unlisted", scheme=scheme.upper())
+    return CodedText("security_code_unknown")
+
+
 def _check_japan_code(message: Message, terms: Terms) -> Iterator[Problem]:
     """Yield a problem if the venue or currency of a trade without an ISIN is foreign."""
     parts = (getattr(message, "block", None), *getattr(message, "funds", ())[:1])
-    if sign := find_foreign_sign(terms.venue, (one.price.currency for one in parts if one is not None)):
+    if sign := find_foreign_sign(terms.market, (one.price.currency for one in parts if one is not None)):
         code, text = terms.instrument.japan_code or "", CodedText("security_code_abroad", sign=sign)
         yield _problem("terms/instrument/japan_code", code, Rule.UNKNOWN_INSTRUMENT, text)
 

@@ -10,7 +10,7 @@ is rejected at the second. Codes that the network does not know are ignored.
 
 from collections.abc import Iterator, Sequence
 from datetime import date
-from decimal import Decimal
+from decimal import Decimal, localcontext
 
 from adapters.bounded_problem import build_problem
 from adapters.mapping.paths import Tree
@@ -20,6 +20,7 @@ from canonical.calendar import calendar_named
 from canonical.identifiers import AccountScheme, FundAccount, Party
 from canonical.message import Role
 from canonical.problems import Problem, Rule
+from canonical.release.arithmetic import CONTEXT
 from node.consortium.network.network_file import Institution
 from node.pipeline.clients.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.clients.block_net import apply_block_net, check_block_net_scale
@@ -28,14 +29,26 @@ from node.pipeline.clients.bonds import (
     NO_EVIDENCE,
     PriceEvidence,
     complete_bond,
+    is_per_piece,
     read_factor,
 )
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
-from node.pipeline.clients.derived_amounts import BY, BY_UNIT, COMMISSION_BY, AmountDeriver
+from node.pipeline.clients.derived_amounts import AmountDeriver
 from node.pipeline.clients.derived_interest import add_accrued
+from node.pipeline.clients.mapped_figures import (
+    BY,
+    BY_UNIT,
+    COMMISSION_BY,
+    MappedFigures,
+    get_amount,
+    mark_derived,
+    read_amounts,
+)
 from node.pipeline.clients.percent_as_rate import check_commission_rate
+from node.pipeline.clients.quoted_prices import QUOTE, replace_quotes
 from node.pipeline.clients.several_firms import check_single_counterparty
 from node.pipeline.clients.several_orders import add_order_links
+from node.pipeline.clients.stated_charges import classify_charges, move_vat_to_tax, restate_gross
 from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
 
 _RATE, _PERCENT_RATE = "rate", "percent"
@@ -50,18 +63,21 @@ _SPLITS = ("allocations", "funds")
 
 
 class DefaultsFiller:
-    """Fills in a parsed document's omitted dates, charges and amounts from master data and rules."""
+    """Fills in a parsed document's omitted dates, charges and amounts from master data and rules.
 
-    def __init__(self, directory: MasterDataIndex) -> None:
-        self._directory = directory
+    is_itemised: the matching version has bonds in pieces, and records which amounts are derived.
+    """
+
+    def __init__(self, directory: MasterDataIndex, *, is_itemised: bool = False) -> None:
+        self._directory, self._is_itemised = directory, is_itemised
 
     def __call__(
         self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE, flags: AmountFlags = NO_FLAGS
     ) -> Sequence[Problem]:
         """Fill in derivable values; return problems for implausible figures, at canonical paths."""
         add_order_links(document)
-        security = self._directory.find_security_terms(document)
-        problems = complete_bond(document, evidence, security.kind if security is not None else None)
+        problems = replace_quotes(document, evidence) if QUOTE in document else []
+        problems = problems or self._complete_bond(document, evidence)
         _price_repeated_accounts(document)
         if "price" not in document.get("block", {"price": None}):
             _presume_price(document)
@@ -70,7 +86,49 @@ class DefaultsFiller:
             if not _is_whole(fund) and (found := list(_beyond_the_trade(f"funds/{number}", fund, factor))):
                 problems += found
                 fund.pop("gross", None)  # a net amount derived from this charge would not match it
-        return [*problems, *self._derive(document, evidence, flags, is_sound=not problems)]
+        problems = problems or self._interpret_amounts(document, factor, flags)
+        funds = document.get("funds", ()) if self._is_itemised else ()
+        stated = [(fund, read_amounts(fund)) for fund in funds if not _is_whole(fund)]
+        whole = document.get(BLOCK_NET)
+        problems += self._derive(document, evidence, flags, is_sound=not problems)
+        for fund, before in stated:
+            changed = (name for name, amount in read_amounts(fund).items() if amount != before[name])
+            mark_derived(fund, *(name for name in changed if fund[name] is not whole))
+        return problems
+
+    def _complete_bond(self, document: Tree, evidence: PriceEvidence) -> list[Problem]:
+        security = self._directory.find_security_terms(document)
+        if (
+            self._is_itemised
+            and security is not None
+            and security.is_bond
+            and is_per_piece(document, evidence)
+        ):
+            document["terms"].pop("bond", None)
+            document["terms"]["per_piece"] = True
+            return []
+        return complete_bond(document, evidence, security.kind if security is not None else None)
+
+    def _interpret_amounts(self, document: Tree, factor: Decimal, flags: AmountFlags) -> list[Problem]:
+        """Bring stated gross amounts and fees into the form in which they add up to the net amount."""
+        side, problems = document.get("terms", {}).get("side", ""), []
+        for number, part in enumerate((*document.get("funds", ()), document.get("block", {}))):
+            has_doubtful_gross = "gross" in part and (
+                "accrued" in part or "." in str(get_amount(part, "gross"))
+            )
+            if (
+                not (has_doubtful_gross or "fees" in part)
+                or not (figures := MappedFigures(part, side, factor)).is_usable
+            ):
+                continue
+            with localcontext(CONTEXT):
+                if "fees" in part and (cause := classify_charges(figures, flags)):
+                    problems.append(_require_net(number, cause))
+                if "fees" in part and self._is_itemised:
+                    move_vat_to_tax(part)
+                if has_doubtful_gross:
+                    restate_gross(figures)
+        return problems
 
     def _derive(
         self, document: Tree, evidence: PriceEvidence, flags: AmountFlags, *, is_sound: bool
@@ -190,9 +248,9 @@ def _is_whole(fund: Tree) -> bool:
 class ConsistencyChecker:
     """Fills in a parsed document's defaults, and reports values that contradict each other."""
 
-    def __init__(self, directory: MasterDataIndex) -> None:
+    def __init__(self, directory: MasterDataIndex, *, is_itemised: bool = False) -> None:
         self._directory = directory
-        self._complete = DefaultsFiller(directory)
+        self._complete = DefaultsFiller(directory, is_itemised=is_itemised)
 
     def __call__(
         self, document: Tree, evidence: PriceEvidence = NO_EVIDENCE, flags: AmountFlags = NO_FLAGS

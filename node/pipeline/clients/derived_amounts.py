@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
+from itertools import product
 from typing import Final, NamedTuple
 
 from adapters.mapping.machine_values import hundredth_of_price
@@ -19,12 +20,8 @@ from canonical.currencies import MINOR_UNITS
 from canonical.rules.rounding import Mode
 from canonical.trade import Side
 from node.pipeline.clients.amount_flags import COMMISSION_CURRENCY, FACTOR, PRICE, AmountFlags, Flag
+from node.pipeline.clients.mapped_figures import BY, BY_UNIT, COMMISSION_BY
 from node.pipeline.clients.trade_rules import TradeRules
-
-# For a charge that is no amount: "unit", "rate" (the client writes 0.01 for 1 %), "percent" (it writes 1).
-# Mappings set this next to the charge.
-COMMISSION_BY, BY = "@commission_by", "@by"
-BY_UNIT: Final = "unit"
 
 _ZERO: Final = Decimal(0)
 _LIKELY_CENTS: Final = Decimal("0.02")  # of the gross amount: a higher charge per unit is probably in cents
@@ -121,12 +118,15 @@ class AmountDeriver:
         )
 
     def _fit_to_net(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> str:
-        """Round the charges as the stated net amount shows; return the cause if it shows them in cents."""
+        """Round the charges, also from cents per unit, as the net amount shows; else return the cause."""
         usual = self.covering.charge_rounding or Mode.DOWN
         # Without an exact gross amount, the odd unit may come from its rounding instead.
         is_exact = "gross" in fund or gross == fund["quantity"] * self.factor * fund["price"]["value"]
-        for mode in (usual, Mode.HALF_UP, Mode.UP, Mode.DOWN) if is_exact else ():
-            _round_charges(fund, charges, mode)
+        in_cents = [one._replace(exact=one.exact.scaleb(-2)) if one.by == BY_UNIT else one for one in charges]
+        has_cents = _decimals(fund) and all(one.exact >= 1 for one in charges if one.by == BY_UNIT)
+        modes = (usual, Mode.HALF_UP, Mode.UP, Mode.DOWN) if is_exact else ()
+        for reading, mode in product((charges, in_cents) if has_cents else (charges,), modes):
+            _round_charges(fund, reading, mode)
             if self._add_up(fund, charges, gross) == fund["net"]["amount"]:
                 return ""
         _round_charges(fund, charges, usual)
@@ -148,7 +148,11 @@ class AmountDeriver:
         return CodedText("derive_tax_unknown") if taxed and rate is None else ""
 
     def _check_charges(self, fund: Tree, charges: list[_Charge], gross: Decimal) -> str:
-        if any(one.exact for one in charges) and (flag := self.flags.find(Flag.CHARGES_INCLUDED)):
+        is_read = "disclosed" in fund and "9" not in self.flags.texts("139")  # the tax may be flagged
+        flag = self.flags.find(Flag.CHARGES_INCLUDED) or (
+            "" if is_read else self.flags.find(Flag.FEE_INCLUDED)
+        )
+        if flag and any(one.exact for one in charges):
             return CodedText("derive_against_flag", flag=flag)
         may_be_pence = self.minor_unit and not self.flags.texts(COMMISSION_CURRENCY)
         for one in charges:

@@ -36,9 +36,14 @@ def add_accrued(
         flag = (flat or (ex_coupon if stated > 0 else "")) if stated else ""
         return flag and CodedText("derive_against_flag", flag=flag)
     day = terms.get("settlement_date")
-    if flat or "bond" not in terms or not isinstance(day, date) or day == date.max:
+    if (
+        flat
+        or ("bond" not in terms and "per_piece" not in terms)
+        or not isinstance(day, date)
+        or day == date.max
+    ):
         return ""
-    if coupon is None:
+    if coupon is None or "per_piece" in terms:
         return CodedText("derive_no_coupon") if ex_coupon or _bears_interest(terms, flags) else ""
     accrual = accrual_on(coupon, day, calendars)
     if isinstance(accrual, Problem):
@@ -54,7 +59,7 @@ def add_accrued(
 
 def _bears_interest(terms: Tree, flags: AmountFlags) -> bool:
     """Return whether a bond may have accrued interest: unless the message says that it has none."""
-    days = terms["bond"].get("days_accrued")
+    days = terms.get("bond", {}).get("days_accrued")
     if days is not None:
         return bool(days)
     if flags.numbers((*COUPON_RATE, *ACCRUED_RATE, *DAYS_ACCRUED)):

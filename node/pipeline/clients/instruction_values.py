@@ -4,8 +4,9 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
+from adapters.mapping.fee_kinds import FEES
 from adapters.mapping.rules import MappingFile
-from adapters.mapping.write import FACE, FEES, PARTIES
+from adapters.mapping.write import FACE, PARTIES
 from canonical.amounts import plain
 from canonical.settlement.breakdown import break_down
 from canonical.settlement.instruction import QuantityType, SettlementInstruction
@@ -32,6 +33,12 @@ def prepare_values(instruction: SettlementInstruction, mappings: Sequence[Mappin
         return None if amount is None else {"amount": amount, "currency": instruction.trade_net.currency}
 
     parts = break_down(instruction)
+    if (
+        parts
+        and min(parts.fees.values(), default=0) < 0
+        and any(one.format == "iso20022" for one in mappings)
+    ):
+        parts = None  # its amounts have no sign
     if parts is not None:
         values[FEES] = {kind.value: money(amount) for kind, amount in parts.fees.items()}
     if any(find_reader(one.message) for one in mappings):

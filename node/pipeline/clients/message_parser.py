@@ -12,6 +12,7 @@ from adapters.mapping.mapping import MappingResult
 from adapters.mapping.paths import find, parse_path
 from adapters.mapping.price_units import PERCENT, PRICE_UNIT, stated_minor_unit
 from adapters.mapping.rules import MappingFile
+from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.settlement_annotations import annotate_settlement
 from adapters.sections import unpack_section
 from canonical.contracts import NEWEST
@@ -240,6 +241,8 @@ class MessageParser:
             echo.setdefault(KIND, kind.value)
             if mapping is not None and (unit := self._price_unit(mapping, parts[0], said)):
                 echo[PRICE_UNIT] = unit
+            if OWN_CODE in said.document:
+                echo[OWN_CODE] = said.document[OWN_CODE]
             yield self._ready(client, name, said, source, echo, checked.messages)
 
     def _price_unit(self, mapping: MappingFile, head: NativeMessage, said: MappingResult) -> str:
@@ -277,7 +280,10 @@ class MessageParser:
         """Map a message, fill in its defaults and check its consistency."""
         mapping = find_mapping(client, name)
         read = partial(client.read, name, parts, head=head)
-        said = read(given) if mapping is None else read_trade(self._directory, mapping, parts, given, read)
+        if mapping is None:
+            said = read(given)
+        else:
+            said = read_trade(self._directory, mapping, parts, given, read, contract=self._contract())
         locate = partial(client.locate_problems, name, parts, given)
         return check_consistency(mapping, parts, said, locate)
 

@@ -126,6 +126,7 @@ def gather_price_evidence(mapping: MappingFile | None, parts: Sequence[NativeMes
         in_percent=in_percent,
         per_unit=_PRICE_TYPE in head if is_fix else is_standard,
         is_face=is_face,
+        in_pieces=head.get(_PRICE_TYPE) == "2" if is_fix else is_face is False,
         has_bond_sign=is_fix and bool(_fix_bond_sign(mapping, head)),
         always_percent=is_fix and bool(is_face) and _word(str(head.get("167", ""))) in _ALWAYS_PERCENT,
         may_be_pence=in_percent and not is_standard and not writes_price_type(mapping),

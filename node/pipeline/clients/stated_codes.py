@@ -10,16 +10,24 @@ from typing import Any, Final, NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.paths import Tree
+from adapters.mapping.paths import Tree, compile_getter, parse_path
 from adapters.messages import CodedText
+from canonical.identifiers import SecurityScheme
 from canonical.problems import Problem, Rule
-from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.code_lookup import MasterDataIndex, describe_unknown_code
 from node.pipeline.clients.venues import YEN, is_abroad, is_in_japan
 
-_ISIN, _CUSIP, _SEDOL, _JAPAN, _SYMBOL, _OTHER = "ISIN", "CUSIP", "SEDOL", "japan", "symbol", "other"
-_FIX_SCHEMES: Final = {"1": _CUSIP, "2": _SEDOL, "3": _JAPAN, "4": _ISIN} | dict.fromkeys(
-    ("", "5", "8", "A"), _SYMBOL
-)
+_ISIN, _JAPAN, _OTHER = "isin", "japan", "other"
+_CUSIP, _SEDOL = SecurityScheme.CUSIP.value, SecurityScheme.SEDOL.value
+_LOCAL, _SYMBOL = SecurityScheme.LOCAL.value, SecurityScheme.TICKER.value
+_FIX_SCHEMES: Final = {
+    "1": _CUSIP,
+    "2": _SEDOL,
+    "3": _JAPAN,
+    "4": _ISIN,
+    "8": _LOCAL,
+    **dict.fromkeys(("", "5", "A"), _SYMBOL),
+}
 _MT_SCHEMES: Final = {"US": _CUSIP, "CA": _CUSIP, "GB": _SEDOL, "JP": _JAPAN, "TS": _SYMBOL}
 _ISO_SCHEMES: Final = {
     **dict.fromkeys(("CUSP", "CUSIP"), _CUSIP),
@@ -33,16 +41,30 @@ _FOREIGN_SYMBOL: Final = re.compile(
     r"[0-9]{1,6}(?:\.(?:HK|TWO?|SE|KL|K[SQ])| (?:HK|TT|AB|MK|KS)(?: Equity)?)"
 )
 _MT_CODE_LINE: Final = re.compile(r"^/([A-Z]{2})/([^/\s]+)$", re.MULTILINE)
-_CUSIP_LENGTH: Final = 9
+_MARKETS: Final = {  # the fields of the listing market, and of the venue
+    kind: [[compile_getter(parse_path(at)) for at in places.split()] for places in pair]
+    for kind, pair in {
+        "fix": ("207", "30"),
+        "swift_mt": (
+            "CONFDET/FIA/94PLIS[code=EXCH]/text ORDRDET/FIA/94PLIS[code=EXCH]/text",
+            "CONFDET/94TRAD/text ORDRDET/94TRAD/text",
+        ),
+        "iso20022": ("FinInstrmAttrbts/PlcOfListg/MktIdrCd", "TradDtls/PlcOfTrad/Id/MktIdrCd"),
+    }.items()
+}
 
 
 class StatedCode(NamedTuple):
-    """One code of a security. is_main: mappings read this field as the ISIN by themselves."""
+    """One code of a security. is_main: mappings read this field as the ISIN by themselves.
+
+    country: where a local code is valid, if its field says so.
+    """
 
     field: str
     scheme: str
     code: str
     is_main: bool = False
+    country: str = ""
 
 
 class SecurityIdentity(NamedTuple):
@@ -50,12 +72,14 @@ class SecurityIdentity(NamedTuple):
 
     isin: found where a mapping would not look. conflicts: they reject the message. unlisted: an unknown CUSIP
     or SEDOL, the cause if the mapping finds no security either. abroad: a foreign venue or symbol.
+    own: the code that identified the security, if the message has no ISIN.
     """
 
     isin: str = ""
     conflicts: tuple[Problem, ...] = ()
     unlisted: Problem | None = None
     abroad: str = ""
+    own: StatedCode | None = None
 
 
 def identify_security(
@@ -68,39 +92,57 @@ def identify_security(
     codes = list(
         dict.fromkeys(one for part in parts for one in _READERS[format_kind](part.fields) if one.code)
     )
-    venues = _text(head, "207"), _text(head, "30")
-    symbols = (one.code for one in codes if one.scheme == _SYMBOL and _FOREIGN_SYMBOL.fullmatch(one.code))
+    venues = read_markets(format_kind, head)
+    symbols = (
+        one.code for one in codes if one.scheme in (_SYMBOL, _LOCAL) and _FOREIGN_SYMBOL.fullmatch(one.code)
+    )
     abroad = next(filter(is_abroad, venues), "") or next(symbols, "")
-    isins = [_find_isin(one, directory) for one in codes]
+    isins = [_find_isin(one, venues[0] or venues[1], directory) for one in codes]
     isin = next(filter(None, isins), "")
     if not isin:
         unlisted = (one for one in codes if one.scheme in (_CUSIP, _SEDOL))
-        problems = (_problem(one, CodedText("security_code_unlisted", scheme=one.scheme)) for one in unlisted)
+        problems = (_problem(one, describe_unknown_code(one.scheme)) for one in unlisted)
         return SecurityIdentity(unlisted=next(problems, None), abroad=abroad)
     has_japanese_sign = directory.is_japanese(isin) or head.get("15") == YEN or any(map(is_in_japan, venues))
     is_read = all(one.is_main for one, own in zip(codes, isins, strict=True) if own)
     conflicts = tuple(
         _problem(one, CodedText("security_codes_differ", isin=isin))
-        for one in codes
+        for one, own in zip(codes, isins, strict=True)
         if not (is_read and one.is_main)  # joining the parts compares these
-        and _names_another(one, isin, directory, in_japan=has_japanese_sign and not abroad)
+        and (
+            own != isin
+            if own
+            else _names_another(one, isin, directory, in_japan=has_japanese_sign and not abroad)
+        )
     )
-    return SecurityIdentity("" if is_read else isin, conflicts, abroad=abroad)
+    has_known_code = directory.is_japanese(isin) or any(one.code == isin for one in codes)
+    first = None if has_known_code else codes[isins.index(isin)]
+    return SecurityIdentity("" if is_read else isin, conflicts, abroad=abroad, own=first)
 
 
-def _find_isin(stated: StatedCode, directory: MasterDataIndex) -> str:
+def read_markets(format_kind: str, fields: Tree) -> list[str]:
+    """Return the listing market and the venue as a message writes them; each empty if it does not."""
+    return [
+        next((text.strip() for get in getters if isinstance(text := get(fields), str)), "")
+        for getters in _MARKETS.get(format_kind, ([], []))
+    ]
+
+
+def _find_isin(stated: StatedCode, market: str, directory: MasterDataIndex) -> str:
     if stated.scheme == _ISIN or directory.is_listed(stated.code):
         return stated.code
-    return directory.find_by_national_code(stated.code) if stated.scheme in (_CUSIP, _SEDOL) else ""
+    if stated.scheme in (_JAPAN, _OTHER) or (stated.scheme in (_LOCAL, _SYMBOL) and is_in_japan(market)):
+        return ""  # mappings read a Japanese code by themselves
+    return directory.find_by_code(stated.scheme, stated.code, stated.country or market or None)
 
 
 def _names_another(stated: StatedCode, isin: str, directory: MasterDataIndex, *, in_japan: bool) -> bool:
-    """Return whether a code cannot be of this ISIN. An unknown SEDOL may be that of a second listing."""
-    if own := _find_isin(stated, directory):
-        return own != isin
-    if stated.scheme == _CUSIP and len(stated.code) == _CUSIP_LENGTH:
-        return isin.startswith(("US", "CA")) and stated.code.upper() not in isin
-    local = _LOCAL_CODE.fullmatch(stated.code) if stated.scheme in (_JAPAN, _SYMBOL) else None
+    """Return whether a code that identifies no security by itself cannot be of this ISIN."""
+    if stated.scheme == _CUSIP:
+        return directory.contradicts(isin, stated.scheme, stated.code)
+    if stated.country:
+        return False
+    local = _LOCAL_CODE.fullmatch(stated.code) if stated.scheme in (_JAPAN, _LOCAL, _SYMBOL) else None
     if local and (in_japan or local[2] or stated.scheme == _JAPAN) and directory.is_listed(isin):
         return directory.find_isin({"japan_code": local[1]}) not in ("", isin)
     return False
@@ -124,7 +166,8 @@ def _read_mt(fields: Tree) -> Iterator[StatedCode]:
             yield StatedCode(f"{name}/35/isin", _ISIN, _text(field, "isin"), is_main=True)
             first = _text(field, "issuer"), _text(field, "code")
             for issuer, code in (first, *_MT_CODE_LINE.findall(_text(field, "description"))):
-                yield StatedCode(f"{name}/35/code", _MT_SCHEMES.get(issuer, _OTHER), code)
+                country = "" if issuer in _MT_SCHEMES else issuer
+                yield StatedCode(f"{name}/35/code", _MT_SCHEMES.get(issuer, _LOCAL), code, country=country)
 
 
 def _read_iso(fields: Tree) -> Iterator[StatedCode]:

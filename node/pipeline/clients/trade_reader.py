@@ -6,21 +6,24 @@ from typing import Final
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
+from adapters.mapping.human_input import parse_market_code
 from adapters.mapping.mapping import Completer, MappingResult, ReadContext
 from adapters.mapping.multipart import is_head_of_several
 from adapters.mapping.paths import Tree
 from adapters.mapping.rules import MappingFile
-from adapters.mapping.security_codes import IDENTIFIED_ISIN, is_about_security
+from adapters.mapping.security_codes import IDENTIFIED_ISIN, OWN_CODE, is_about_security
 from adapters.mapping.spelling_variants import clear_null_markers
 from adapters.messages import CodedText
+from canonical.contracts import NEWEST, WITH_AGREED_TRADE
+from canonical.identifiers import Instrument
 from canonical.message import CLASSES
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from node.pipeline.clients.amount_flags import NO_FLAGS, AmountFlags
-from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.clients.defaults import ConsistencyChecker
 from node.pipeline.clients.market_dates import apply_market_clock
 from node.pipeline.clients.security_kind import gather_price_evidence
-from node.pipeline.clients.stated_codes import SecurityIdentity, identify_security
+from node.pipeline.clients.stated_codes import SecurityIdentity, identify_security, read_markets
 from node.pipeline.clients.trade_rules import is_japanese_trade
 from node.pipeline.clients.venues import YEN, find_foreign_sign
 
@@ -34,18 +37,33 @@ def read_trade(
     parts: Sequence[NativeMessage],
     given: ReadContext,
     read: Callable[[ReadContext, Completer], MappingResult],
+    *,
+    contract: str | None = NEWEST,
 ) -> MappingResult:
     """Identify a message's security, map the message with `read`, and fill in what it omits."""
+    is_itemised = (contract or "").partition(":")[0] in WITH_AGREED_TRADE
     identity = identify_security(mapping.format, parts, directory)
-    evidence, checker = gather_price_evidence(mapping, parts), ConsistencyChecker(directory)
+    evidence, checker = (
+        gather_price_evidence(mapping, parts),
+        ConsistencyChecker(directory, is_itemised=is_itemised),
+    )
     flags = AmountFlags(parts) if mapping.format in _STANDARDS else NO_FLAGS
 
     def complete(document: Tree) -> Sequence[Problem]:
-        return [
+        _resolve_codes(document, identity, directory)
+        block = document.get("block", {})
+        if "settlement_currency" in block and block["settlement_currency"] == block.get("price", {}).get(
+            "currency"
+        ):
+            del block["settlement_currency"]
+        problems = [
             *_check_japan_code(document, identity.abroad),
             *apply_market_clock(mapping, parts[0].fields, document, directory),
             *checker(document, evidence, flags),
         ]
+        if is_itemised and "terms" in document:
+            _separate_markets(document["terms"], *read_markets(mapping.format, parts[0].fields))
+        return problems
 
     result = read({**given, IDENTIFIED_ISIN: identity.isin} if identity.isin else given, complete)
     if _WITH_TERMS.isdisjoint(result.kinds):
@@ -58,6 +76,27 @@ def read_trade(
         )
         problems = (missing, *(one for one in problems if not _follows_from_currency(one)))
     return replace(result, messages=(), problems=problems[:PROBLEMS_PER_MESSAGE_MAX]) if problems else result
+
+
+def _resolve_codes(document: Tree, identity: SecurityIdentity, directory: MasterDataIndex) -> None:
+    """Replace mapped codes by their ISIN, and note the client's own. Unknown ones are reported later."""
+    terms = document.get("terms", {})
+    if identity.own is not None:
+        document[OWN_CODE] = f"{identity.isin} {identity.own.scheme} {identity.own.code}"
+    stated = try_validate(Instrument, terms["instrument"]) if "codes" in terms.get("instrument", ()) else None
+    if stated is not None and stated.codes:
+        found = directory.resolve_codes(stated, terms.get("listing_market") or terms.get("venue"))
+        if isinstance(found, Instrument):
+            terms["instrument"] = found.model_dump(exclude_none=True)
+            document[OWN_CODE] = f"{found.isin} {stated.codes[0].scheme} {stated.codes[0].code}"
+
+
+def _separate_markets(terms: Tree, listing: str, venue: str) -> None:
+    """Record the listing market. FIX mappings take it for the venue if none is stated, for matching/5."""
+    if listing and (market := parse_market_code(listing)):
+        terms.setdefault("listing_market", market)
+        if not venue and terms.get("venue") == market:
+            del terms["venue"]
 
 
 def _check_japan_code(document: Tree, abroad: str) -> Iterator[Problem]:

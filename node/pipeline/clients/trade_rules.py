@@ -60,7 +60,7 @@ def select_trade_rules(directory: MasterDataIndex, document: Tree) -> TradeRules
 
 def is_japanese_trade(directory: MasterDataIndex, terms: Tree) -> bool:
     """Return whether the venue is Japanese, or else the security is and the venue is not foreign."""
-    isin, venue = terms.get("instrument", {}).get("isin"), terms.get("venue")
+    isin, venue = terms.get("instrument", {}).get("isin"), terms.get("venue") or terms.get("listing_market")
     if not isin:  # a Japanese code is checked against venue and currency when it is resolved
         return True
     return is_in_japan(venue) or (directory.is_japanese(isin) and not is_abroad(venue))
@@ -88,7 +88,7 @@ def _collect_facts(directory: MasterDataIndex, document: Tree) -> TradeFacts:
     return TradeFacts(
         currency=next((part["price"].get("currency", "") for part in parts if "price" in part), None),
         isin=directory.find_isin(terms.get("instrument", {})) or None,
-        venue=terms.get("venue"),
+        venue=terms.get("venue") or terms.get("listing_market"),
         security=directory.find_security_terms(document),
         face_amount="bond" in terms,
         trade_date=terms["trade_date"],
