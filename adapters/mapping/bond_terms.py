@@ -9,6 +9,13 @@ from canonical.problems import Problem, Rule
 
 INDEX_RATIO: Final = "@index_ratio"  # in the terms, for formats that have it beside the pool factor
 EX_COUPON: Final = "@ex_coupon"  # in the terms: the buyer does not get the next coupon
+QUOTE: Final = "@quote"  # "discount", "yield" or "spread": the price field may hold that rate
+
+
+def build_quote_problem() -> Problem:
+    """Build the rejection of a rate for which no price is known."""
+    text = CodedText("bond_quote_without_price")
+    return build_problem(field=QUOTE, path="terms.price", rule=Rule.UNSUPPORTED, text=text)
 
 
 def sign_days_accrued(document: Tree) -> None:

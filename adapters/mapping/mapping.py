@@ -14,7 +14,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
-from adapters.mapping.bond_terms import normalize_factor, sign_days_accrued
+from adapters.mapping.bond_terms import QUOTE, build_quote_problem, normalize_factor, sign_days_accrued
 from adapters.mapping.canonical_errors import build_native_problem, validate_document
 from adapters.mapping.descriptive_fields import amounts_add_up, may_be_descriptive
 from adapters.mapping.free_text import sanitize_remark
@@ -152,6 +152,7 @@ def _complete(mapping: MappingFile, document: Tree, complete: Completer) -> Sequ
     """Complete a document, then drop the helper fields that only completion needs."""
     problems = [*normalize_factor(document), *restore_trade_currency(document), *complete(document)]
     problems += complete_settlement_amounts(document)
+    problems += [build_quote_problem()] if QUOTE in document else ()  # nothing has found its price
     sign_days_accrued(document)
     _drop_notes(mapping, document)
     return problems
@@ -336,12 +337,12 @@ def _unsupported_variant(mapping: MappingFile, head: NativeMessage) -> Iterator[
     unmet = unmet or [c for c in mapping.says[0].exceptions if c.holds(head.fields)]
     for condition in [c for c in unmet if c.place not in fitting] or unmet[:1]:
         value = get_first(head.fields, parse_path(condition.place))
-        codes = _listed(_handled(mapping, condition.place, head))
+        codes = _listed(_handled(mapping, condition.place, head)) or ("another value" if value else "a value")
         yield build_problem(
             field=condition.place,
             value=shortened(value) if isinstance(value, str) else "",
             rule=Rule.UNSUPPORTED,
-            text=f"this variant of {mapping.message} is not handled: send {codes or ('another value' if value else 'a value')} here",
+            text=f"this variant of {mapping.message} is not handled: send {codes} here",
             line=head.line,
         )
 

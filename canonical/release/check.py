@@ -59,11 +59,14 @@ class ReleaseCheck:
         summed = map(self._evidence.sum_single_funds, Role)
         blocks = [one for one in chain(stated, summed) if one is not None] or [self._record.block]
         parts = [part.figures for part in self._record.parts]
-        quantity = total(one.quantity for one in parts)
+        others = self._evidence.list_stepped_out()
+        priced = [(one.quantity, (one.price or blocks[0].price).value) for one in others]
+        priced += ((one.quantity, one.price.value) for one in parts)
+        quantity = total(units for units, _ in priced)
         if all(quantity != one.quantity for one in blocks):
             values = {"recorded": format_number(quantity), "stated": format_number(blocks[0].quantity)}
             return build_finding("sum", Supplier.BOTH, **values)
-        average = total(one.quantity * one.price.value for one in parts) / quantity
+        average = total(units * price for units, price in priced) / quantity
         if not any(self._is_average(average, one, parts) for one in blocks):
             scale = 100 if self._record.terms.bond is not None else 1
             prices = (format_number(round(one * scale, 8)) for one in (average, blocks[0].price.value))
@@ -88,6 +91,10 @@ class ReleaseCheck:
         for role in Role:
             if (deviation := self._find_deviation(part, role)) is not None:
                 yield _describe(deviation, role if deviation.code == "unstated" else None, part, role)
+        paid = (part.figures.settlement_amount or part.figures).net.currency
+        for notice in self._evidence.list_statements(Role.BROKER):
+            if notice.block is not None and (wanted := notice.block.settlement_currency or paid) != paid:
+                yield _describe(Deviation("settlement_currency", paid, wanted), None, part)
         if not self._has_origin(part):
             yield build_finding("record", Supplier.BOTH)
         if (quoted := part.figures.price.currency) != (currency := part.figures.net.currency):

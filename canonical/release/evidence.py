@@ -148,6 +148,21 @@ class Evidence:
         price = next(iter(prices.values())).model_copy(update={"value": average})
         return BlockFigures(quantity=quantity, price=price)  # the average is not rounded
 
+    def list_stepped_out(self) -> list[Allocation | FundFigures]:
+        """List the parts that the investor's messages in force leave to another broker."""
+        found: list[Allocation | FundFigures] = []
+        for code, parts in self._allocations.items():
+            if any(one.step_out for one in parts):
+                statements = self.list_statements(Role.INVESTOR, parts[0].account)
+                splits = (
+                    getattr(one, "allocations", None) or getattr(one, "funds", ()) for one in statements
+                )
+                own = (
+                    [one for one in split if one.step_out and one.account.code == code] for split in splits
+                )
+                found += next(filter(None, own), ())
+        return found
+
     def list_allocations(self, account: FundAccount) -> list[Allocation | FundFigures]:
         """List the parts of a fund in either side's messages, with or without amounts."""
         return self._allocations.get(account.code, [])

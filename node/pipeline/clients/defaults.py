@@ -13,6 +13,7 @@ from datetime import date
 from decimal import Decimal, localcontext
 
 from adapters.bounded_problem import build_problem
+from adapters.mapping.bond_terms import QUOTE
 from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
 from canonical.amounts import plain
@@ -45,7 +46,7 @@ from node.pipeline.clients.mapped_figures import (
     read_amounts,
 )
 from node.pipeline.clients.percent_as_rate import check_commission_rate
-from node.pipeline.clients.quoted_prices import QUOTE, replace_quotes
+from node.pipeline.clients.quoted_prices import replace_quotes
 from node.pipeline.clients.several_firms import check_single_counterparty
 from node.pipeline.clients.several_orders import add_order_links
 from node.pipeline.clients.stated_charges import classify_charges, move_vat_to_tax, restate_gross

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
-from canonical.contracts import WITH_BONDS, WITH_MARKETS
+from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS
 from canonical.contracts.facade import Stating, no_trade, says_more
 from canonical.message import (
     AllocationInstruction,
@@ -21,6 +21,7 @@ from canonical.message import (
 )
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from canonical.trade import Settlement
+from node.pipeline.clients.known_charges import find_later_figures, has_later_figures, without_later_figures
 from node.pipeline.clients.known_settlement import fit_settlement, has_unknown_settlement
 
 WITH_EARLIER_RELEASES = ("matching/1", "matching/2")
@@ -36,15 +37,29 @@ class FittedMessages(NamedTuple):
 def fit_to_version(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
     """Fit one submission's messages to a matching version. contract: its name or id; None if stopped."""
     messages = tuple(fit_settlement(one, contract) for one in messages)
-    if supports_bonds(contract):
-        return FittedMessages(messages, ())
-    found: list[Problem] = []
+    if (later := _fit_figures(messages, contract)).problems or supports_bonds(contract):
+        return later
+    messages, found = later.messages, list[Problem]()
     for message in messages:
         found += (_needs_newer_version(*one, contract) for one in _find_unsupported_amounts(message))
         if _has_unknown_details(message, contract):
             found += no_trade((message,))  # a repo or loan would lose its type, and settle as a trade
     problems = tuple(dict.fromkeys(found))[:PROBLEMS_PER_MESSAGE_MAX]
     return FittedMessages(tuple(with_known_fields(one, contract) for one in messages), problems)
+
+
+def _fit_figures(messages: tuple[Message, ...], contract: str | None) -> FittedMessages:
+    if supports_itemised(contract) or not (later := [one for one in messages if has_later_figures(one)]):
+        return FittedMessages(messages, ())
+    found = dict.fromkeys(field for one in later for field in find_later_figures(one))
+    problems = tuple(_needs_newer_version(*one, contract, WITH_AGREED_TRADE) for one in found)
+    fitted = (without_later_figures(one) if one in later and not problems else one for one in messages)
+    return FittedMessages(tuple(fitted), problems[:PROBLEMS_PER_MESSAGE_MAX])
+
+
+def supports_itemised(contract: str | None) -> bool:
+    """Return whether this matching version holds credits, disclosed charges, origins and step-outs."""
+    return (contract or "").partition(":")[0] in WITH_AGREED_TRADE
 
 
 def supports_bonds(contract: str | None) -> bool:
@@ -70,6 +85,10 @@ def cancels_one_fund(message: Message) -> bool:
 def has_unsupported_fields(message: Message, contract: str | None) -> bool:
     """Return whether a message has fields that some nodes on this matching version do not know."""
     if has_unknown_settlement(message, contract):
+        return True
+    if isinstance(message, Stating) and message.terms.instrument.codes is not None:
+        return True  # the sender's node resolves them
+    if not supports_itemised(contract) and has_later_figures(message):
         return True
     if supports_bonds(contract):
         return False
@@ -123,9 +142,11 @@ def _find_unsupported_amounts(message: Message) -> Iterator[tuple[str, object, s
             yield path, fund.settlement_amount.net.amount, "version_second_currency"
 
 
-def _needs_newer_version(path: str, value: object, code: str, contract: str | None) -> Problem:
+def _needs_newer_version(
+    path: str, value: object, code: str, contract: str | None, versions: frozenset[str] = WITH_BONDS
+) -> Problem:
     is_stopped = contract is None
-    text = CodedText("version_stopped" if is_stopped else code, needed=min(WITH_BONDS))
+    text = CodedText("version_stopped" if is_stopped else code, needed=min(versions))
     rule = Rule.UNAVAILABLE if is_stopped else Rule.UNSUPPORTED
     return build_problem(field=path, value=str(value), rule=rule, text=text, path=path)
 

@@ -7,18 +7,16 @@ from collections import defaultdict
 from decimal import Decimal, localcontext
 from typing import Final
 
-from adapters.bounded_problem import build_problem
+from adapters.mapping.bond_terms import QUOTE, build_quote_problem
 from adapters.mapping.machine_values import PRICE_DECIMALS_MAX
 from adapters.mapping.paths import Tree
 from adapters.mapping.price_units import PERCENT, PRICE_BY
-from adapters.messages import CodedText
-from canonical.problems import Problem, Rule
+from canonical.problems import Problem
 from canonical.release.arithmetic import CONTEXT
 from canonical.trade import Figure
 from node.pipeline.clients.bonds import PriceEvidence, read_factor
 from node.pipeline.clients.mapped_figures import BY, COMMISSION_BY, MappedFigures, mark_derived
 
-QUOTE: Final = "@quote"  # "discount", "yield" or "spread": the price field may hold that rate
 PAR_PRICE: Final = "@par_price"  # the price in percent, beside such a rate
 
 _PLAUSIBLE: Final = (Decimal(20), Decimal(200))  # percent; outside, an amount may be in another unit
@@ -38,8 +36,7 @@ def replace_quotes(document: Tree, evidence: PriceEvidence) -> list[Problem]:
         par = par if par and len(by_number) == 1 else None
         prices = {number: _find_price(number, par, quote, parts) for number, parts in by_number.items()}
     if None in prices.values() or evidence.is_face is False:
-        text = CodedText("bond_quote_without_price")
-        return [build_problem(field=QUOTE, path="terms.price", rule=Rule.UNSUPPORTED, text=text)]
+        return [build_quote_problem()]
     for number, price in prices.items():
         for figures in by_number[number]:
             figures.part["price"] = {"value": price, "currency": figures.part["price"]["currency"]}

@@ -14,13 +14,14 @@ from adapters.mapping.rules import MappingFile
 from adapters.mapping.security_codes import IDENTIFIED_ISIN, OWN_CODE, is_about_security
 from adapters.mapping.spelling_variants import clear_null_markers
 from adapters.messages import CodedText
-from canonical.contracts import NEWEST, WITH_AGREED_TRADE
+from canonical.contracts import NEWEST
 from canonical.identifiers import Instrument
 from canonical.message import CLASSES
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
 from node.pipeline.clients.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.clients.defaults import ConsistencyChecker
+from node.pipeline.clients.known_fields import supports_itemised
 from node.pipeline.clients.market_dates import apply_market_clock
 from node.pipeline.clients.security_kind import gather_price_evidence
 from node.pipeline.clients.stated_codes import SecurityIdentity, identify_security, read_markets
@@ -41,7 +42,7 @@ def read_trade(
     contract: str | None = NEWEST,
 ) -> MappingResult:
     """Identify a message's security, map the message with `read`, and fill in what it omits."""
-    is_itemised = (contract or "").partition(":")[0] in WITH_AGREED_TRADE
+    is_itemised = supports_itemised(contract)
     identity = identify_security(mapping.format, parts, directory)
     evidence, checker = (
         gather_price_evidence(mapping, parts),
@@ -51,11 +52,6 @@ def read_trade(
 
     def complete(document: Tree) -> Sequence[Problem]:
         _resolve_codes(document, identity, directory)
-        block = document.get("block", {})
-        if "settlement_currency" in block and block["settlement_currency"] == block.get("price", {}).get(
-            "currency"
-        ):
-            del block["settlement_currency"]
         problems = [
             *_check_japan_code(document, identity.abroad),
             *apply_market_clock(mapping, parts[0].fields, document, directory),
