@@ -42,14 +42,6 @@ REFUSED = {
         },
         {"OthrAmts[1]/ExctgBrkrAmt"},
     ),
-    "a fee given back": (
-        {
-            "net": "<Amt Ccy='JPY'>300230</Amt>",
-            "amounts": "<ChrgsFees><Amt Ccy='JPY'>100</Amt><CdtDbtInd>CRDT</CdtDbtInd></ChrgsFees>"
-            + COMMISSION + TAX,
-        },
-        {"OthrAmts[1]/ChrgsFees"},
-    ),
     "commission given twice, unlike": (
         {"details": "<Comssn><Tp><Cd>FLAT</Cd></Tp><Comssn><Rate>0.1</Rate></Comssn>"
          "<TtlComssn><Amt Ccy='JPY'>400</Amt></TtlComssn></Comssn>"},

@@ -21,6 +21,7 @@ HEADS = {
     "AK": f"35=AK|664=K1|666=0|773=2|665=4|{INVESTOR}{TERMS}79=F1|80=500|118=25000|",
     "8": f"35=8|17=E1|37=O1|150=F|39=2|151=0|14=500|{INVESTOR}{TERMS}",
 }
+UNEXPLAINED = "78=1|79=F1|80=500|154=24875|"  # 500 x 50 is 25,000
 
 
 def fix(
@@ -77,7 +78,6 @@ def own_mapping(tmp_path: Path, text: str) -> MappingFile:
 @pytest.mark.parametrize(
     ("fields", "field", "cause"),
     [
-        ("231=25|", "231", "multiplier"),
         ("167=REPO|916=20261125|917=20261201|", "167", "repos"),
         ("916=20261125|917=20261201|", "916", "second leg"),
         ("167=FUT|200=202612|", "167", "futures"),
@@ -86,7 +86,6 @@ def own_mapping(tmp_path: Path, text: str) -> MappingFile:
         ("461=OCASPS|", "461", "derivative"),
         ("762=Repo|", "762", "repos"),
         ("167=CS|762=CFD|", "762", "swaps"),
-        ("231=100|", "231", "only a lot size"),
         ("167=FOR|", "167", "foreign exchange"),
         ("460=13|", "460", "financing"),
         ("854=1|", "854", "contracts"),
@@ -123,7 +122,7 @@ def test_neutral_and_descriptive_fix_fields_pass(message: str, fields: str):
     [
         ("172=1|", "78[2]/172", "free of payment"),
         ("172=2|", "78[2]/172", "tri-party"),
-        ("81=3|", "78[2]/81", "step-out"),
+        ("81=2|", "78[2]/81", "step-in"),
         ("136=1|137=0.1|139=9|891=2|", "78[2]/136[1]/891", "in percent"),
     ],
 )
@@ -132,8 +131,23 @@ def test_a_field_of_one_account_is_named_by_its_place(fields: str, field: str, c
 
 
 def test_amounts_matter_only_where_the_message_states_what_a_fund_pays():
-    assert_rejected(fix("AK", "238=125|"), "238", "concession")
+    assert_rejected(fix("J", "238=125|", UNEXPLAINED), "238", "concession")
     assert_taken(fix("8", "238=125|12=30|13=3|159=7|"))
+
+
+@pytest.mark.parametrize("dialect", ["fix44", "fix50sp2"])
+@pytest.mark.parametrize("message", ["J", "AS"])
+@pytest.mark.parametrize(("tag", "cause"), [("231", "only a lot size"), ("238", "concession")])
+def test_a_descriptive_field_passes_only_if_stated_amounts_add_up(dialect, message, tag, cause):
+    assert_taken(fix(message, f"{tag}=25|", dialect=dialect))
+    assert_rejected(fix(message, f"{tag}=25|", UNEXPLAINED, dialect=dialect), tag, cause)
+    assert fix(message, f"{tag}=25|", "78=1|79=F1|80=500|", dialect=dialect).problems[0].field == tag
+
+
+def test_a_multiplier_in_a_notice_needs_a_gross_amount_without_it():
+    assert_taken(fix("8", "231=25|381=25000|"))
+    for fields in ("231=25|", "231=25|381=625000|", "231=0.01|"):
+        assert_rejected(fix("8", fields), "231", "multiplier")
 
 
 def test_a_cancellation_is_taken_whatever_it_repeats():
@@ -180,9 +194,10 @@ def test_negative_accrued_interest_is_read():
         assert said.messages[-1].funds[0].accrued.amount == -3
 
 
-def test_a_notice_cannot_hold_a_settlement_currency():
-    assert_rejected(fix("8", "120=JPY|155=150|"), "120", "each fund's net amount")
-    assert_rejected(fix("AS", "120=JPY|", accounts=""), "120", "each fund's net amount")
+def test_a_notice_keeps_its_settlement_currency():
+    for said in (fix("8", "120=JPY|155=150|"), fix("AS", "120=JPY|", accounts="")):
+        assert said.messages[0].block.settlement_currency == "JPY"
+    assert fix("8", "120=USD|").messages[0].block.settlement_currency is None
 
 
 def test_the_settlement_amount_of_a_block_is_never_divided():
@@ -233,20 +248,32 @@ def test_an_ignored_factor_or_currency_stays_unread(tmp_path: Path):
         ),
         (amounts(":19A::OCMT//USD379817,"), "SETDET/AMT[5]/19OCMT/currency", "beside the net amount"),
         (amounts(":19A::OCMT//JPY5,"), "SETDET/AMT[5]/19OCMT/amount", "other than the net amount"),
-        (amounts(":19A::WITH//JPY5,"), "SETDET/AMT[5]/19WITH/amount", "fee or tax"),
-        (amounts(":19A::SHIP//JPY5,"), "SETDET/AMT[5]/19SHIP/amount", "fee or tax"),
-        (attributes(":36B::SIZE//UNIT/100,"), "CONFDET/FIA/36SIZE/quantity", "contract size"),
         (attributes(":12C::CLAS//FFICSX"), "CONFDET/FIA/12CLAS/code", "derivatives"),
         (("UNIT", "AMOR"), "CONFDET/36CONF/type", "factor"),
         (("SETR//TRAD", "SETR//REDM"), "SETDET/22SETR/code", "no purchase"),
         (amounts(":19A::PSTA//JPY5,"), "SETDET/AMT[5]/19PSTA/amount", "other than the net amount"),
-        (("19A::COAX", "19A::VATA"), "SETDET/AMT[3]/19VATA/amount", "COAX"),  # and the net amount is right
         (("APMT", "FREE"), "CONFDET/22PAYM/code", "free of payment"),
         (("SETR//TRAD", "SETR//PORT"), "SETDET/22SETR/code", "purchases and sales"),
     ],
 )
 def test_mt515_is_rejected_with_the_cause(change: tuple[str, str], field: str, cause: str):
     assert_rejected(mt515(change), field, cause)
+
+
+@pytest.mark.parametrize(
+    ("change", "field", "cause"),
+    [
+        (amounts(":19A::SHIP//JPY5,"), "SETDET/AMT[5]/19SHIP/amount", "fee or tax"),
+        (attributes(":36B::SIZE//UNIT/100,"), "CONFDET/FIA/36SIZE/quantity", "contract size"),
+    ],
+)
+def test_a_descriptive_mt_field_is_blamed_only_if_the_amounts_do_not_add_up(change, field, cause):
+    assert_taken(mt515(change))
+    assert_rejected(mt515(change, ("JPY56972601", "JPY56972606")), field, cause)
+
+
+def test_vat_is_read_as_consumption_tax():
+    assert mt515(("19A::COAX", "19A::VATA")).messages == mt515().messages
 
 
 def test_neutral_mt_fields_pass():
@@ -323,22 +350,24 @@ def test_a_mapping_that_does_not_read_an_amount_rejects_it(tmp_path: Path):
 def test_a_mapping_ignores_a_field_by_naming_it(tmp_path: Path, naming: str):
     rules = own_mapping(tmp_path, f'extends = "fix44/J"\n{naming}')
     assert_taken(fix("J", accounts=ONE + "172=1|", rules=rules))
-    assert_rejected(fix("J", "231=25|", rules=rules), "231", "multiplier")
+    assert_rejected(fix("J", "231=25|", UNEXPLAINED, rules=rules), "231", "multiplier")
 
 
 def test_a_conditional_rule_reads_a_field_only_where_its_condition_holds(tmp_path: Path):
     rules = own_mapping(
-        tmp_path, 'extends = "fix44/AK"\n[[field]]\nat = "231"\nto = "@"\nwhen = { 167 = ["CS"] }'
+        tmp_path, 'extends = "fix44/8"\n[[field]]\nat = "231"\nto = "@"\nwhen = { 167 = ["CS"] }'
     )
-    assert_taken(fix("AK", "167=CS|231=100|", rules=rules))
-    assert_rejected(fix("AK", "167=CORP|231=100|", rules=rules), "231", "multiplier")
+    assert_taken(fix("8", "167=CS|231=100|", rules=rules))
+    assert_rejected(fix("8", "167=CORP|231=100|", rules=rules), "231", "multiplier")
 
 
 def test_ignoring_one_mt_amount_leaves_the_others_checked(tmp_path: Path):
     rules = own_mapping(tmp_path, 'extends = "mt/MT515"\nignores = ["SETDET/AMT/19SHIP"]')
     assert_taken(mt515(amounts(":19A::SHIP//JPY5,"), rules=rules))
     assert_rejected(
-        mt515(amounts(":19A::WITH//JPY5,"), rules=rules), "SETDET/AMT[5]/19WITH/amount", "fee or tax"
+        mt515(amounts(":19A::MARG//JPY5,"), ("JPY56972601", "JPY56972606"), rules=rules),
+        "SETDET/AMT[5]/19MARG/amount",
+        "fee or tax",
     )
 
 

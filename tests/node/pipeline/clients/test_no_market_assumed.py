@@ -182,10 +182,10 @@ def test_a_net_amount_that_the_figures_determine_is_derived(block, fund, net):
         (f"{IN_PERCENT}|167=TIPS", "", "index ratio"),
         (f"{IN_PERCENT}|157=30", "", "92 days"),
         (f"48={BARE_BOND}|22=4|423=1|6=99", "", "no coupon"),
-        (IN_NEW_YORK, "136=1|137=20|139=8|2712=1", "2712=1"),
-        (IN_NEW_YORK, "2653=1|2654=20", "no commission group"),
+        (IN_NEW_YORK, "136=1|137=20|139=8|2709=1|2710=1", "2710=1"),
+        (IN_NEW_YORK, "12=12|2653=1|2654=8|2655=7", "commission"),
         (IN_NEW_YORK, "12=3.5|13=1", "cents or pence"),
-        (IN_NEW_YORK, "12=3.5|13=1|154=50035", "leaves 35"),
+        (IN_NEW_YORK, "12=3.5|13=1|154=50036", "leaves 36"),
         (IN_NEW_YORK, "12=0.011655|13=1", "how to round"),
         (f"48={BAE}|22=4|15=GBX|6=2500", "12=0.1|13=1", "cents or pence"),
         (f"48={APPLE}|22=4|15=JPY|6=7500", "12=1000|13=3", "is taxed"),
@@ -195,10 +195,10 @@ def test_any_other_is_rejected_with_the_cause(block, fund, words):
     assert words in cause(allocate(block, fund))
 
 
-def test_a_price_in_512ths_needs_its_net_amount():
-    block = IN_PERCENT.replace("98.5", "99.119140625")
+def test_a_price_with_nine_decimals_needs_its_net_amount():
+    block = IN_PERCENT.replace("98.5", "99.119140624")
     assert "eight decimals" in cause(allocate(block, "742=0", quantity=500_000_000))
-    assert accepted(allocate(block, "742=0|154=495595703.13", quantity=500_000_000))
+    assert accepted(allocate(block, "742=0|154=495595703.12", quantity=500_000_000))
 
 
 def test_an_mt_confirmation_ex_coupon_gets_no_positive_interest():
