@@ -87,7 +87,7 @@ class Terms(Canonical):
     matching_model: always None before matching/3: older nodes do not know the field.
     transaction_type: always None before matching/4. bond: always None before matching/5.
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
-    listed (FIX 207). per_piece: a bond is counted and priced by the piece; `bond` is then None.
+    listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
     """
 
     side: Side
@@ -111,8 +111,6 @@ class Terms(Canonical):
     def _settles_after_trade(self) -> "Terms":
         if self.settlement_date < self.trade_date:
             raise violation(Rule.DATE_ORDER, "settlement date is before trade date: correct one of the two")
-        if self.per_piece and self.bond is not None:
-            raise violation(Rule.NOT_ALLOWED, "a quantity is pieces or a face amount: state one of the two")
         return self
 
 

@@ -169,6 +169,8 @@ def _charges(fund: FundFigures) -> Iterator[tuple[str, Decimal]]:
     for name, one in FUND_AMOUNTS.items():
         if name == FEES:
             yield from ((fee.kind.value.replace("_", " "), fee.charge.amount) for fee in fund.fees)
+            for fee in fund.disclosed or ():
+                yield f"included {fee.kind.value.replace('_', ' ')}", fee.charge.amount
         elif name not in ("gross", "net") and (amount := one.read(fund)) is not None:
             yield one.english, amount
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "003d7c84e03fe0403b703b547358fd0259852a8b50032a938854fb4649b90cf9"
+JUDGED = "2ac9757dc1f1351780268d49493409c85e6ea7ba37162315abfe930f2a0df9e6"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -216,6 +216,7 @@ _SHARED = (
     "price",
     "currency",
     "venue",
+    "listing_market",
     "order_format",
 )
 """Fields of the block that each of its funds has too. The others are sums."""

@@ -207,6 +207,7 @@ def _trade_values(message: Stating) -> dict[str, str]:
         "trade_date": terms.trade_date,
         "settlement_date": terms.settlement_date,
         "venue": terms.venue,
+        "listing_market": terms.listing_market,
         "order_format": terms.order_format,
     }
     if block is not None:

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Final
 
-from canonical.amounts import FeeKind, total
+from canonical.amounts import LATER_FEE_KINDS, FeeKind, total
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
 from node.pipeline.clients.permissions import AccessRights
@@ -18,7 +18,8 @@ from node.web.page.renderer import Translator, in_language
 from node.web.page.trade_lists import TradeLine
 from node.web.page.workbook import Cell
 
-_FEES: Final = tuple(f"fee {kind}" for kind in FeeKind)
+_FEES: Final = tuple(f"fee {kind}" for kind in FeeKind if kind not in LATER_FEE_KINDS)
+_LATER_FEES: Final = tuple(f"fee {kind}" for kind in FeeKind if kind in LATER_FEE_KINDS)  # the last columns
 _OF_SIDE: Final = (
     *("quantity", "price", "percent_price", "currency", "factor", "days_accrued", "amount_currency"),
     *FUND_AMOUNTS,
@@ -31,11 +32,13 @@ def list_columns(say: Translator) -> list[str]:
     """Return the header: the trade, the fund, each side's figures and fees by kind, and the agreed ones."""
     figures = [say(f"export_{name}") for name in _OF_SIDE]
     fees = [in_language(field_label(name), say.language) for name in _FEES]
+    later = [in_language(field_label(name), say.language) for name in _LATER_FEES]
     sides = ("export_yours", "export_theirs")
     return [
         *say.texts["export_columns"].split("|"),
         *(say(side, name=name) for names in (figures, fees) for side in sides for name in names),
         *(say("export_agreed", name=name) for name in (*figures, *fees)),
+        *(say(side, name=name) for side in (*sides, "export_agreed") for name in later),
     ]
 
 
@@ -84,6 +87,7 @@ def _rows(
             say("export_withheld") if pair.theirs.is_withheld else "",
             *(one.get(name) for names in (_OF_SIDE, _FEES) for one in both for name in names),
             *(agreed.get(name) for name in (*_OF_SIDE, *_FEES)),
+            *(one.get(name) for one in (*both, agreed) for name in _LATER_FEES),
         ]
 
 

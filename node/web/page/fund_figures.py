@@ -8,6 +8,7 @@ from itertools import zip_longest
 from canonical.amounts import FeeKind, plain
 from canonical.calculation.calculation import Calculation
 from canonical.calculation.working import Step, StepName, steps_of_funds
+from canonical.charges import list_charges
 from canonical.contracts.facade import account_key, figures_of
 from canonical.diagnosis.english import FEES as ENGLISH_FEES
 from canonical.diagnosis.japanese import FEES as JAPANESE_FEES
@@ -17,6 +18,7 @@ from canonical.fund_amounts import FUND_AMOUNTS, SINGLE_AMOUNTS
 from canonical.message import Kind, Role
 from canonical.result import Difference, is_told_alone, parting
 from canonical.rules import SETTLEMENT_FIELDS
+from canonical.trade import FundFigures
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.models import Words
 from node.reporting.breaks.open_trade import OTHER
@@ -57,6 +59,15 @@ class FigureRow:
 
 
 @dataclass(frozen=True, slots=True)
+class AmountNote:
+    """An agreed amount that is derived, or that does not add to the net amount. code: of the note's text."""
+
+    name: Words
+    amount: str
+    code: str
+
+
+@dataclass(frozen=True, slots=True)
 class FundComparison:
     """Both sides' figures for one fund. account: its code; None for the block. matched: it is agreed.
 
@@ -69,6 +80,7 @@ class FundComparison:
     matched: bool
     agreed: Texts | None = None
     tolerated: tuple[FigureRow, ...] = ()
+    notes: tuple[AmountNote, ...] = ()
 
     def figure(self, field: str) -> str:
         """Return one figure as text: the one that settles, else the user's side's, else the other's."""
@@ -118,6 +130,9 @@ def _funds(
     }
     known: dict[str, list[FundShown]] = defaultdict(list)
     agreed = list_agreed_values(shown)
+    figures = {
+        account_key(one.account): iter(one.parts) for one in (shown.agreed.funds if shown.agreed else ())
+    }
     for one in shown.funds:
         known[account_key(one.account)].append(one)
         codes.setdefault(account_key(one.account), one.account.code)
@@ -134,7 +149,19 @@ def _funds(
                 sheet = replace(sheet, matched=True, tolerated=tolerated)
             if (sheet.matched or state is None) and agreed.get(key):
                 sheet = _with_agreed(sheet, agreed[key].pop(0), is_bond=is_bond)
+                sheet = replace(sheet, notes=tuple(_list_notes(next(figures[key]), sheet, is_bond=is_bond)))
             yield sheet
+
+
+def _list_notes(part: FundFigures, sheet: FundComparison, *, is_bond: bool) -> Iterator[AmountNote]:
+    for line in list_charges(part):
+        if line.is_derived or not line.adds_to_net:
+            name = line.kind if line.kind in FUND_AMOUNTS else f"fee {line.kind}"
+            code = "trade_amount_derived" if line.is_derived else "trade_amount_included"
+            yield AmountNote(field_label(name), format_value(name, plain(line.money.amount)), code)
+    for name in ("price", "gross", "accrued", "net"):
+        if name in (part.derived or ()):
+            yield AmountNote(field_label(name, is_bond=is_bond), sheet.figure(name), "trade_amount_derived")
 
 
 def _pair_parts(

@@ -258,7 +258,8 @@ class _FundEditor:
             return FigureFault.NUMBER
         value = Decimal(digits)
         try:
-            _checked(name, self._per_unit(name, value), currency)
+            is_credit = any(name == f"{FEE}{fee.kind}" and fee.charge.amount < 0 for fee in self._own.fees)
+            _checked(name, abs(value) if is_credit else self._per_unit(name, value), currency)
         except ValidationError as error:
             rules = {fault["type"] for fault in error.errors(include_url=False, include_input=False)}
             return FigureFault.DECIMALS if Rule.DECIMALS in rules else FigureFault.RANGE
@@ -317,7 +318,7 @@ def _changed(fund: FundFigures, changes: Mapping[str, Decimal]) -> FundFigures:
         if name.startswith(FEE):
             kind = FeeKind(name.removeprefix(FEE))
             fees = [fee for fee in fees if fee.kind != kind]
-            fees += [Fee(kind=kind, charge=Charge(amount=value, currency=currency))] if value else []
+            fees += [Fee(kind=kind, charge=Money(amount=value, currency=currency))] if value else []
         elif name == "quantity":
             update[name] = value
         elif name == "price":
@@ -329,6 +330,7 @@ def _changed(fund: FundFigures, changes: Mapping[str, Decimal]) -> FundFigures:
         update[_PAID] = replace(
             paid, net=replace(paid.net, amount=changes.get(_PAID, paid.net.amount)), rate=rate
         )
+    update["derived"] = tuple(one for one in fund.derived or () if one not in changes) or None
     update[FEES] = tuple(fees)
     return fund.model_copy(update=update)
 

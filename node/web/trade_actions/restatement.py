@@ -186,6 +186,7 @@ def _allocated(part: Allocation, fund: FundFigures, *, is_first: bool) -> Alloca
         "quantity": fund.quantity,
         "settlement": _own_details(part, fund),
         "settlement_currency": other_currency(fund),
+        "step_out": fund.step_out,
     }
     if part.price is not None:
         changes["price"] = fund.price
@@ -228,7 +229,7 @@ def _terms(own: Terms, theirs: Terms) -> Terms:
     is_same = one.isin == other.isin if one.isin and other.isin else one.japan_code == other.japan_code
     if not is_same:
         changes["instrument"] = other
-    for name in ("venue", "order_format"):
+    for name in ("venue", "listing_market", "order_format"):
         if getattr(own, name) is not None and getattr(theirs, name) is not None:
             changes[name] = getattr(theirs, name)
     return own.model_copy(update=changes)

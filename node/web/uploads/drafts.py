@@ -15,8 +15,10 @@ from canonical.message import CLASSES, Confirmation, InvestorCalculation, Kind, 
 from canonical.problems import Problem
 from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
+from canonical.trade import Figure
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, SECURITY
 from node.pipeline.clients.defaults import DefaultsFiller
+from node.pipeline.clients.mapped_figures import get_amount, mark_derived
 from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
 from node.pipeline.clients.upload_defaults import generate_reference
 from node.web.uploads.bonds import bond_terms, price_evidence
@@ -41,6 +43,7 @@ from node.web.uploads.meanings import (
     SETTLEMENT_AMOUNT,
     SETTLEMENT_DATE,
     SIDE,
+    TAX,
     TRADE_DATE,
     VENUE,
     label_of,
@@ -55,6 +58,7 @@ _KINDS: Final = {
     Role.INVESTOR: (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION),
     Role.BROKER: (Kind.EXECUTION_NOTICE, Kind.CONFIRMATION),
 }
+_DERIVABLE: Final = {GROSS: Figure.GROSS, TAX: Figure.CONSUMPTION_TAX, NET: Figure.NET}
 _OF_BONDS: Final = ("price", "factor")  # other problems of the completion come up again in the validation
 _AMOUNT_FINDINGS: Final = {
     "gross": ("gross_differs", GROSS),
@@ -298,6 +302,10 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules)
         if is_sent:
             draft.errors += check_derivable(layout, row, figures, is_bond="bond" in document["terms"])
             found |= read_conversion(layout, row, found["net"], draft.errors)
+            unstated = (one for name, one in _DERIVABLE.items() if name not in row.values)
+            mark_derived(
+                found, *(one for one in unstated if layout.known.is_itemised and get_amount(found, one))
+            )
         elif other_currency(row) and layout.known.own.role is Role.BROKER:
             draft.warnings.append(Finding("currency_unsent", row.line))
         amounts.append(found)

@@ -59,9 +59,10 @@ class MasterDataLookup:
         institution: str,
         *,
         supports_bonds: bool = False,
+        is_itemised: bool = False,
         language: str | None = None,
     ) -> None:
-        self.supports_bonds, self.language = supports_bonds, language
+        self.supports_bonds, self.is_itemised, self.language = supports_bonds, is_itemised, language
         directory = self.directory = MasterDataIndex(source)
         network = directory.network
         self.own = network.by_lei[institution]

@@ -18,7 +18,7 @@ from adapters.formats.delimited.rows import FileRejectedError
 from canonical.encoding import canonical_bytes
 from canonical.problems import Problem
 from node.core.store.archive_table import count_entries
-from node.pipeline.clients.known_fields import supports_bonds
+from node.pipeline.clients.known_fields import supports_bonds, supports_itemised
 from node.pipeline.clients.staff import encode_staff_messages
 from node.pipeline.clients.stored_upload import StoredUploadTrade, UploadHeader, pack_upload
 from node.reporting.inspection.store_reader import StoreReader
@@ -143,7 +143,11 @@ def preview_upload(
     """Read an upload. answers: those given for this file. layouts: where the firm's saved answers are."""
     contract = view.register.contracts.at(count_entries(view.connection)).contract
     known = MasterDataLookup(
-        view.register, institution, supports_bonds=supports_bonds(contract), language=view.language
+        view.register,
+        institution,
+        supports_bonds=supports_bonds(contract),
+        is_itemised=supports_itemised(contract),
+        language=view.language,
     )
     table = _read_table(upload.file, known)
     if not isinstance(table, Table):
