@@ -176,6 +176,14 @@ class SimulatedHost(Node):
         with self._asked() as connection:
             return connection.execute(query, values).fetchall()
 
+    def list_doubts(self) -> list[list[str]]:
+        """List client and reference of each alarm `in doubt`."""
+        return [key.split("/", 2)[1:] for key in self.alarms() if key.startswith("in doubt/")]
+
+    def is_at_rest(self) -> bool:
+        """See Node. Nothing may wait for the operator either."""
+        return super().is_at_rest() and not self.list_doubts()
+
     def back_up(self) -> Path:
         """Do as `yakujo backup take`, and return the new vault."""
         vault = self.home.with_name(f"backup-{self.story.faults['backup']}")

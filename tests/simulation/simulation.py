@@ -13,7 +13,7 @@ import virtual_time
 from complete_ssis import queue_ssis
 from network_setup import BROKER, INVESTOR, RIVAL
 from scene import DAY
-from simulated_network import OPENING, SimulatedNetwork, wait_for
+from simulated_network import NATIVE_CLIENTS, OPENING, SimulatedNetwork, wait_for
 from simulated_trades import ConversationTrade, NativeTrade, SimulatedTrade
 from simulation_checks import check_agreed_again, check_answered, check_instructed
 from simulation_faults import (
@@ -92,6 +92,8 @@ async def _run(plan: SimulationPlan, folder: Path, story: Story) -> None:
 
 
 async def _play(network: SimulatedNetwork) -> None:
+    for sp, firms in network.plan.served.items():
+        network.story.add(f"{sp} serves {', '.join(NATIVE_CLIENTS[one] for one in firms) or 'nobody'}")
     await _set_up(network)
     trades: list[SimulatedTrade] = []
     for number, faults in enumerate(network.plan.rounds):
@@ -153,5 +155,5 @@ async def _check_round(network: SimulatedNetwork, trades: list[SimulatedTrade]) 
     if not network.work:
         check_instructed(network, trades)
     if not is_at_rest:
-        busy = [host.name for host in network.hosts if not (host.is_up and host.is_at_rest())]
+        busy = [host.name for host in network.hosts if host.is_serving and not host.is_at_rest()]
         network.story.fail("work never ends", ", ".join([*busy, *(one.get_name() for one in network.work)]))

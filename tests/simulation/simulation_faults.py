@@ -74,8 +74,7 @@ async def resolve_doubts(network: SimulatedNetwork) -> None:
     while True:
         await asyncio.sleep(7)
         for host in (one for one in network.hosts if one.is_serving):
-            for key in (one for one in host.alarms() if one.startswith("in doubt/")):
-                _, client, reference = key.split("/")
+            for client, reference in host.list_doubts():
                 word = ARRIVED if reference in network.custodians.books else DELIVER_AGAIN
                 network.story.add(f"the operator of {host.name} resolves {reference}: {word}")
                 network.story.traffic["doubts left to a person"] += 1

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from random import Random
 
 from memory_ledger import Faults
@@ -43,7 +44,7 @@ class SimulationPlan:
     @property
     def faults(self) -> set[str]:
         """The faults of all rounds."""
-        return {name for names in self.rounds for name in names}
+        return set(chain(*self.rounds))
 
     def chance(self, of: str) -> Random:
         """Return the random numbers for one part of the run, which other parts do not disturb."""
@@ -63,7 +64,9 @@ def draw_plan(seed: int, faults: Sequence[str], matching: str = NEWEST) -> Simul
         matching=matching,
         rounds=rounds,
         topology=chance.choice([0, 0, 1, 1, 2]),
-        standby=chance.choice(["sp1", "sp2", "sp2"]) if {"takeover", "failback"} & set(chosen) else None,
+        standby=chance.choice(["sp1", "sp2", "sp2"])
+        if {"takeover", "failback"} & set(chain(*rounds))
+        else None,
         takeover_after=chance.choice([None, None, 15]),
         wrong_clock=chance.choice(["sp1", "sp1", "sp2", "sp3"]),
         ledger_faults=Faults(*rates[:3], delay=chance.choice([0.001, 0.2]), late=rates[3]),
