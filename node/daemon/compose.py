@@ -350,6 +350,7 @@ def _both_ways(
     yield "inbound", serving.inbound.run()
     yield "lost messages", _read_lost_again(serving, caught_up)
     yield "parts", serving.inbound.watch_parts()
+    serving.outbound.caught_up = caught_up
     yield "outbound", serving.outbound.run()
     if api is not None:
         yield "api", lease.run_while_held(partial(api.run, serving.inbound.receive))

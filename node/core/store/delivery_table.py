@@ -349,9 +349,15 @@ def first_waiting(connection: sqlite3.Connection, client: str) -> int | None:
 
 
 def waiting_after(connection: sqlite3.Connection, client: str, number: int, limit: int) -> list[Any]:
-    """Return id, client, kind and bytes of a client's deliveries after a number that are not done."""
+    """Return id, client, kind and bytes of a client's deliveries after a number that are not done.
+
+    A custodian gets none until a restore has decided which of its messages go out again.
+    """
     query = """SELECT id, client, kind, bytes FROM delivery
-        WHERE client = ? AND delivered IS NULL AND number > ? ORDER BY number LIMIT ?"""
+        WHERE client = ?1 AND delivered IS NULL AND number > ?2 AND NOT EXISTS (
+            SELECT 1 FROM setting CROSS JOIN delivery
+            WHERE name = 'restoring' AND client = ?1 AND delivered IS NULL AND status GLOB '* instruction')
+        ORDER BY number LIMIT ?3"""
     return fetch_all(connection, declare(query, "delivery"), client, number, limit)
 
 

@@ -89,7 +89,8 @@ class DeliverySender:
 
     links: by client. changed: set when there may be new deliveries. keyrings: for OpenPGP. lease: no delivery
     starts without it. replication: a standby knows of each delivery before its client does, and of the link's
-    state before the delivery counts as done.
+    state before the delivery counts as done. caught_up: custodians wait for it, as the ledger may show that a
+    queued message is answered or cancelled.
     """
 
     def __init__(
@@ -105,6 +106,7 @@ class DeliverySender:
         self._lease = lease
         self.keyrings = keyrings or ClientKeyrings(clients)
         self.replication = Replication()
+        self.caught_up: asyncio.Event | None = None
         self._links = dict(links)
         self._clients = clients
         self._store = store
@@ -137,6 +139,8 @@ class DeliverySender:
         link, pause = self._links[client], PAUSE_SECONDS_MIN
         collects = link.collection_seconds if isinstance(link, CollectingLink) else None
         self._unfinished.pop(client, None)  # its link may have other settings now
+        if self.caught_up is not None and self._clients[client].settings.instructions:
+            await self.caught_up.wait()
         while True:
             await self._lease.wait_until_held()
             self._more[client].clear()

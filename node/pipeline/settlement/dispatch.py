@@ -194,7 +194,10 @@ class InstructionDispatcher:
         destroyed = self._register.shredded.get(due.institution, ())
         if day in destroyed or not _is_wanted(stored, message):
             return
-        may_be_known = bool(due.may_be_known) or any(day is None or day < one for one in destroyed)
+        may_lack_record = any(
+            message.terms.trade_date <= one or day is None or day < one for one in destroyed
+        )
+        may_be_known = bool(due.may_be_known) or may_lack_record
         if delivery_table.list_dispatched(connection, due.reference):  # a rebuilt ledger has lost the record
             for past in describe_past(connection, stored):
                 publish_record(connection, past)

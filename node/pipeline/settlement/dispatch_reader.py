@@ -59,6 +59,9 @@ class DispatchReader:
             _mark_recorded(connection, author, record, known)
             if record.addressees and author == self._deliveries.sp:
                 self._queue(connection, record)
+            elif record.addressees and record.function == Function.CANCEL:
+                # If the instruction still waits here, it would arrive after its cancellation.
+                delivery_table.skip_repetition(connection, record.row.reference)
         for trade in filter(None, changed):
             self._instructor.advance(connection, lei, trade)
 

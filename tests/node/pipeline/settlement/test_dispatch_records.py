@@ -15,16 +15,17 @@ from inline_workers import judged_by
 from instructed_custodians import agreed, custodian, settled, status, with_custodians
 from instructed_trade import consented
 from memory_ledger import MemoryLedger
-from native_messages import amended, broker_cancellation, response
+from messages import report
+from native_messages import amended, broker_cancellation, response, split
 from network_setup import INVESTOR, SERVED, keys_of
-from scene import PACE, Node, Scene, in_folder, running
+from scene import PACE, Node, Scene, in_folder, running, until
 from shredded_days import OLD, shred
 
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.entry import EntryKind, SealedEntry, decode_entry
 from node.operations.recovery.restore import restore_store
 from node.pipeline.match_workers.recording_connection import RecordingConnection
-from node.pipeline.replica import lookahead
+from node.pipeline.replica import lookahead, replica
 from node.pipeline.settlement import dispatch
 from node.pipeline.settlement.dispatch_record import DispatchRecord
 
@@ -82,8 +83,13 @@ async def test_nothing_leaves_without_a_record_and_a_restore_then_sends_it_as_ne
         assert [sp for sp, node in scene.nodes.items() if node.rows(query, entry.key_id)] == ["sp2"]
 
 
-async def test_a_restore_repeats_only_the_unanswered_marked_and_to_the_same_custodian(tmp_path: Path):
-    async with running(build_scene(tmp_path)) as scene:
+async def test_a_restore_repeats_only_the_unanswered_marked_and_to_the_same_custodian(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(replica, "BATCH_BLOCKS_MAX", 1)  # the sender runs between a record and its answer
+    scene = build_scene(tmp_path)
+    scene.sp2.clock = lambda: int(AT.timestamp()) * 1_000_000  # before the settlement date
+    async with running(scene):
         node = scene.sp2
         await agreed(scene, "B-1")
         await consented(scene, amended("B-2", "B-1"), "B-2")
@@ -124,6 +130,25 @@ async def test_a_second_provider_cancels_at_the_recorded_custodian_and_releases_
         await with_custodians(scene.sp2, first=["F1", "F2"])
         await rest(scene)
         assert (received(scene.sp2, "first"), scene.sp2.alarms()) == ([NEW], {})
+
+
+async def test_an_undelivered_instruction_does_not_follow_another_providers_cancellation(tmp_path: Path):
+    scene = build_scene(tmp_path, has_second_provider=True)
+    scene.sp3.clients = scene.sp2.clients
+    async with running(scene):
+        scene.sp2.link.away.add("first")
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("iso", split("block-and-two-funds"))
+        await until(lambda: received(scene.sp2, "second"))
+        await scene.sp2.stop()
+        await scene.sp1.arrives("broker", amended("B-2", "B-1"))
+        await scene.settled()
+        await scene.sp3.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
+        await scene.settled()
+        scene.sp2.link.away.clear()
+        await scene.sp2.start()
+        await rest(scene)
+        assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([], [CANCEL])
 
 
 async def test_a_trade_that_is_cancelled_before_its_record_sends_nothing(tmp_path: Path):
