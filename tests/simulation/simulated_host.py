@@ -182,7 +182,7 @@ class SimulatedHost(Node):
 
     def is_at_rest(self) -> bool:
         """See Node. Nothing may wait for the operator either."""
-        return super().is_at_rest() and not self.list_doubts()
+        return super().is_at_rest() and not self.rows("SELECT 1 FROM delivery WHERE delivered IS NULL")
 
     def back_up(self) -> Path:
         """Do as `yakujo backup take`, and return the new vault."""

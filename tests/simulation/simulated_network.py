@@ -35,8 +35,8 @@ OPENING = time(9)  # also when the nodes archive
 PATIENCE_SECONDS = 150.0
 PACE = TaskIntervals(look=2.0)
 
-LinkFault = Callable[[SimulatedHost, Delivery], None]
-"""Carries a delivery in place of `SimulatedNetwork.deliver`."""
+LinkFault = Callable[[SimulatedHost, Delivery, Callable[[], None]], None]
+"""Disturbs a delivery, which arrives only if it calls its last argument."""
 
 
 @dataclass
@@ -162,10 +162,12 @@ class SimulatedNetwork:
             self.story.add(f"{message.client} -> {host.name}: {message.reference}", message.trade)
 
     def _transmit(self, host: SimulatedHost, delivery: Delivery) -> None:
-        (self.link_faults[-1] if self.link_faults else self.deliver)(host, delivery)
+        forward = partial(self._deliver, host, delivery)
+        for fault in self.link_faults:
+            forward = partial(fault, host, delivery, forward)
+        forward()
 
-    def deliver(self, host: SimulatedHost, delivery: Delivery) -> None:
-        """Let a delivery reach its client."""
+    def _deliver(self, host: SimulatedHost, delivery: Delivery) -> None:
         host.link.sent.append(delivery)
         if delivery.client in CUSTODIANS:
             self.custodians.receive(host.sp, host.name, delivery.client, delivery.raw)

@@ -40,10 +40,10 @@ async def crash_on_send(network: SimulatedNetwork, chance: Random) -> None:
     """Kill the next host that sends to a custodian, just before or after the message arrives."""
     victims = []
 
-    def transmit(host: SimulatedHost, delivery: Delivery) -> None:
+    def transmit(host: SimulatedHost, delivery: Delivery, forward: Callable[[], None]) -> None:
         is_hit = delivery.client in CUSTODIANS and not victims
         if not is_hit or chance.random() < 0.7:
-            network.deliver(host, delivery)
+            forward()
         if is_hit:
             victims.append(host)
             host.downtime = chance.choice([0, 0, 20])
@@ -57,10 +57,10 @@ async def doubt(network: SimulatedNetwork, chance: Random) -> None:
     """Break connections in the middle of some or all deliveries to custodians, and of a few to parties."""
     share, arriving = chance.choice([0.5, 1.0]), chance.choice([0.0, 0.5, 1.0])
 
-    def transmit(host: SimulatedHost, delivery: Delivery) -> None:
+    def transmit(_: SimulatedHost, delivery: Delivery, forward: Callable[[], None]) -> None:
         is_hit = chance.random() < (share if delivery.client in CUSTODIANS else 0.1)
         if not is_hit or chance.random() < arriving:
-            network.deliver(host, delivery)
+            forward()
         if is_hit:
             network.story.traffic["deliveries in doubt"] += 1
             raise DeliveryInDoubtError("the connection broke before the confirmation")
@@ -85,10 +85,10 @@ async def custodian_away(network: SimulatedNetwork, chance: Random) -> None:
     """Make a custodian unreachable, so that its messages queue up."""
     name, seconds = chance.choice(list(CUSTODIANS)), chance.choice([5, 20])
 
-    def transmit(host: SimulatedHost, delivery: Delivery) -> None:
+    def transmit(_: SimulatedHost, delivery: Delivery, forward: Callable[[], None]) -> None:
         if delivery.client == name:
             raise ClientUnreachableError("no connection")
-        network.deliver(host, delivery)
+        forward()
 
     network.story.add_fault("custodian-away", f"{name}, for {seconds} s")
     await _disturb_links(network, transmit, seconds)
