@@ -49,6 +49,9 @@ def difference_in_japanese(difference: Difference, account: str | None) -> str:
     broker, investor = names_of(difference).japanese
     ours, theirs = _value(difference, difference.broker), _value(difference, difference.investor)
     whose = f"{account}の" if account is not None else ""
+    if difference.expected is not None:
+        expected = _value(difference, difference.expected)
+        return f"{whose}{_name(difference.field)}{ours}は不整合(約定の他の項目からは{expected})"
     text = f"{whose}{_name(difference.field)}: {broker}{ours}、{investor}{theirs}"
     if is_settlement_detail(difference):
         if not (difference.broker or difference.investor):

@@ -26,7 +26,7 @@ def explained(
 def _explained(difference: Difference, diagnosis: Diagnosis | None, account: str | None) -> Difference:
     causes = diagnosis.causes_of(difference.field, account) if diagnosis is not None else ()
     sides = names_of(difference)
-    if difference.within or not causes:
+    if difference.within or difference.expected is not None or not causes:
         return difference.model_copy(update={"explanation_ja": difference_in_japanese(difference, account)})
     own = [_narrowed(cause, difference, account) for cause in causes]
     words = {
@@ -67,6 +67,11 @@ def _fee_in(fees: str, kind: FeeKind) -> str:
 def _in_words(difference: Difference, *, japanese: bool) -> str:
     """The field and both values as they stand, for machines too, and what people say of them."""
     name = difference.field.replace("total_", "sum of ")
+    if difference.expected is not None:
+        text = (
+            f"{name} {difference.broker} is inconsistent: the rest of the trade gives {difference.expected}"
+        )
+        return f"{text} ({difference.explanation_ja})" if japanese else text
     if is_told_alone(difference) and not (difference.broker or difference.investor):
         owner = knows_best(difference.field)
         text = f"{name} is missing: {f'the {owner.value}' if owner else 'either side'} has to state it"

@@ -265,10 +265,12 @@ class Reminder(Said):
 class TrustBankAffirmation(Affirmation):
     """Step 12: the investor's trust bank affirms or rejects the broker's figures, giving reasons in remarks.
 
-    It adds to the investor's own affirmation and never replaces it.
+    It adds to the investor's own affirmation and never replaces it. parts: from matching/6 on, the ids of the
+    agreed parts that it is about, if the broker's figures stand in its consent or adoption.
     """
 
     kind: Literal[Kind.TRUST_BANK_AFFIRMATION] = Kind.TRUST_BANK_AFFIRMATION  # type: ignore[assignment] # its own
+    parts: Annotated[tuple[Reference, ...], Field(min_length=1, max_length=FUNDS_MAX)] | None = None
 
 
 NODE_KINDS = (Kind.REMINDER,)

@@ -10,15 +10,17 @@ from typing import Annotated, Literal
 
 from pydantic import Field, TypeAdapter
 
+from canonical.agreed.record import AgreedTrade
 from canonical.amounts import Quantity
 from canonical.base import Canonical, Term
 from canonical.calculation.calculation import Calculation
 from canonical.diagnosis.cause import Diagnosis
 from canonical.identifiers import FundAccount, Lei, Links, Reference
-from canonical.message import Kind, Role
+from canonical.message import Role
 from canonical.problems import Problem
 from canonical.rules.compared import BondCompared, SecondCurrencyCompared
 from canonical.rules.tolerance import Code, Tolerance
+from canonical.source import Source as Source  # noqa: PLC0414 - a released name of this module
 from canonical.trade import BlockFigures, Terms
 
 ResultId = Annotated[str, Field(pattern=r"^[0-9a-f]{32}$")]
@@ -68,6 +70,7 @@ class Difference(Canonical):
     figure that then applies. calculated_for: the side that stated no figure, for which the shared calculation
     is used. refused_by: the party that rejects the figures, if not the investor.
     explanation, explanation_ja: the cause in English and Japanese; set only in answers.
+    expected: from matching/6 on, the sides match on a value, but the rest of the trade gives this one.
     """
 
     field: str
@@ -80,6 +83,7 @@ class Difference(Canonical):
     refused_by: Awaited | None = None
     explanation: str = ""
     explanation_ja: str = ""
+    expected: str | None = None
 
 
 def parting(differences: tuple[Difference, ...]) -> tuple[Difference, ...]:
@@ -98,15 +102,6 @@ def is_settlement_detail(difference: Difference) -> bool:
 
 
 _EXPLANATORY = (*BondCompared.model_fields, *SecondCurrencyCompared.model_fields)
-
-
-class Source(Canonical):
-    """A pointer to a message by author, kind and reference. raw: SHA-256 of its raw message."""
-
-    author: Role
-    kind: Kind
-    reference: Reference
-    raw: str
 
 
 class Waiting(Canonical):
@@ -246,6 +241,7 @@ class Result(Outcome):
     unaffirmed: why the broker's figures differ from the calculation, if that prevents automatic affirmation.
     waiting: the missing affirmation of a trade on which both sides agree.
     allocated: the quantity allocated so far, while the trade waits for the rest.
+    agreed: from matching/6 on, the record of the revision that this result begins.
     """
 
     kind: Literal["result"] = "result"
@@ -269,6 +265,7 @@ class Result(Outcome):
     unaffirmed: Diagnosis | None = None
     waiting: Waiting | None = None
     allocated: Allocated | None = None
+    agreed: AgreedTrade | None = None
 
 
 AnyOutcome = Annotated[Receipt | Rejection | Result, Field(discriminator="kind")]

@@ -7,8 +7,8 @@ from canonical.amounts import Charge, Fee, Fees, Money, Price, total
 from canonical.base import Canonical, Term
 from canonical.conditions import Conditions
 from canonical.identifiers import FundAccount, Lei, Reference
-from canonical.result import Source
-from canonical.trade import BlockFigures, FundFigures, SettlementAmount, Terms
+from canonical.source import Source
+from canonical.trade import Allocation, BlockFigures, FundFigures, SettlementAmount, Terms
 
 
 class Basis(Term):
@@ -144,6 +144,7 @@ class AgreedTrade(Canonical):
     position: of the ledger entry that agreed this revision; a later revision has a higher one.
     terms, block: the block's, as the broker states it, or as it applies within tolerance.
     is_reconstructed: a release before 0.5.0 matched the revision, and stored no record.
+    stepped_out: the allocations that another broker settles; they count towards the block.
     """
 
     trade: str
@@ -154,6 +155,7 @@ class AgreedTrade(Canonical):
     block: BlockFigures
     funds: tuple[AgreedFund, ...]
     is_reconstructed: bool = False
+    stepped_out: tuple[Allocation, ...] | None = None
 
     @property
     def parts(self) -> tuple[AgreedPart, ...]:

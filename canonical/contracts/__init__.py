@@ -37,6 +37,7 @@ from canonical.contracts.matching.v4 import reminding as reminding_v4
 from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
 from canonical.contracts.matching.v6 import contract as matching_v6
+from canonical.contracts.matching.v6 import erasure, reminders, revisions, side
 from canonical.contracts.state import View
 from canonical.market import Market
 from canonical.message import Reminder
@@ -74,7 +75,7 @@ FORGET = {
     "matching/3": matching_v3.forget,
     "matching/4": matching_v4.forget,
     "matching/5": matching_v5.forget,
-    "matching/6": matching_v6.forget,
+    "matching/6": erasure.erase_sides,
 }
 HALVES_OF = {
     "matching/1": forgetting_v1.halves_of,
@@ -82,7 +83,7 @@ HALVES_OF = {
     "matching/3": matching_v3.halves_of,
     "matching/4": matching_v4.halves_of,
     "matching/5": matching_v5.halves_of,
-    "matching/6": matching_v6.halves_of,
+    "matching/6": erasure.list_sides,
 }
 
 
@@ -132,7 +133,7 @@ REMINDING = {
     **dict.fromkeys(CONTRACTS, Reminding(*_KEYS, _due_without_markets)),
     "matching/4": Reminding(*_KEYS, reminding_v4.due),
     "matching/5": Reminding(*_KEYS, reminding_v4.due),
-    "matching/6": Reminding(*_KEYS, reminding_v4.due),
+    "matching/6": Reminding(*_KEYS, reminders.find_due_reminder),
 }
 
 
@@ -162,5 +163,7 @@ RECORDS: dict[str, type[Canonical]] = {
         records_v4.Details,
         records_v4.TradedIn,
         records_v5.AgreedSecurity,
+        side.History,
+        revisions.Revision,
     )
 }

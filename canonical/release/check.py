@@ -30,6 +30,9 @@ class ReleaseCheck:
         self._decimals = rules.rules.average_price.decimals if rules.is_signed else None
         self._funds = {fund.account.code: fund for fund in record.funds}
         self._numbers = {part.id: number for number, part in enumerate(record.parts)}
+        amendments = evidence.list_amendments() if rules.follows_amendments else []
+        self._is_amended_by_fund = any(one.block is None for one in amendments)
+        self._amended_days = {one.terms.settlement_date for one in amendments if one.block is not None}
 
     def check_instruction(self, instruction: SettlementInstruction) -> Finding | None:
         """Check an instruction's fund, and that the instruction moves what is recorded for it."""
@@ -67,6 +70,7 @@ class ReleaseCheck:
             values = {"recorded": format_number(quantity), "stated": format_number(blocks[0].quantity)}
             return build_finding("sum", Supplier.BOTH, **values)
         average = total(units * price for units, price in priced) / quantity
+        blocks += [self._record.block] if self._is_amended_by_fund else []  # nobody restates the average
         if not any(self._is_average(average, one, parts) for one in blocks):
             scale = 100 if self._record.terms.bond is not None else 1
             prices = (format_number(round(one * scale, 8)) for one in (average, blocks[0].price.value))
@@ -83,8 +87,10 @@ class ReleaseCheck:
         return self._rules.is_signed and is_tolerated(rules.compare.fund.price, block.price.value, average)
 
     def _check_part(self, part: AgreedPart) -> Iterator[Finding]:
+        days = {one.terms.settlement_date for one in self._funds[part.figures.account.code].parts}
         for one in compare_terms(part.terms, self._record.terms):
-            yield _describe(one._replace(code="terms"), Role.BROKER, part)
+            if one.field != "settlement_date" or not self._is_amended_by_fund or len(days) > 1:
+                yield _describe(one._replace(code="terms"), Role.BROKER, part)
         if (error := find_amount_error(part.figures, part.terms, self._decimals)) is not None:
             amounts = (f"{format_number(one)} {error.currency}" for one in (error.stated, error.expected))
             yield _describe(Deviation(error.field, next(amounts), next(amounts), "amount"), None, part)
@@ -118,6 +124,8 @@ class ReleaseCheck:
         stated = self._evidence.list_stated(role, account)
         for claim in chain(stated, self._evidence.iter_affirmed(role, account)):
             deviations = compare_claim(Claim(part.terms, part.figures), claim, role, self._rules)
+            if part.terms.settlement_date in self._amended_days:  # the notice has moved all funds
+                deviations = (one for one in deviations if one.field != "settlement_date")
             yield [*deviations, *self._compare_conversion(part, claim)]
         if (adoption := self._evidence.find_adoption(role, account)) is not None:
             yield list(self._compare_adopted(part, role, adoption))

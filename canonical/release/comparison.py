@@ -55,7 +55,11 @@ def compare_claim(recorded: Claim, stated: Claim, role: Role, rules: TradeRules)
         yield Deviation("quantity", format_number(recorded.figures.quantity), "0")
     pairs = {name: (ours[name], theirs[name]) for name in ours if theirs.get(name, ours[name]) != ours[name]}
     currency = recorded.figures.net.currency
-    codes = {name: _judge(name, pair, role, rules, currency) for name, pair in pairs.items()}
+    paid = (recorded.figures.settlement_amount or recorded.figures).net.currency
+    codes = {
+        name: _judge(name, pair, role, rules, paid if name == "settlement_amount" else currency)
+        for name, pair in pairs.items()
+    }
     for name, (value, claimed) in pairs.items():
         code, is_compared = codes[name], _get_tolerance(name, rules).compares
         if name == "net" and not is_compared:  # it may differ by as much as its tolerated components do
@@ -99,6 +103,7 @@ def _judge(
 ) -> str | None:
     """Return the code of the finding for a recorded and a stated figure; None if the rules tolerate them."""
     tolerance = _get_tolerance(name, rules)
+    tolerance = tolerance.for_currency(currency) or tolerance
     broker, investor = pair if role is Role.INVESTOR else pair[::-1]
     if not is_tolerated(tolerance, broker, investor):
         return "unconfirmed"

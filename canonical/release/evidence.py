@@ -114,6 +114,17 @@ class Evidence:
         messages = self._in_force(role, account).items()
         return any(isinstance(one, _Response) and self._accepts_amounts(key, one) for key, one in messages)
 
+    def list_amendments(self) -> list[ExecutionNotice | Confirmation]:
+        """List the broker's replacing notices and single confirmations that the investor has accepted."""
+        in_force = {key: one for each in (self._block, *self._funds.values()) for key, one in each.items()}
+        return [
+            one
+            for one in in_force.values()
+            if (isinstance(one, ExecutionNotice) or (isinstance(one, Confirmation) and one.block is None))
+            and one.replaces is not None
+            and (Role.INVESTOR, one.reference) in self._acceptances
+        ]
+
     def find_adoption(self, role: Role, account: FundAccount) -> CalculationRequest | None:
         """Return the request by which a side has adopted the calculation for a fund."""
         messages = self._in_force(role, account).values()

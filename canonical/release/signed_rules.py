@@ -30,6 +30,7 @@ class TradeRules:
 
     is_signed: both firms have consented to the rules. is_in_tokyo: the network keeps Tokyo's time.
     remainder: the matching version's convention for spreading a block's charge.
+    follows_amendments: that version carries an amended date or price over to the broker's other messages.
     """
 
     rules: Rules
@@ -38,9 +39,12 @@ class TradeRules:
     security: SecurityTerms | None = None
     calendars: tuple[Calendar, ...] = ()
     remainder: Remainder = Remainder.LARGER_FRACTION
+    follows_amendments: bool = False
 
     def covers(self, currency: str, *amounts: Decimal | None) -> bool:
         """Return whether amounts that the rules state without a currency can be meant in this one."""
+        if self.rules.currency is not None:
+            return currency == self.rules.currency
         tariffs = self.rules.commission.tariffs if self.rules.commission is not None else ()
         is_for_tokyo = self.is_in_tokyo and self.rules.settlement.calendar == _DEFAULTS.settlement.calendar
         if currency == _YEN or not is_for_tokyo or {one.currency for one in tariffs} == {currency}:

@@ -11,10 +11,12 @@ Omitted settings take the defaults given here: everything is compared exactly, a
 
 from datetime import date
 from enum import StrEnum
-from typing import Annotated, LiteralString
+from functools import cached_property
+from typing import Annotated, ClassVar, LiteralString
 
 from pydantic import AfterValidator, Field, model_validator
 
+from canonical.amounts import Currency
 from canonical.problems import Rule, violation
 from canonical.rules.charges import Commission, ConsumptionTax, FeeRules, true_or_absent
 from canonical.rules.clause import Clause
@@ -98,12 +100,16 @@ class Agreeing(Clause):
 class Rules(Clause):
     """The matching and calculation rules that a broker and an investor have agreed.
 
+    currency: of every amount that names none itself, from matching/6 on.
     gross: how quantity times price is rounded to the currency's minor units. commission: None if the sides
     share no tariff: nothing can be calculated then.
     provisional_after_seconds: how long a result waits for the counterparty's node before it is reported as
     provisional, from 1 to 86,400; None: it waits for as long as that node is away.
     """
 
+    SINCE_MATCHING_6: ClassVar[tuple[str, ...]] = ("currency",)
+
+    currency: Currency | None = None
     agreeing: Agreeing = Agreeing()
     compare: Compare = Compare()
     average_price: PriceRounding = PriceRounding()
@@ -115,6 +121,11 @@ class Rules(Clause):
     settlement: Settlement = Settlement()
     deadlines: Deadlines = Deadlines()
     provisional_after_seconds: Annotated[int, Field(ge=1, le=PROVISIONAL_AFTER_SECONDS_MAX)] | None = None
+
+    @cached_property
+    def readings(self) -> "dict[tuple[str, bool], Rules]":
+        """The cache of canonical.rules.reading."""
+        return {}
 
     def on(self, trade_date: date) -> "Rules":  # noqa: ARG002 - as versions of rules have it
         """These rules, for whatever trade date: see canonical.rules.versions."""

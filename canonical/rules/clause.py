@@ -22,6 +22,8 @@ class Clause(BaseModel):
     SINCE_MATCHING_5: ClassVar[tuple[str, ...]] = ()
     """The fields that need matching/5. They are None by default, so earlier documents keep their bytes."""
 
+    SINCE_MATCHING_6: ClassVar[tuple[str, ...]] = ()
+
     @classmethod
     def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> CoreSchema:
         return in_order(handler(source))

@@ -63,6 +63,8 @@ class _Compared(Clause):
                 if name not in SETTLEMENT_FIELDS:
                     text: LiteralString = "{name} decides the trade: TELL is for settlement details alone"
                     raise violation(Rule.NOT_ALLOWED, text, name=name)
+            elif name == "quantity" and tolerance.by_currency:
+                raise violation(Rule.NOT_ALLOWED, "a quantity has no currency: leave by_currency out")
             elif tolerance.allows_deviation and name not in NUMBERS:
                 text = "{name} is no figure: it takes EXCT, CPOP or NUFM"
                 raise violation(Rule.NOT_ALLOWED, text, name=name)

@@ -5,10 +5,11 @@ A seventh, TELL, is only for settlement details, which by default are reported b
 
 from decimal import Decimal
 from enum import StrEnum
-from typing import Any, LiteralString
+from typing import Annotated, Any, ClassVar, LiteralString
 
-from pydantic import model_validator
+from pydantic import Field, model_validator
 
+from canonical.amounts import Currency
 from canonical.problems import Rule, violation
 from canonical.rules.clause import Clause
 from canonical.rules.figures import Deviation, Percent
@@ -46,13 +47,28 @@ _NEEDED: dict[Code, tuple[str, ...]] = {
 _BOUNDS = ("percent", "maximum", "below", "above")
 
 
+class CurrencyLimits(Clause):
+    """A tolerance's absolute limits for trades in one currency."""
+
+    currency: Currency
+    maximum: Deviation | None = None
+    below: Deviation | None = None
+    above: Deviation | None = None
+
+
+def _get_limits(clause: Clause) -> dict[str, Decimal]:
+    return {name: limit for name in _BOUNDS[1:] if (limit := getattr(clause, name)) is not None}
+
+
 class Tolerance(Clause):
     """The tolerance for one field. A document may write the code alone: `quantity = "EXCT"`.
 
     percent: of the larger magnitude, so that it is symmetric. maximum: an absolute limit in addition to the
     percentage. below, above: how far the broker's figure may lie on either side of the investor's. holds:
-    whose figure applies if they are unequal.
+    whose figure applies if they are unequal. by_currency: the limits in other currencies than the rules'.
     """
+
+    SINCE_MATCHING_6: ClassVar[tuple[str, ...]] = ("by_currency",)
 
     code: Code = Code.EXCT
     percent: Percent | None = None
@@ -60,6 +76,7 @@ class Tolerance(Clause):
     below: Deviation | None = None
     above: Deviation | None = None
     holds: Holder = Holder.INVESTOR
+    by_currency: Annotated[tuple[CurrencyLimits, ...], Field(min_length=1)] | None = None
 
     @model_validator(mode="before")
     @classmethod
@@ -75,7 +92,24 @@ class Tolerance(Clause):
             raise violation(
                 Rule.NOT_ALLOWED, text, code=self.code.value, needed=needed, given=", ".join(given) or "none"
             )
+        listed = self.by_currency or ()
+        if any(not self.limits or _get_limits(one).keys() != self.limits.keys() for one in listed):
+            raise violation(
+                Rule.NOT_ALLOWED, "each of by_currency takes the same absolute limits as its code"
+            )
+        if len({one.currency for one in listed}) < len(listed):
+            raise violation(Rule.DUPLICATE, "by_currency names a currency twice: give it once")
         return self
+
+    @property
+    def limits(self) -> dict[str, Decimal]:
+        """The absolute limits, by name."""
+        return _get_limits(self)
+
+    def for_currency(self, currency: str) -> "Tolerance | None":
+        """Return this tolerance with the limits that it lists for a currency; None if it lists none."""
+        listed = next((one for one in self.by_currency or () if one.currency == currency), None)
+        return listed and self.model_copy(update={**_get_limits(listed), "by_currency": None})
 
     @property
     def compares(self) -> bool:

@@ -9,7 +9,7 @@ import typer
 from node.cli.options import make_console, print_json
 from node.cli.prose import print_prose
 from node.consortium.encryption.document import PrivateDocument
-from node.consortium.network.act import GovernanceAct, RemoveMember
+from node.consortium.network.act import ActivateContract, GovernanceAct, RemoveMember
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.exit_codes import FOUND
 from node.operations.governance.act_submission import (
@@ -21,6 +21,7 @@ from node.operations.governance.act_submission import (
     submit_acts,
 )
 from node.operations.governance.removal import list_removal_warnings, removes_itself
+from node.operations.governance.rule_readings import list_reading_warnings
 from node.reporting.inspection.store_reader import open_reader
 
 
@@ -67,7 +68,11 @@ def _end(found: ActOutcome, wait_seconds: float) -> NoReturn:
 
 
 def _warn(settings: NodeSettings, act: GovernanceAct) -> None:
-    """Warn of a removal's consequences. At a terminal, ask before a node votes against itself."""
+    """Warn of a vote's consequences. At a terminal, ask before a node votes against itself."""
+    if isinstance(act, ActivateContract):
+        with open_reader(settings) as view:
+            for line in list_reading_warnings(view.register, act.contract):
+                make_console(stderr=True).print(line, markup=False)
     if not isinstance(act, RemoveMember):
         return
     with open_reader(settings) as view:

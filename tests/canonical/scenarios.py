@@ -100,7 +100,8 @@ def first_version_of(path: Path) -> str:
 
 def replica_of(path: Path, *, stored: bool = False, contract: str | None = None) -> Replica:
     """A replica that has applied nothing of a scenario yet. contract: if not the scenario's own."""
-    contract = contract or tomllib.loads(path.read_text()).get("contract", NEWEST)
+    document = tomllib.loads(path.read_text())
+    contract = contract or document.get("contract", document.get("until", NEWEST))
     return Replica(stored=stored, contract=contract, rules=rules_of(path), calendars=calendars_of(path))
 
 

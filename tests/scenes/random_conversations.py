@@ -69,6 +69,7 @@ class Conversation:
     number: int
     chance: Random
     tolerance: int = 0
+    contract: str = "matching/5"
     steps: list[Step] = field(default_factory=list)
     story: list[str] = field(default_factory=list)
     request: Step | None = None
@@ -197,8 +198,12 @@ class Conversation:
                 if one.party == MANAGER and one.kind != "affirm"
                 for part in one.parts
             )
-            # The matching keeps the manager's own amounts for a fund at several prices.
-            kept = {one[:2]: one.commission for one in stated if one.price != self.price}
+            # Before matching/6, the matching keeps the manager's own amounts for a fund at several prices.
+            kept = {
+                one[:2]: one.commission
+                for one in stated
+                if one.price != self.price and self.contract < "matching/6"
+            }
             affirmed = (theirs.get(one[:2], one) for one in about.parts)
             step = step._replace(
                 parts=tuple(p._replace(commission=kept.get(p[:2]) or p.commission) for p in affirmed)

@@ -7,12 +7,14 @@ from trades import Replica
 
 from canonical.agreed.builder import build_agreed
 from canonical.agreed.record import AgreedTrade
+from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.state import Entry
 from canonical.release.check import ReleaseCheck
 from canonical.release.evidence import Evidence
 from canonical.release.finding import Finding
 from canonical.release.signed_rules import TradeRules
 from canonical.result import AnyOutcome, Rejection, Result, TradeStatus
+from canonical.rules.reading import read_rules
 from canonical.rules.spread import Remainder
 from canonical.submission import Submission
 from node.pipeline.history.agreed_trades import states_agreement
@@ -46,12 +48,20 @@ def iter_agreements(
             and result.status is TradeStatus.MATCH_AGREED
             and states_agreement(result)
         ):
-            record = build_agreed(
-                replica.view, replace(result, contract=replica.contract), entry, replica.rules
-            )
+            is_attested, signed = replica.contract in WITH_AGREED_TRADE, replica.rules
+            named = replace(result, contract=replica.contract)
+            record = result.agreed if is_attested else build_agreed(replica.view, named, entry, signed)
+            if is_attested and record is None:
+                continue  # no new revision
             assert record is not None
+            if is_attested:
+                signed = read_rules(signed, record.block.price.currency, is_in_tokyo=True)
             security = replica.securities.get(result.terms.instrument.isin or "")
             rules = TradeRules(
-                replica.rules, security=security, calendars=replica.calendars, remainder=remainder
+                signed,
+                follows_amendments=is_attested,
+                security=security,
+                calendars=replica.calendars,
+                remainder=remainder,
             )
             yield Agreement(record, Evidence(result, accepted), rules)

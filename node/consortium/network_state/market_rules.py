@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 from canonical.contracts.facade import MarketRules
 from canonical.market import Market, market_for
 from canonical.rules import Rules
+from canonical.rules.reading import TOKYO_OFFSET, read_rules
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 
@@ -52,6 +53,12 @@ def find_trade_rules(
     if clock.market is None:
         return rules.on(day)
     return MarketRules(rules, clock.market, register.now.calendars).on(day)
+
+
+def read_for_currency(rules: Rules, network: Network, day: date, currency: str) -> Rules:
+    """Return rules as matching/6 reads them for a trade in a currency."""
+    offset = datetime.combine(day, time(12), ZoneInfo(network.time_zone)).utcoffset()
+    return read_rules(rules, currency, is_in_tokyo=offset == TOKYO_OFFSET)
 
 
 def list_trade_deadlines(

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Mapping
 
-from canonical.contracts import WITH_BONDS, WITH_MARKETS
-from canonical.rules.versioned import list_matching5_settings
+from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS, WITH_MARKETS
+from canonical.rules.versioned import list_matching5_settings, list_matching6_settings
 from node.consortium.network.act_descriptions import short_contract
 from node.consortium.network.act_votes import (
     ActivateContract,
@@ -56,9 +56,12 @@ def list_needed_features(act: Vote) -> Iterator[tuple[str, frozenset[str]]]:
         case ListSecurities() if any(one.has_newer_fields for one in act.securities):
             yield "kinds, coupons and English names of securities", WITH_BONDS
         case AdmitInstitution():
-            keys = [key for one in act.relationships for key in list_matching5_settings(one.rules)]
-            if keys:
-                yield f"rules with {keys[0]}", WITH_BONDS
+            for find, versions in (
+                (list_matching6_settings, WITH_AGREED_TRADE),
+                (list_matching5_settings, WITH_BONDS),
+            ):
+                if keys := [key for one in act.relationships for key in find(one.rules)]:
+                    yield f"rules with {keys[0]}", versions
 
 
 def check_feature(

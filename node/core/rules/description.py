@@ -69,24 +69,34 @@ HEAD = ("broker", "investor", "version", "from_trade_date")
 def describe_rules(rules: Rules) -> Iterator[RuleLine]:
     """Yield the location and English description of every rule, in document order."""
     agreeing, compare = rules.agreeing, rules.compare
+    if rules.currency is not None:
+        yield "currency", f"amounts that name no currency are in {rules.currency}, and apply only to it"
     yield "agreeing.way", WAYS[agreeing.way]
     affirmed = "a confirmation is affirmed automatically if the shared calculation gives the same figures"
     yield "agreeing.auto_affirm", affirmed if agreeing.auto_affirm else "the asset manager affirms"
     confirmed = "the shared calculation confirms once block trade and allocation match"
-    told = confirmed if agreeing.confirm_by_calculation else "the broker confirms"
-    yield "agreeing.confirm_by_calculation", told
+    yield (
+        "agreeing.confirm_by_calculation",
+        confirmed if agreeing.confirm_by_calculation else "the broker confirms",
+    )
     yield "agreeing.resolve", RESOLUTIONS[agreeing.resolve]
     affirming = (
         "the asset manager's trust bank affirms every fund, too, unless the matching model has two sides"
     )
-    told = affirming if agreeing.trust_bank_affirms else "no trust bank has to affirm"
-    yield "agreeing.trust_bank_affirms", told
+    yield (
+        "agreeing.trust_bank_affirms",
+        affirming if agreeing.trust_bank_affirms else "no trust bank has to affirm",
+    )
     if agreeing.own_figures_first:
         told = (
             "each side receives commission, taxes, fees and net amounts of the other once it has sent its own"
         )
         yield "agreeing.own_figures_first", told
     yield from _compare(compare)
+    yield from _calculation_and_timing(rules)
+
+
+def _calculation_and_timing(rules: Rules) -> Iterator[RuleLine]:
     average = rules.average_price
     yield "average_price", f"{MODES[average.mode]} to {average.decimals} decimals"
     yield "gross", f"quantity x price, {MODES[rules.gross]} to the currency's minor units"
@@ -125,6 +135,9 @@ def _compare(compare: Compare) -> Iterator[RuleLine]:
     ):
         for field, tolerance in compared.tolerances.items() if compared is not None else ():
             yield f"compare.{level}.{field}", describe_tolerance(tolerance)
+            for one in tolerance.by_currency or ():
+                own = tolerance.for_currency(one.currency) or tolerance
+                yield f"compare.{level}.{field}.by_currency.{one.currency}", describe_tolerance(own)
 
 
 def describe_tolerance(tolerance: Tolerance) -> CodedText:

@@ -1,8 +1,8 @@
 """A check that the active matching version supports what a rules document asks for."""
 
-from canonical.contracts import SPEAKING_FIRST, WITH_BONDS
+from canonical.contracts import SPEAKING_FIRST, WITH_AGREED_TRADE, WITH_BONDS
 from canonical.rules import Rules
-from canonical.rules.versioned import list_matching5_settings
+from canonical.rules.versioned import list_matching5_settings, list_matching6_settings
 
 
 def find_version_problem(rules: Rules, contract: str | None) -> str | None:
@@ -11,7 +11,9 @@ def find_version_problem(rules: Rules, contract: str | None) -> str | None:
     contract: the name or id of the active version; None if matching is stopped.
     """
     name = (contract or "").partition(":")[0]
-    if name not in WITH_BONDS and (keys := list_matching5_settings(rules)):
+    if name not in WITH_AGREED_TRADE and (keys := list_matching6_settings(rules)):
+        key, needed = keys[0], min(WITH_AGREED_TRADE)
+    elif name not in WITH_BONDS and (keys := list_matching5_settings(rules)):
         key, needed = keys[0], min(WITH_BONDS)
     elif name not in SPEAKING_FIRST and rules.agreeing.own_figures_first:
         key, needed = "agreeing.own_figures_first", min(SPEAKING_FIRST)

@@ -84,6 +84,8 @@ def cancels_one_fund(message: Message) -> bool:
 
 def has_unsupported_fields(message: Message, contract: str | None) -> bool:
     """Return whether a message has fields that some nodes on this matching version do not know."""
+    if isinstance(message, TrustBankAffirmation) and message.parts is not None:
+        return (contract or "").partition(":")[0] not in WITH_AGREED_TRADE
     if has_unknown_settlement(message, contract):
         return True
     if isinstance(message, Stating) and message.terms.instrument.codes is not None:

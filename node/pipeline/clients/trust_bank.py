@@ -63,7 +63,7 @@ def check_funds_held(
     if hears is None or not hears.funds:
         return None
     for message in submission.messages:
-        if isinstance(message, Affirmation):
+        if isinstance(message, TrustBankAffirmation) and message.parts is None:  # the node sets parts itself
             meant = set(_accounts_meant(connection, message))
             if not meant or meant - hears.funds:
                 return Problem(field="answers", value=message.answers, rule=Rule.NOT_ALLOWED, text=_OF_OTHERS)
@@ -100,7 +100,9 @@ def _problem(rule: Rule, text: str) -> Problem:
 
 
 def _with_mark(client: Client, message: Message) -> Message:
-    said = {name: getattr(message, name) for name in type(message).model_fields if name != "kind"}
+    said = {
+        name: getattr(message, name) for name in type(message).model_fields if name not in ("kind", "parts")
+    }
     mark = f"~{hashlib.sha256(client.name.encode()).hexdigest()[:6]}"
     for name in ("reference", "replaces"):
         reference = said[name]

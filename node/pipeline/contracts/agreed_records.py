@@ -1,4 +1,4 @@
-"""Builds the records of agreed trades that are stored with an entry's results."""
+"""The records of agreed trades that are stored with results: attested from matching/6 on, else built here."""
 
 import sqlite3
 
@@ -7,11 +7,14 @@ from pydantic import ValidationError
 from canonical.agreed.builder import build_agreed
 from canonical.agreed.revisions import find_amendment, is_locked, keep_unamended_funds
 from canonical.base import Canonical
-from canonical.contracts.state import View
+from canonical.contracts import WITH_AGREED_TRADE
+from canonical.contracts.state import Decision, View
+from canonical.encoding import canonical_bytes
 from canonical.message import TrustBankAffirmation
 from canonical.result import Result
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.outcome_table import NO_RECORD, NO_REVISION, previous_result
+from node.pipeline.contracts.attestation import SerializedDecision
 from node.pipeline.contracts.matcher import MatchedSubmission
 from node.pipeline.history.agreed_encoding import encode_agreed
 from node.pipeline.history.agreed_trades import (
@@ -20,6 +23,7 @@ from node.pipeline.history.agreed_trades import (
     preserve_reconstruction,
     states_agreement,
 )
+from node.pipeline.history.generated_references import index_confirmations
 
 
 def build_records(connection: sqlite3.Connection, before: View, matched: MatchedSubmission) -> dict[str, str]:
@@ -36,6 +40,17 @@ def build_records(connection: sqlite3.Connection, before: View, matched: Matched
     return records
 
 
+def without_records(matched: MatchedSubmission) -> MatchedSubmission:
+    """Take the attested records out of an entry's results, which are read far more often."""
+    outcomes, texts = list(matched.decision.outcomes), list(matched.written.outcomes)
+    for number, one in enumerate(outcomes):
+        if isinstance(one, Result) and one.agreed is not None:
+            outcomes[number] = one.model_copy(update={"agreed": None})
+            texts[number] = canonical_bytes(outcomes[number])
+    decision = Decision(matched.decision.changes, tuple(outcomes))
+    return matched._replace(decision=decision, written=SerializedDecision(texts, matched.written.changes))
+
+
 def _build_record(
     connection: sqlite3.Connection, before: View, matched: MatchedSubmission, result: Result
 ) -> str:
@@ -46,6 +61,14 @@ def _build_record(
 
     if was_agreed := is_locked(before, result.trade):
         preserve_reconstruction(connection, result.trade, result.position)
+    if result.agreed is not None:
+        attested = result.agreed.model_copy(update={"trade": result.trade})  # the store's id may be qualified
+        if result.waiting is not None:
+            index_confirmations(connection, attested)
+        return encode_agreed(attested)
+    if result.contract.partition(":")[0] in WITH_AGREED_TRADE:
+        # A judgement about a destroyed day gives a status and no figures.
+        return NO_RECORD if states_agreement(result) and not result.funds and not was_agreed else NO_REVISION
     amendment = find_amendment(before, after, result.trade) if was_agreed else None
     if not states_agreement(result) or (was_agreed and amendment is None):
         return NO_REVISION

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "2ac9757dc1f1351780268d49493409c85e6ea7ba37162315abfe930f2a0df9e6"
+JUDGED = "ea5f85fc31462ea09921b771ae19a1ade4e2464fc0febc1161f1488bee3c35ab"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -28,7 +28,7 @@ from node.core.store.decrypted_table import DecryptedRow
 from node.core.store.internal_errors import raise_error_alarm, raise_if_fatal
 from node.core.store.set_aside import WorkItem, WorkKind, set_aside
 from node.pipeline.clients.trust_bank import strip_owner_suffix
-from node.pipeline.contracts.agreed_records import build_records
+from node.pipeline.contracts.agreed_records import build_records, without_records
 from node.pipeline.contracts.copies import find_released_copies, is_change_request
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, collect_judgements
@@ -123,6 +123,7 @@ class SubmissionProcessor:
             decrypted_table.insert(connection, row)
             copies = self._find_copies(connection, opened, decided, late=late)
             agreed = build_records(connection, partial(self._records.get, connection), decided)
+            decided = without_records(decided)
         except Exception as error:
             raise_if_fatal(error)
             decrypted_table.delete_at(connection, position)

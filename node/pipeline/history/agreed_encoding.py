@@ -6,6 +6,7 @@ from typing import Final
 
 from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade, Basis
 from canonical.base import Canonical
+from canonical.conditions import Conditions
 from canonical.encoding import canonical_bytes
 from canonical.result import Source
 from canonical.trade import FundFigures, Terms
@@ -20,6 +21,7 @@ class _PartGroup(Canonical):
     terms: Terms | None = None  # None for the block's
     origin: Source | None = None
     sources: tuple[Source, ...]
+    conditions: Conditions | None = None
     rows: tuple[tuple[str, FundFigures, str | None, str | None, str | None], ...]
 
 
@@ -33,16 +35,19 @@ class _StoredTrade(Canonical):
 def encode_agreed(trade: AgreedTrade) -> str:
     """Serialize a record for the store."""
     parts = ((part, fund.settlement_currency) for fund in trade.funds for part in fund.parts)
-    shared = groupby(parts, lambda one: (one[0].basis, one[0].terms, one[0].origin, one[0].sources))
+    shared = groupby(
+        parts, lambda one: (one[0].basis, one[0].terms, one[0].origin, one[0].sources, one[0].conditions)
+    )
     groups = tuple(
         _PartGroup(
             basis=basis,
             terms=None if terms == trade.terms else terms,
             origin=origin,
             sources=sources,
+            conditions=conditions,
             rows=tuple((p.id, p.figures, p.broker_reference, p.investor_reference, paid) for p, paid in rows),
         )
-        for (basis, terms, origin, sources), rows in shared
+        for (basis, terms, origin, sources, conditions), rows in shared
     )
     return canonical_bytes(_StoredTrade(head=trade.model_copy(update={"funds": ()}), groups=groups)).decode()
 
@@ -61,6 +66,7 @@ def decode_agreed(text: str) -> AgreedTrade:
                 terms=group.terms or stored.head.terms,
                 origin=group.origin,
                 sources=group.sources,
+                conditions=group.conditions,
                 broker_reference=broker_reference,
                 investor_reference=investor_reference,
             )

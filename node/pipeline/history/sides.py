@@ -16,6 +16,7 @@ from canonical.contracts.facade import (
     economics_keys,
     half_key,
     half_of,
+    history_key,
     lines_key,
     lines_of,
     link_key,
@@ -33,6 +34,11 @@ def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
     """Return the side of a trade with this id, or None."""
     kept = _record(connection, half_key(name)) if name is not None else None
     return Half.model_validate_json(kept) if kept is not None else None
+
+
+def has_history(connection: sqlite3.Connection, side: Half) -> bool:
+    """Return whether the matching keeps a side's statements as they came beside those that apply."""
+    return _record(connection, history_key(side.id)) is not None
 
 
 def find_pending_change(connection: sqlite3.Connection, *sides: Half) -> Change | None:

@@ -5,7 +5,6 @@ settlement details; a part without one, as after an adoption or the broker's con
 reference. A trust bank holds each part once: a later confirmation replaces or cancels the earlier one.
 """
 
-import hashlib
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
@@ -21,6 +20,7 @@ from canonical.result import Source
 from canonical.settlement.agreed import other_currency, without_cash
 from canonical.settlement.conditions import adopt_conditions
 from canonical.trade import FUNDS_MAX, FundFigures, Terms
+from node.pipeline.history.generated_references import name_confirmation
 
 
 class ConfirmedPart(NamedTuple):
@@ -161,12 +161,6 @@ class ConfirmationPlan:
         self.held |= {one.id: ConfirmedPart(message, number) for number, one in enumerate(drafts)}
 
 
-def generate_reference(subject: str, detail: str) -> str:
-    """Derive the same reference on every node. With a part's number it fits SWIFT's 16 characters."""
-    number = int.from_bytes(hashlib.sha256(f"{subject}/{detail}".encode()).digest())
-    return "Y" + "".join("0123456789ABCDEFGHJKMNPQRSTVWXYZ"[number >> 5 * place & 31] for place in range(11))
-
-
 def _draft_parts(
     agreed: AgreedTrade, messages: Mapping[Source, Message], *, as_stated: bool
 ) -> Iterator[_Draft]:
@@ -218,7 +212,7 @@ def _generate(
     like = min(known, key=lambda one: (not one.links, one.author is not Role.BROKER))
     funds = tuple(_with_brokers_details(one.figures, earlier.get(one.id)) for one in drafts)
     message = Confirmation(
-        reference=generate_reference(agreed.trade, f"{agreed.position} {drafts[0].id}"),
+        reference=name_confirmation(agreed, drafts[0].id),
         broker=like.broker,
         investor=like.investor,
         links=like.links,

@@ -16,7 +16,8 @@ from node.core.store import decrypted_table, outcome_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import DropCopyScope
 from node.pipeline.history.agreed_trades import load_last_revision
-from node.pipeline.outbound.agreed_confirmations import ConfirmationPlan, ConfirmedPart, generate_reference
+from node.pipeline.history.generated_references import generate_reference
+from node.pipeline.outbound.agreed_confirmations import ConfirmationPlan, ConfirmedPart
 
 
 class ThirdPartyCopy(NamedTuple):

@@ -4,7 +4,7 @@ import sqlite3
 from collections.abc import Callable, Iterable, Sequence
 
 from canonical.agreed.record import AgreedTrade
-from canonical.contracts import WITH_BONDS
+from canonical.contracts import WITH_AGREED_TRADE, WITH_BONDS
 from canonical.release.check import ReleaseCheck
 from canonical.release.evidence import Evidence
 from canonical.release.finding import Finding, Supplier, build_finding
@@ -13,6 +13,7 @@ from canonical.result import Result
 from canonical.rules.spread import Remainder
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import Submission
+from node.consortium.network_state.market_rules import read_for_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table
@@ -71,8 +72,12 @@ class ReleaseGate:
         which = (record.broker, record.investor, record.terms.trade_date, record.position)
         network, version = self._state.at(record.position), result.contract.partition(":")[0]
         security = network.security_terms.get(record.terms.instrument.isin or "")
+        rules = self._state.rules_for(*which)
+        if version in WITH_AGREED_TRADE:
+            rules = read_for_currency(rules, network, record.terms.trade_date, record.block.price.currency)
         return TradeRules(
-            self._state.rules_for(*which),
+            rules,
+            follows_amendments=version in WITH_AGREED_TRADE,
             is_signed=are_rules_signed(self._state, *which),
             is_in_tokyo=network.time_zone == "Asia/Tokyo",
             security=security if version in WITH_BONDS else None,

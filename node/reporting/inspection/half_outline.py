@@ -8,7 +8,7 @@ from datetime import date
 
 from pydantic import TypeAdapter
 
-from canonical.contracts.facade import Values, half_key
+from canonical.contracts.facade import Values, half_key, without_internals
 from canonical.message import Role
 from canonical.trade import BondTerms, Side
 from node.core.store.statements import declare
@@ -67,7 +67,7 @@ class HalfOutline:
     @property
     def block(self) -> Values:
         """The block's figures as the side last stated them; empty if it never did."""
-        return next((one.block for one in reversed(self.statements) if one.block is not None), {})
+        return without_internals(next((one.block for one in reversed(self.statements) if one.block), {}))
 
 
 _parse = TypeAdapter(HalfOutline).validator.validate_json

@@ -13,6 +13,7 @@ from canonical.contracts.facade import (
     lines_key,
     lines_of,
     unheard,
+    without_internals,
 )
 from canonical.hearing import without_money
 from canonical.message import Role
@@ -158,7 +159,7 @@ def _visible_messages(
         SaidOfTrade(
             message=statement.source,
             terms=statement.terms,
-            block=statement.block,
+            block=statement.block and without_internals(statement.block),
             funds=tuple(_shown(_lines(view, half, statement), _waits(view, half, reader))),
         )
         for half in halves
@@ -174,7 +175,7 @@ def _waits(view: StoreReader, half: Half, reader: Role) -> OfAccount:
 
 def _shown(lines: Iterable[Line], waits: OfAccount) -> Iterator[SaidLine]:
     for line in lines:
-        values = line.figures.values
+        values = without_internals(line.figures.values)
         known = without_money(values) if waits(line.account) else values
         yield SaidLine(
             account=account_of(line.account),

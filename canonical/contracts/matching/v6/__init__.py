@@ -1,1 +1,13 @@
-"""matching/6, a draft."""
+"""matching/6, as specified in docs/matching.md. In the order in which an entry passes through it:
+
+    contract, admission                  the entry points; who may send what, and references
+    processing, changes                  the effect of each message; amendments and cancellations by consent
+    grouping, pairing, single_funds      which messages make one side, and which sides make one trade
+    trade, calculation                   the trade as derived from both sides; the shared calculation
+    comparison, fields, details          statuses and differences
+    record, consistency, revisions       the agreed record, its invariants, and the trust bank's affirmation
+    results, disclosure, reminders       what the parties are sent
+
+All of them use `lifecycle` (the transition table) and the state: `book`, `side`, `statement` and `figures`.
+Only `storage` imports earlier versions.
+"""  # noqa: D400 - the summary introduces a table

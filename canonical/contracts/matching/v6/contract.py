@@ -1,5 +1,148 @@
-"""The entry points of the draft matching/6, which so far decides as matching/5 does."""
+"""The entry point of matching/6: one ledger entry in, its outcomes and the changed records out."""
 
-from canonical.contracts.matching.v5.contract import apply, forget, halves_of
+from collections.abc import Mapping
+from datetime import date
+from typing import Final
 
-__all__ = ["apply", "forget", "halves_of"]
+from pydantic import ValidationError
+
+from canonical.contracts.arithmetic import contract_arithmetic
+from canonical.contracts.matching.v6.admission import (
+    Incoming,
+    RejectedError,
+    Stating,
+    admit_entry,
+    build_source,
+    find_role,
+    merge_problems,
+)
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.changes import ChangeDesk
+from canonical.contracts.matching.v6.context import Context, find_market
+from canonical.contracts.matching.v6.disclosure import update_disclosure
+from canonical.contracts.matching.v6.pairing import pair_sides
+from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
+from canonical.contracts.matching.v6.reminders import note_markets, remind
+from canonical.contracts.matching.v6.results import Reporter
+from canonical.contracts.matching.v6.single_funds import (
+    merge_by_funds,
+    merge_by_quantity,
+    total_broker_blocks,
+    update_waiting,
+)
+from canonical.contracts.state import Decision, Entry, View
+from canonical.message import Reminder, Role
+from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
+from canonical.result import Receipt, Rejection
+from canonical.rules.versions import RulesOn
+
+_TOO_LARGE: Final = Problem(
+    field="quantity",
+    rule=Rule.OUT_OF_RANGE,
+    text="the parts of this trade add up to more than a message can say: correct their quantities",
+    path="quantity",
+)
+_TOO_MANY: Final = Problem(
+    field="funds",
+    rule=Rule.TOO_LARGE,
+    text="this trade has too many funds, or too long details for one: split or shorten it",
+)
+_LIMITS: Final[Mapping[str, Problem]] = {
+    Rule.OUT_OF_RANGE: _TOO_LARGE,
+    "too_long": _TOO_MANY,
+    "string_too_long": _TOO_MANY,
+}
+
+
+def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
+    """Apply one entry: accept all of its messages, or reject it with the reasons."""
+    context = Context(entry, rules, contract)
+    book = context.open_book(view)
+    try:
+        with contract_arithmetic():
+            if _is_reminder(entry):
+                return remind(book, context)
+            return _decide(book, Context(entry, rules, contract, find_market(book, entry)))
+    except RejectedError as error:
+        return _build_rejection(context, error.problems)
+    except (
+        ValidationError
+    ) as error:  # messages that are each within the layout's limits can exceed them together
+        if (problem := _LIMITS.get(error.errors()[0]["type"])) is None:
+            raise
+        return _build_rejection(context, (problem,))
+
+
+def _decide(book: Book, context: Context) -> Decision:
+    messages, effects = admit_entry(context.entry), Effects()
+    if (agreed := _process(book, context, effects, messages)) is not None:
+        book, effects = context.open_book(book.state.view), Effects()
+        ChangeDesk(book, context, effects).request(book.get(agreed), messages)
+
+    reporter = Reporter(book, context, effects)
+    results = list(reporter.report_cancelled())
+    total_broker_blocks(book, effects.continued)
+    pair_sides(book)
+    merge_by_funds(book)
+    merge_by_quantity(book)
+    results += reporter.report_late_figures()
+    results += reporter.report_changed()
+    results += reporter.report_calculations()
+    results += reporter.report_repetitions()
+
+    update_waiting(book)
+    update_disclosure(book, context)
+    note_markets(book, context.entry.markets)
+    book.close(context.local_time)
+    sources = tuple([one.source for one in messages])
+    receipt = Receipt(
+        **context.identify("receipt"),
+        to=sources[0].author,
+        sources=sources,
+        trade_date=_find_trade_date(context.entry),
+    )
+    return Decision(book.state.changes, (receipt, *results))
+
+
+def _process(book: Book, context: Context, effects: Effects, messages: list[Incoming]) -> str | None:
+    """Apply the messages. Return the id of an agreed side that they would change. Raises RejectedError."""
+    desk = ChangeDesk(book, context, effects)
+    processor = Processor(book, context, effects, context.entry.submission.messages)
+    problems, blocked = list[Problem](), list[ConsentNeededError]()
+    for incoming in messages:
+        try:
+            book.register.check_unused(incoming)
+            if not desk.respond(incoming):
+                processor.process(incoming)
+        except ConsentNeededError as error:
+            blocked.append(error)
+        except RejectedError as error:
+            problems += error.problems
+    if problems:
+        raise merge_problems([*(blocked[0].problems if blocked else ()), *problems], len(messages))
+    return blocked[0].side if blocked else None
+
+
+def _is_reminder(entry: Entry) -> bool:
+    return any(isinstance(one, Reminder) for one in entry.submission.messages)
+
+
+def _find_trade_date(entry: Entry) -> date | None:
+    return next((one.terms.trade_date for one in entry.submission.messages if isinstance(one, Stating)), None)
+
+
+def _build_rejection(context: Context, problems: tuple[Problem, ...]) -> Decision:
+    """Reject an entry. A node's reminder, or a stranger's entry, is answered to nobody."""
+    submission = context.entry.submission
+    messages = () if _is_reminder(context.entry) else submission.messages
+    role = find_role(messages[0], submission.sender) if messages else None
+    rejection = Rejection(
+        **context.identify("rejection"),
+        to=role,
+        sources=tuple(
+            build_source(one, role or one.author or Role.BROKER, submission.source) for one in messages
+        ),
+        trade_date=_find_trade_date(context.entry) if messages else None,
+        problems=problems[:PROBLEMS_PER_MESSAGE_MAX],
+    )
+    return Decision({}, (rejection,))

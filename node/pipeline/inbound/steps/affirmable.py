@@ -1,6 +1,7 @@
-"""Keep an agreed trade affirmable: the matching lets a trust bank affirm only the broker's confirmations."""
+"""Keep an agreed trade affirmable: point a trust bank's affirmation at what the matching knows."""
 
 import sqlite3
+from collections.abc import Collection
 
 from adapters.bounded_problem import build_problem
 from adapters.messages import CodedText
@@ -18,10 +19,12 @@ from canonical.message import (
 from canonical.problems import Problem, Rule
 from canonical.submission import Submission
 from canonical.trade import FUNDS_MAX
+from node.pipeline.history.generated_references import find_cited_parts
 from node.pipeline.history.sides import (
     find_message_records,
     find_pending_change,
     find_sides_by_reference,
+    has_history,
     iter_fund_lines,
     load_side,
 )
@@ -52,6 +55,24 @@ def check_consent(connection: sqlite3.Connection, submission: Submission) -> Pro
             text = CodedText("consent_needs_confirmation")
             return build_problem(field="answers", value=consent.answers, rule=Rule.NOT_ALLOWED, text=text)
     return None
+
+
+def with_agreed_parts(
+    connection: sqlite3.Connection, submission: Submission, funds: Collection[str]
+) -> Submission:
+    """Point a trust bank's affirmation of a generated confirmation at the broker's consent or adoption."""
+
+    def rewrite(message: Message) -> Message:
+        parts = (
+            find_cited_parts(connection, message, funds) if isinstance(message, TrustBankAffirmation) else []
+        )
+        if not parts:
+            return message
+        return message.model_copy(
+            update={"answers": parts[0].sources[0].reference, "parts": tuple(one.id for one in parts)}
+        )
+
+    return submission.model_copy(update={"messages": tuple(map(rewrite, submission.messages))})
 
 
 def with_first_issue(connection: sqlite3.Connection, submission: Submission) -> Submission:
@@ -85,6 +106,8 @@ def _renumber(connection: sqlite3.Connection, message: TrustBankAffirmation) -> 
     half = next(find_sides_by_reference(connection, _between(message), Role.BROKER, whole), None)
     if confirmation is None or half is None or number > len(confirmation.funds):
         return message
+    if has_history(connection, half):
+        return message  # matching/6 numbers the lines as they came
     fund = confirmation.funds[number - 1]
     wanted = account_key(fund.account), str(fund.price.value)
     for source in (one.source for one in half.statements if one.source.reference == whole):

@@ -37,10 +37,11 @@ _Calculating = Confirmation | InvestorCalculation
 _Stating = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
 
 
-def with_own_block(connection: sqlite3.Connection, said: Submission) -> Submission:
+def with_own_block(connection: sqlite3.Connection, said: Submission, *, derives_block: bool) -> Submission:
     """Add the investor's restated allocation to its consent, if the broker confirms fund by fund.
 
     Only the investor states the block then, and the consent replaces its earlier messages.
+    derives_block: the matching derives it from amended confirmations, so only a cancelled one needs this.
     """
     word = said.messages[0]
     if not isinstance(word, Affirmation | ChangeResponse) or said.sender != word.investor.lei:
@@ -56,6 +57,8 @@ def with_own_block(connection: sqlite3.Connection, said: Submission) -> Submissi
     if change is None or change.cancels:
         return said  # nothing is left of the trade
     asking = find_confirmation(connection, word, word.answers)
+    if derives_block and asking is not None:
+        return said
     quantities = {fund.account: fund.quantity for fund in asking.funds} if asking is not None else {}
     for statement in reversed(own.statements):
         for messages in find_ledger_submissions(connection, statement.source.reference, said.sender, word):

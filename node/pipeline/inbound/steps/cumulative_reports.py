@@ -9,7 +9,7 @@ import sqlite3
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from canonical.contracts.facade import Values, block_values, relationship
+from canonical.contracts.facade import Values, block_values, relationship, without_internals
 from canonical.identifiers import LinkKind
 from canonical.message import Cancellation, ExecutionNotice, Kind, Message, Role
 from canonical.submission import Submission
@@ -82,4 +82,6 @@ def _notices_on_ledger(connection: sqlite3.Connection, message: Message, order: 
     for half in find_linked_sides(connection, between, LinkKind.BROKER_ORDER, order):
         for statement in half.statements if half.role is Role.BROKER else ():
             if statement.source.kind is Kind.EXECUTION_NOTICE and statement.block is not None:
-                yield BlockNotice(statement.source.reference, statement.terms, statement.block)
+                yield BlockNotice(
+                    statement.source.reference, statement.terms, without_internals(statement.block)
+                )

@@ -4,16 +4,23 @@ import sqlite3
 from collections.abc import Callable
 from typing import Final, NamedTuple, TypeAlias
 
+from canonical.contracts import WITH_AGREED_TRADE
 from canonical.message import ExecutionNotice
 from canonical.problems import Problem
 from canonical.submission import Submission
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
+from node.pipeline.clients.permissions import get_access_rights
 from node.pipeline.clients.trust_bank import check_funds_held
 from node.pipeline.history.short_references import expand_aliases
 from node.pipeline.inbound.part_assembly import CancellationRequest, extract_cancellation
-from node.pipeline.inbound.steps.affirmable import check_consent, with_current_lines, with_first_issue
+from node.pipeline.inbound.steps.affirmable import (
+    check_consent,
+    with_agreed_parts,
+    with_current_lines,
+    with_first_issue,
+)
 from node.pipeline.inbound.steps.agreed_block import with_new_terms, with_own_block
 from node.pipeline.inbound.steps.block_names import with_block_names
 from node.pipeline.inbound.steps.block_totals import with_remaining_block
@@ -59,7 +66,15 @@ def _names_in_full(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 
 def _first_issue(sent: RewriteContext, said: Submission) -> RewriteResult:
-    return with_first_issue(sent.connection, said) if sent.client.settings.drop_copy else said
+    if not sent.client.settings.drop_copy:
+        return said
+    if _attests_trades(sent) and (scope := get_access_rights(sent.client).hears) is not None:
+        said = with_agreed_parts(sent.connection, said, scope.funds)
+    return with_first_issue(sent.connection, said)
+
+
+def _attests_trades(sent: RewriteContext) -> bool:
+    return (sent.parser.contract or "").partition(":")[0] in WITH_AGREED_TRADE
 
 
 def _accounts_affirmed(sent: RewriteContext, said: Submission) -> RewriteResult:
@@ -77,7 +92,7 @@ def _only_funds_held(sent: RewriteContext, said: Submission) -> RewriteResult:
 def _affirmable(sent: RewriteContext, said: Submission) -> RewriteResult:
     if sent.client.settings.drop_copy:
         return with_current_lines(sent.connection, said)
-    return check_consent(sent.connection, said) or said
+    return said if _attests_trades(sent) else check_consent(sent.connection, said) or said
 
 
 def _consenting_for_all_funds(sent: RewriteContext, said: Submission) -> RewriteResult:
@@ -85,11 +100,11 @@ def _consenting_for_all_funds(sent: RewriteContext, said: Submission) -> Rewrite
 
 
 def _keeping_own_block(sent: RewriteContext, said: Submission) -> RewriteResult:
-    return with_own_block(sent.connection, said)
+    return with_own_block(sent.connection, said, derives_block=_attests_trades(sent))
 
 
 def _taking_new_terms(sent: RewriteContext, said: Submission) -> RewriteResult:
-    return with_new_terms(sent.connection, said)
+    return said if _attests_trades(sent) else with_new_terms(sent.connection, said)
 
 
 def _with_nothing_in_the_way(sent: RewriteContext, said: Submission) -> RewriteResult:

@@ -30,9 +30,14 @@ CONFIRMED = {
 """A confirmation's fund, price, quantity and net amount."""
 
 
-@pytest.mark.parametrize(("contract", "tolerance"), [("matching/5", 0), ("matching/5", 2), ("matching/3", 2)])
+@pytest.mark.parametrize(
+    ("contract", "tolerance"), [("matching/6", 0), ("matching/6", 2), ("matching/5", 2), ("matching/3", 2)]
+)
 async def test_every_output_has_the_last_stated_figures(tmp_path: Path, contract: str, tolerance: int):
-    talks = [Conversation(n, Random(f"{contract} {tolerance} {n}"), tolerance) for n in range(CONVERSATIONS)]
+    talks = [
+        Conversation(n, Random(f"{contract} {tolerance} {n}"), tolerance, contract)
+        for n in range(CONVERSATIONS)
+    ]
     funds = [f"{fund}{one.number}" for one in talks for fund in "AB"]
     scene = build_scene(tmp_path, funds, contract, commission=TARIFF, compare=within(tolerance))
     books, statuses, counts, held = CustodianBooks(scene), dict[int, str](), Counter[str](), dict[int, str]()

@@ -1,0 +1,268 @@
+"""The sides of one relationship while an entry is applied, and the indexes by which they are found."""
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from decimal import Decimal
+
+from canonical.amounts import plain
+from canonical.contracts.matching.v6.admission import Incoming, Register, reject
+from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import Statement
+from canonical.contracts.matching.v6.storage import (
+    NEAR_MAX,
+    Card,
+    LastReport,
+    MessageRecord,
+    Response,
+    SideIndex,
+    Standing,
+    StoredSide,
+    Values,
+    decode_card,
+    derive_side_id,
+    details_key,
+    discard,
+    disclosed_key,
+    economics_keys,
+    encode_card,
+    history_key,
+    keep_mentions,
+    lines_key,
+    link_key,
+    messages_key,
+    report_key,
+    revision_key,
+    security_key,
+    side_key,
+    update_open_list,
+)
+from canonical.contracts.state import Working
+from canonical.message import Role
+from canonical.problems import Rule
+from canonical.trade import Terms
+
+
+class Book:
+    """Reads each side once, and writes the changed ones in `close`.
+
+    sides: those read so far; None for one that is gone. touched: those whose trades must be compared again.
+    """
+
+    def __init__(self, state: Working, broker: str, investor: str) -> None:
+        self.state, self.broker, self.investor = state, broker, investor
+        self.relationship = f"{broker}/{investor}"
+        self.register = Register(state, self.relationship)
+        self.sides: dict[str, TradeSide | None] = {}
+        self.touched: dict[str, TradeSide] = {}
+        self._unsaved: dict[str, TradeSide] = {}
+        self._index = SideIndex(state)
+        self._keys: dict[str, list[str]] = {}  # where each restated side is indexed
+        self._restated: dict[str, TradeSide] = {}  # those whose keys may be out of date
+        self._affected: dict[str, str] = {}  # the cards that share a key with a restated side
+
+    def find(self, name: str | None) -> TradeSide | None:
+        """Return the side with an id; None if it is gone."""
+        if name is None:
+            return None
+        if name not in self.sides:
+            stored = self.state.get(side_key(name), StoredSide)
+            self.sides[name] = stored and TradeSide(self.state, stored, self._read_phase(stored))
+        return self.sides[name]
+
+    def _read_phase(self, stored: StoredSide) -> Phase:
+        if not stored.agreed:
+            return Phase.OPEN
+        other = self.state.get(side_key(stored.other), StoredSide) if stored.other else None
+        return Phase.CHANGE_REQUESTED if stored.waits or (other and other.waits) else Phase.AGREED
+
+    def get(self, name: str) -> TradeSide:
+        """Return a side that must exist."""
+        side = self.find(name)
+        assert side is not None, f"side {name} is missing"
+        return side
+
+    def list_pair(self, side: TradeSide) -> tuple[TradeSide, ...]:
+        """List a side and its counterpart, if it has one."""
+        return (side,) if side.counterpart is None else (side, self.get(side.counterpart))
+
+    def find_by_role(self, side: TradeSide, role: Role) -> TradeSide | None:
+        """Return one party's side of the trade that `side` belongs to."""
+        return side if side.role is role else self.find(side.counterpart)
+
+    def get_trade_id(self, side: TradeSide) -> str:
+        """Return the id of a side's trade, which is that of its earlier side."""
+        other = self.find(side.counterpart) or side
+        return min((side.stored.opened, side.id), (other.stored.opened, other.id))[1]
+
+    def open_side(self, incoming: Incoming, terms: Terms) -> TradeSide:
+        """Open an empty side for a message."""
+        role = incoming.source.author
+        name = derive_side_id(self.relationship, role, incoming.position, incoming.number)
+        self.state.know_absent(*_list_record_keys(name))
+        stored = StoredSide(
+            id=name,
+            role=role,
+            broker=self.broker,
+            investor=self.investor,
+            opened=incoming.position,
+            terms=terms,
+        )
+        side = self.sides[name] = TradeSide(self.state, stored)
+        return side
+
+    def touch(self, side: TradeSide) -> None:
+        """Note that a side has changed."""
+        self.touched[side.id] = self._unsaved[side.id] = side
+
+    def list_touched(self) -> list[TradeSide]:
+        """List the changed sides that are still there, in the order of their first change."""
+        return [side for name, side in self.touched.items() if self.sides[name] is not None]
+
+    def restate(self, side: TradeSide, statements: Iterable[Statement]) -> None:
+        """Give a side other statements."""
+        self._keys[side.id] = self._get_keys(side)
+        self._restated[side.id] = side
+        side.set_statements(statements)
+        self.touch(side)
+
+    def set_quantity(self, side: TradeSide, quantity: Decimal) -> None:
+        """Let the total of a side's funds stand for the quantity of its block."""
+        text = plain(quantity)
+        if any(one.block and one.block["quantity"] != text for one in side.headers):
+            side.content.summed_quantity = text
+            self.restate(side, side.statements)
+
+    def add_responses(self, side: TradeSide, responses: Iterable[Response]) -> None:
+        """Add responses to a side's statements."""
+        side.content.responses += tuple(responses)
+        self.touch(side)
+
+    def record_message(self, incoming: Incoming, name: str, *, is_request: bool = False) -> None:
+        """Register an accepted message under the side that it is about, so that both are erased together."""
+        source = incoming.source
+        self.register.store(MessageRecord(digest=incoming.digest, source=source, half=name, asks=is_request))
+        if (side := self.find(name)) is None:
+            keep_mentions(
+                self.state, name, (messages_key(self.relationship, source.author, source.reference),)
+            )
+        elif (mention := f"{source.author}/{source.reference}") not in side.mentions:
+            side.mentions += (mention,)
+            self._unsaved[name] = side
+
+    def advance(self, side: TradeSide, event: Event) -> None:
+        """Move a trade to its next phase. Raises RejectedError if the table has none."""
+        phase = TRANSITIONS.get((side.phase, event))
+        if phase is None:
+            raise reject("reference", side.sources[-1].reference, Rule.NOT_ALLOWED, NEEDS_CONSENT)
+        for one in self.list_pair(side):
+            if one.phase is not phase:
+                one.phase = phase
+                self.touch(one)
+
+    def pair(self, side: TradeSide, other: TradeSide) -> None:
+        """Make one trade of two sides that are alone."""
+        for one, counterpart in ((side, other), (other, side)):
+            discard(self.state, report_key(one.id))
+            one.counterpart, one.candidates, one.is_orphaned = counterpart.id, (), False
+            self.touch(one)
+
+    def unpair(self, side: TradeSide) -> None:
+        """Separate a side from its counterpart, if it has one."""
+        if side.counterpart is not None:
+            trade = self.get_trade_id(side)
+            was_reported = self.state.get(report_key(trade), LastReport) is not None
+            discard(self.state, report_key(trade), revision_key(trade))
+            for one in self.list_pair(side):
+                one.counterpart, one.is_orphaned = None, was_reported
+                self.touch(one)
+
+    def remove(self, side: TradeSide) -> None:
+        """Remove a side with its records. The references of its messages stay used."""
+        self.restate(side, ())
+        self.sides[side.id] = None
+        lines = (lines_key(side.id, one.source) for one in side.stored.statements if one.funds)
+        discard(self.state, *_list_record_keys(side.id), *lines)
+        if keys := tuple(messages_key(self.relationship, *one) for one in list_mentions(side)):
+            keep_mentions(self.state, side.id, keys)
+
+    def build_keys(self, links: Iterable[str], terms: Terms, block: Values | None) -> list[str]:
+        """Build the index keys of some links, followed by those of a block's economics."""
+        keys = [link_key(self.relationship, link) for link in links]
+        return keys + economics_keys(self.relationship, terms, block["quantity"]) if block else keys
+
+    def _get_keys(self, side: TradeSide) -> list[str]:
+        if side.id not in self._keys:
+            self._keys[side.id] = self.build_keys(side.links, side.terms, side.block)
+        return self._keys[side.id]
+
+    def look_up(self, keys: Iterable[str], limit: int | None = None) -> list[Card]:
+        """List the sides under some keys. Their cards say enough to pass over most of them unread."""
+        self._update_index()
+        return self._read_cards(self._index.at_any(keys, limit))
+
+    def list_neighbours(self, side: TradeSide, limit: int | None = NEAR_MAX) -> list[Card]:
+        """List both parties' sides that share a link or the economics with a side."""
+        self._update_index()
+        return self.look_up(self._get_keys(side), limit)
+
+    def list_affected(self) -> list[Card]:
+        """List the sides whose pairing may depend on the entry."""
+        self._update_index()
+        cards = self._affected | dict.fromkeys(self.touched, "")
+        return self._read_cards({name: text for name, text in cards.items() if self.sides.get(name, text)})
+
+    def _read_cards(self, cards: Mapping[str, str]) -> list[Card]:
+        return [
+            (name not in self.sides and decode_card(text)) or self._build_card(self.get(name))
+            for name, text in cards.items()
+        ]
+
+    def _build_card(self, side: TradeSide) -> Card:
+        other = self.find(side.counterpart)
+        standing = Standing.UNCLEAR if side.candidates else Standing.ALONE
+        if side.is_locked or other is not None:
+            standing = Standing.AGREED if side.is_locked else Standing.PAIRED
+        return Card(side.id, side.role, standing, other is not None and other.block is None, side.names)
+
+    def _update_index(self) -> None:
+        for name, side in self._restated.items():
+            old, new = self._keys.pop(name), dict.fromkeys(self._get_keys(side))
+            for key in dict.fromkeys(old) | new:
+                cards = self._index.at(key)
+                if cards and len(self._affected) < NEAR_MAX:
+                    self._affected.update(cards)
+                if key in new and name not in cards:
+                    self._index.enter(key, name, "")  # `close` writes the card
+                elif key not in new and name in cards:
+                    self._index.strike(key, name)
+        self._restated.clear()
+
+    def close(self, now: datetime | None) -> None:
+        """Write the changed sides and indexes. now: None if no side can have become open."""
+        self._update_index()
+        for name, side in self._unsaved.items():
+            record = None
+            if self.sides[name] is not None:
+                record = side.save(
+                    waits=side.phase is Phase.CHANGE_REQUESTED and self.get_trade_id(side) == name
+                )
+            update_open_list(self.state, side.stored if side.stored.statements else None, record, now)
+        for side in {
+            one.id: one for changed in self.list_touched() for one in self.list_pair(changed)
+        }.values():
+            card = encode_card(self._build_card(side), side.links)
+            for key in self._get_keys(side):
+                self._index.rewrite(key, side.id, card)
+        self._index.write()
+
+
+def list_mentions(side: TradeSide) -> list[tuple[Role, str]]:
+    """List author and reference of each message about a side."""
+    parts = (mention.partition("/") for mention in side.mentions)
+    return [(Role(author), reference) for author, _, reference in parts]
+
+
+def _list_record_keys(side: str) -> list[str]:
+    keys = (side_key, report_key, history_key, revision_key, disclosed_key, details_key, security_key)
+    return [key(side) for key in keys]

@@ -1,0 +1,245 @@
+"""Runs the shared calculation on a trade: the broker's block, the investor's funds, the signed rules."""
+
+from collections.abc import Iterator
+from decimal import Decimal, getcontext
+from typing import Final
+
+from canonical.amounts import DIGITS_MAX, Money
+from canonical.calculation.arithmetic import rounded
+from canonical.calculation.calculation import Calculation, calculate
+from canonical.calculation.deal import Deal, Portion
+from canonical.calendar import Calendar, calendar_named
+from canonical.contracts.matching.v6.admission import RejectedError, reject
+from canonical.contracts.matching.v6.context import REMAINDER
+from canonical.contracts.matching.v6.figures import (
+    CHAINS,
+    CONDITIONS,
+    PAID_AMOUNT,
+    PAID_CURRENCY,
+    RATE,
+    STEP_OUT,
+    format_line,
+    parse_settlement_amount,
+)
+from canonical.contracts.matching.v6.parts import Part, Parts, flatten, sum_quantities
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import Statement
+from canonical.contracts.matching.v6.storage import Header, Line, account_key, account_of, pack_figures
+from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond
+from canonical.currencies import MINOR_UNITS
+from canonical.message import CalculationRequest
+from canonical.problems import Problem, Rule
+from canonical.rules import Rules
+from canonical.rules.compared import SETTLEMENT_FIELDS
+from canonical.rules.rounding import Mode
+from canonical.source import Source
+from canonical.trade import ExchangeRate, FundFigures, SettlementAmount
+
+_DEFAULT_CYCLE: Final = Rules().settlement
+
+
+def calculate_trade(trade: Trade) -> Calculation | tuple[Problem, ...]:
+    """Calculate a trade's amounts, or return the problems that prevent it."""
+    if (deal := _build_deal(trade)) is None:
+        text = "the block, or some of its funds, are not known yet: state them, then ask again"
+        return (Problem(field="funds", rule=Rule.REQUIRED, text=text),)
+    found = calculate(deal, trade.rules, REMAINDER, find_calendar(trade), trade.context.entry.calendars)
+    if not isinstance(found, Calculation):
+        return found
+    if deal.settlement_date is not None and (deal.face_amount or found.settlement_date is not None):
+        found = found.model_copy(update={"settlement_date": deal.settlement_date})  # the amounts rest on it
+    if trade.states(PAID_CURRENCY):
+        found = found.model_copy(update={"funds": tuple(_add_conversion(one, trade) for one in found.funds)})
+    return found
+
+
+def require_calculation(trade: Trade) -> Calculation:
+    """Calculate a trade on request. Raises RejectedError."""
+    found = calculate_trade(trade)
+    if not isinstance(found, Calculation):
+        raise RejectedError(*found)
+    return found
+
+
+def find_calendar(trade: Trade) -> Calendar | None:
+    """Find the calendar of the settlement cycle. The default cycle is Tokyo's, and for Japan alone."""
+    if trade.rules.settlement == _DEFAULT_CYCLE and not any(map(_is_japanese, trade.sides)):
+        return None
+    return calendar_named(trade.context.entry.calendars, trade.rules.settlement.calendar)
+
+
+def _is_japanese(side: TradeSide) -> bool:
+    security = side.terms.instrument
+    return (
+        side.get_figure("currency") == "JPY"
+        or bool(security.japan_code)
+        or str(security.isin).startswith("JP")
+    )
+
+
+def _build_deal(trade: Trade) -> Deal | None:
+    stating = trade.broker if trade.broker.block is not None else trade.investor
+    split = trade.investor if trade.investor.parts else trade.broker
+    block, bond, security = stating.block, trade.terms.bond, trade.security
+    if (
+        stating.side is None
+        or block is None
+        or not split.parts
+        or split.quantity != Decimal(block["quantity"])
+    ):
+        return None
+    terms = stating.side.terms
+    is_undisputed = all(side.terms.settlement_date == terms.settlement_date for side in trade.sides)
+    return Deal(
+        side=terms.side,
+        trade_date=terms.trade_date,
+        settlement_date=terms.settlement_date if is_undisputed else None,
+        currency=block["currency"],
+        quantity=sum_quantities(split.parts),
+        price=Decimal(block["price"]),
+        venue=terms.market,
+        order_format=terms.order_format,
+        portions=tuple(
+            _build_portion(one, block["price"], is_bond=bond is not None) for one in flatten(split.parts)
+        ),
+        isin=terms.instrument.isin,
+        security=security.model_copy(update={"coupon": None})
+        if security and trade.terms.per_piece
+        else security,
+        face_amount=bond is not None,
+        factor=bond.factor if bond is not None and bond.factor != 1 else None,
+    )
+
+
+def _build_portion(part: Part, average: str, *, is_bond: bool) -> Portion:
+    values = part.figures.values
+    price, accrued = values.get("price", average), values.get("accrued", "")
+    has_interest = accrued and " " not in accrued and (is_bond or accrued != "0")
+    return Portion(
+        account=account_of(part.account),
+        quantity=Decimal(values["quantity"]),
+        price=Decimal(price) if price != average else None,
+        accrued=Decimal(accrued) if has_interest else None,
+    )
+
+
+def _add_conversion(fund: FundFigures, trade: Trade) -> FundFigures:
+    """Add the amount in a second currency, unless that currency is disputed or no rate is stated.
+
+    A side's own amount for the same net amount is kept, with its rounding, unless it is still withheld.
+    """
+    parts = (
+        find_part(one.parts, account_key(fund.account), str(fund.price.value))
+        for one in (trade.broker, trade.investor)
+    )
+    stated = [trade.read_part(part) for part in parts if part is not None]
+    currencies = {one[PAID_CURRENCY] for one in stated if PAID_CURRENCY in one}
+    if len(currencies) != 1 or fund.net.currency in currencies:
+        return fund
+    converted = [one for one in stated if PAID_AMOUNT in one and one["currency"] == fund.net.currency]
+    is_withheld = trade.rules.agreeing.speaks_first and sum("net" in one for one in stated) == 1
+    equal = next((one for one in converted if one["net"] == str(fund.net.amount)), None)
+    if equal is not None and not is_withheld:
+        return fund.model_copy(update={"settlement_amount": parse_settlement_amount(equal)})
+    rate = next((parse_settlement_amount(one).rate for one in converted if RATE in one), None)
+    return fund.model_copy(update={"settlement_amount": rate and _convert(fund.net, rate)})
+
+
+def find_part(parts: Parts, account: str, price: str | None) -> Part | None:
+    """Find a fund's only part, or else its part at a price."""
+    own = parts.get(account, [])
+    return own[0] if len(own) == 1 else next((part for part in own if part.price == price), None)
+
+
+def _convert(net: Money, rate: ExchangeRate) -> SettlementAmount | None:
+    """Multiply or divide by a rate as it is quoted, and round half up; None if the result does not fit."""
+    if net.currency == rate.unit_currency:
+        currency, exact = rate.quoted_currency, net.amount * rate.value
+    elif net.currency == rate.quoted_currency:
+        currency, exact = rate.unit_currency, getcontext().divide(net.amount, rate.value)
+    else:
+        return None
+    amount = rounded(exact, MINOR_UNITS[currency], Mode.HALF_UP)
+    fits = amount.adjusted() + 1 + MINOR_UNITS[currency] <= DIGITS_MAX
+    return SettlementAmount(net=Money(amount=amount, currency=currency), rate=rate) if fits else None
+
+
+def build_calculated_parts(calculation: Calculation, side: TradeSide) -> Parts:
+    """Return the calculated figures as parts that rest on a side's statements."""
+    parts: Parts = {}
+    sources = side.sources
+    for fund in calculation.funds:
+        account, figures, _ = format_line(fund.model_copy(update={"settlement_amount": None}))
+        parts.setdefault(account, []).append(
+            Part(account, figures, None, None, has_amounts=True, sources=sources)
+        )
+    return parts
+
+
+def iter_unconfirmable(trade: Trade, calculation: Calculation) -> Iterator[Problem]:
+    """Yield the inputs that only the investor states. The calculation cannot bind the broker to them."""
+    bond, own = trade.terms.bond, get_stated_bond(trade.broker.side)
+    if bond is not None and bond.factor not in (None, 1) and (own is None or own.factor is None):
+        text = "only the investor states a factor: the broker states it too, or confirms with its own figures"
+        yield Problem(field="factor", value=str(bond.factor), rule=Rule.REQUIRED, text=text)
+    interest = next(
+        (one.accrued.amount for one in calculation.funds if one.accrued and one.accrued.amount), None
+    )
+    if interest is not None and calculation.days_accrued is None:
+        text = "only the investor states accrued interest: the broker confirms with its own figures"
+        yield Problem(field="accrued", value=str(interest), rule=Rule.REQUIRED, text=text)
+    parts = flatten(trade.investor.parts) if trade.states(PAID_CURRENCY) else []
+    currencies = (trade.read_part(part).get(PAID_CURRENCY) for part in parts)
+    if second := next(
+        (one for one in currencies if one not in (None, calculation.totals.net.currency)), None
+    ):
+        text = "the rules have no exchange rate: the broker confirms with its own figures"
+        yield Problem(field=PAID_CURRENCY, value=second, rule=Rule.REQUIRED, text=text)
+
+
+def build_adoption(
+    trade: Trade, position: Position, request: CalculationRequest, source: Source
+) -> Statement:
+    """Build the statement by which a party makes the calculated figures its own. Raises RejectedError."""
+    side, calculation = position.side, require_calculation(trade)
+    assert side is not None, "only a party with a side adopts"
+    seen, net = request.net, calculation.totals.net
+    if seen is not None and seen != net:
+        text = f"the trade comes to {net.amount} {net.currency} by now: look at it, then take that over"
+        raise reject("net", f"{seen.amount} {seen.currency}", Rule.NOT_ALLOWED, text)
+    bond = trade.terms.bond
+    if bond is not None and calculation.days_accrued is not None:
+        bond = bond.model_copy(update={"days_accrued": calculation.days_accrued})
+    settles = max(calculation.settlement_date or side.terms.settlement_date, side.terms.trade_date)
+    terms = side.terms.model_copy(
+        update={"bond": bond, "per_piece": trade.terms.per_piece, "settlement_date": settles}
+    )
+    lines = [_adopt_line(trade, position, fund) for fund in calculation.funds]
+    lines += (
+        line
+        for one in side.statements
+        if one.has_amounts
+        for line in one.lines.values()
+        if STEP_OUT in line.figures.names
+    )
+    return Statement(
+        Header(source=source, terms=terms, block=side.block, funds=len(lines), links=side.links), tuple(lines)
+    )
+
+
+def _adopt_line(trade: Trade, position: Position, fund: FundFigures) -> Line:
+    """Format a calculated fund with the party's own reference, settlement details and conditions."""
+    line = format_line(fund)
+    if line.account not in position.parts:
+        return line
+    own = find_part(position.parts, line.account, str(fund.price.value)) or position.parts[line.account][-1]
+    stated = trade.read_part(own)
+    currency = stated.get(PAID_CURRENCY, fund.net.currency)
+    if currency != fund.net.currency and fund.settlement_amount is None:
+        text = (
+            f"the calculation has no amount in {currency} for {fund.account.code}, as no rate is "
+            "stated or the sides' currencies differ: send your corrected figures instead"
+        )
+        raise reject(PAID_CURRENCY, currency, Rule.REQUIRED, text)
+    kept = {name: stated[name] for name in (*SETTLEMENT_FIELDS, CHAINS, CONDITIONS) if name in stated}
+    return Line(line.account, pack_figures(line.figures.values | kept), own.reference)

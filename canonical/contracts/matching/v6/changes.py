@@ -1,0 +1,176 @@
+"""Amendments and cancellations of an agreed trade: one side requests, the other consents or declines.
+
+A request is an ordinary replacement, cancellation or adoption. It is filed, and has no effect until consent.
+"""
+
+from dataclasses import dataclass
+
+from canonical.contracts.matching.v6.admission import (
+    COUNTERPARTY,
+    Incoming,
+    RejectedError,
+    Responding,
+    Stating,
+    build_source,
+    is_acceptance,
+    reject,
+)
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.comparison import compare_trade
+from canonical.contracts.matching.v6.consent import accept_amendment, list_in_force
+from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.lifecycle import Event, Phase
+from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
+from canonical.contracts.matching.v6.revisions import preserve_revision
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import collect_accounts
+from canonical.contracts.matching.v6.storage import Change, account_key, change_key, discard, security_key
+from canonical.contracts.matching.v6.trade import read_trade
+from canonical.encoding import digest
+from canonical.message import Cancellation, ChangeResponse, Role, TrustBankAffirmation
+from canonical.problems import Rule
+from canonical.result import ChangeState
+from canonical.source import Source
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeDesk:
+    """Handles the change requests of one entry, and the responses to earlier ones."""
+
+    book: Book
+    context: Context
+    effects: Effects
+
+    def request(self, side: TradeSide, messages: list[Incoming]) -> None:
+        """File a request, or carry it out with the counterparty's of the same kind. Raises RejectedError."""
+        book, first = self.book, messages[0].source
+        for one in messages:
+            if isinstance(one.message, ChangeResponse):
+                text = "this comes with a change of an agreed trade of yours, which waits: say it by itself"
+                raise reject("answers", one.message.answers, Rule.NOT_ALLOWED, text)
+            book.record_message(one, side.id, is_request=True)
+        entry, trade = self.context.entry, book.get_trade_id(side)
+        change = Change(
+            by=first.author,
+            position=entry.position,
+            raw=first.raw,
+            messages=entry.submission.messages,
+            cancels=False,
+        )
+        change = change.model_copy(update={"cancels": self._is_cancellation(side, change)})
+        if (pending := book.state.get(change_key(trade), Change)) is not None:
+            self._cross(side, pending, change)
+            return
+        book.advance(side, Event.WITHDRAW)
+        book.state.put(change_key(trade), change)
+        self.effects.changes[trade] = change, ChangeState(by=change.by, cancels=change.cancels)
+
+    def _is_cancellation(self, side: TradeSide, change: Change) -> bool:
+        """Try a change on a copy of the book. Return whether it leaves its author without a statement."""
+        trial = ChangeDesk(self.context.open_book(self.book.state.view), self.context, Effects())
+        copy = trial.book.get(side.id)
+        for one in trial.book.list_pair(copy):
+            one.phase = Phase.AMENDING
+        trial._apply(change)
+        own = trial.book.find_by_role(copy, change.by)
+        return own is not None and not own.headers
+
+    def _apply(self, change: Change) -> None:
+        processor = Processor(self.book, self.context, self.effects, change.messages)
+        for number, (message, source) in enumerate(zip(change.messages, list_sources(change), strict=True)):
+            try:
+                processor.process(Incoming(message, source, digest(message), change.position, number))
+            except ConsentNeededError as error:  # it would change a second agreed trade
+                raise RejectedError(*error.problems) from error
+
+    def _cross(self, side: TradeSide, pending: Change, change: Change) -> None:
+        """Carry out both sides' requests, unless they contradict each other."""
+        reference = change.messages[0].reference
+        if pending.by is change.by:
+            text = "a change of this trade waits for the other side's word already: take that back first"
+            raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+        if pending.cancels is not change.cancels:
+            asked = "cancel" if pending.cancels else "amend"
+            text = f"the other side has asked to {asked} this trade: take or refuse that first"
+            raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+        if not self._carry_out(side, (pending, change)):
+            return
+        # A party that amends message by message answers only for what this one states.
+        named = collect_accounts(change.messages)
+        has_block = any(isinstance(one, Stating) and one.block for one in change.messages)
+        breaks = compare_trade(read_trade(self.book, self.context, side)).breaks
+        if fields := sorted(
+            {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
+        ):
+            names = ", ".join(fields[:5])
+            text = f"the other side has asked for an amendment with another {names}: answer that first"
+            raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+
+    def respond(self, incoming: Incoming) -> bool:
+        """Apply a message that answers or cancels a pending request. Return False for any other."""
+        message, source = incoming.message, incoming.source
+        if isinstance(message, Cancellation) and (
+            found := self._find_request(source.author, message.cancels)
+        ):
+            self.book.record_message(incoming, found[0].id)
+            self.effects.cancellations.setdefault(found[0].id, []).append(source)
+            self._decline(*found)
+            return True
+        if not isinstance(message, Responding | ChangeResponse) or isinstance(message, TrustBankAffirmation):
+            return False
+        if (found := self._find_request(COUNTERPARTY[source.author], message.answers)) is None:
+            if isinstance(message, ChangeResponse):
+                text = "the other side asks for no change under this reference"
+                raise reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
+            return False
+        side, change = found
+        self.book.record_message(incoming, side.id)
+        if not is_acceptance(message):
+            self._decline(side, change)
+            state = ChangeState(by=change.by, cancels=change.cancels, refused=True)
+            self.effects.changes[self.book.get_trade_id(side)] = change, state
+        elif self._carry_out(side, (change,), source):
+            accept_amendment(read_trade(self.book, self.context, side), change, source)
+        return True
+
+    def _find_request(self, author: Role, reference: str) -> tuple[TradeSide, Change] | None:
+        for record in self.book.register.list_records(author, reference):
+            if record.asks and record.live and (side := self.book.find(record.half)):
+                change = self.book.state.get(change_key(self.book.get_trade_id(side)), Change)
+                return (side, change) if change is not None else None  # erased with the counterparty's day
+        return None
+
+    def _decline(self, side: TradeSide, change: Change) -> None:
+        self.book.advance(side, Event.DECLINE)
+        self.book.state.delete(change_key(self.book.get_trade_id(side)))
+        self.book.register.retire(*list_sources(change))
+
+    def _carry_out(self, side: TradeSide, changes: tuple[Change, ...], *consent: Source) -> bool:
+        """Apply requests that have consent. Return False if they cancel the trade."""
+        book, before = self.book, read_trade(self.book, self.context, side)
+        sides = book.list_pair(side)
+        stated = [source for one in sides for source in list_in_force(one)]
+        preserve_revision(before)
+        book.advance(side, Event.CONSENT)
+        discard(book.state, change_key(before.id), *(security_key(one.id) for one in sides))
+        for change in changes:
+            self._apply(change)
+        if all(one.headers for one in sides):
+            self.effects.amendments[before.id] = tuple(one for change in changes for one in change.messages)
+            return True
+        book.advance(side, Event.EMPTY)
+        requests = (source for change in changes for source in list_sources(change))
+        self.effects.cancelled_trades[before.id] = (
+            before.terms,
+            tuple(dict.fromkeys((*requests, *consent, *stated))),
+        )
+        book.unpair(side)
+        for one in sides:
+            book.register.retire(*list_in_force(one))
+            book.remove(one)
+        return False
+
+
+def list_sources(change: Change) -> tuple[Source, ...]:
+    """List the messages of a change request."""
+    return tuple(build_source(message, change.by, change.raw) for message in change.messages)

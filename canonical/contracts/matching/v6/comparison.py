@@ -1,0 +1,347 @@
+"""Compares the two sides of a trade, and derives the statuses of its block, its parts and the whole."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from decimal import Decimal
+from typing import Final, TypeVar
+
+from canonical.agreed.record import AgreedTrade
+from canonical.amounts import plain, total
+from canonical.calculation.calculation import Calculation
+from canonical.contracts.matching.v6.calculation import (
+    build_calculated_parts,
+    calculate_trade,
+    find_calendar,
+    find_part,
+    iter_unconfirmable,
+)
+from canonical.contracts.matching.v6.consistency import check_record
+from canonical.contracts.matching.v6.context import REMAINDER
+from canonical.contracts.matching.v6.fields import (
+    compare_block,
+    compare_fields,
+    compare_part,
+    derive_status,
+    drop_relabelled_charges,
+)
+from canonical.contracts.matching.v6.figures import (
+    CONDITIONS,
+    PAID_AMOUNT,
+    PAID_CURRENCY,
+    STEP_OUT,
+    format_block,
+    get_net_currency,
+    without_internals,
+)
+from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, flatten, get_either
+from canonical.contracts.matching.v6.record import build_record
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.storage import Values, account_of
+from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, pair_positions
+from canonical.diagnosis import Sides, diagnose
+from canonical.diagnosis.cause import Diagnosis
+from canonical.diagnosis.sides import FundSides, MasterFacts
+from canonical.identifiers import FundAccount
+from canonical.message import Kind, Role
+from canonical.problems import Problem
+from canonical.result import BlockState, Difference, FundState, Status, TradeStatus, Waiting
+from canonical.rules import Resolution
+from canonical.rules.compared import NUMBERS, TOTAL_FIELDS
+from canonical.source import Source
+
+BREAKS: Final = (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
+
+
+@dataclass(slots=True)
+class Comparison:
+    """The finding on a trade, with the fields of a `Result`. record: set if the two sides agree."""
+
+    status: TradeStatus
+    block: BlockState
+    funds: tuple[FundState, ...] = ()
+    record: AgreedTrade | None = None
+    calculation: Calculation | None = None
+    problems: tuple[Problem, ...] = ()
+    diagnosis: Diagnosis | None = None
+    unaffirmed: Diagnosis | None = None
+    waiting: Waiting | None = None
+
+    @property
+    def breaks(self) -> set[tuple[FundAccount | None, Difference]]:
+        """The differences that prevent agreement, each with its fund."""
+        levels = ((None, self.block.differences), *((one.account, one.differences) for one in self.funds))
+        return {(account, one) for account, differences in levels for one in differences if not one.within}
+
+
+def compare_trade(trade: Trade) -> Comparison:
+    """Compare a trade, apart from the trust bank's affirmations."""
+    if is_unanswered(trade.sides):
+        return Comparison(
+            TradeStatus.UNMATCHED, BlockState(status=Status.UNMATCHED, sources=trade.sides[0].sources)
+        )
+    return _Comparer(trade).compare()
+
+
+def is_unanswered(sides: Sequence[TradeSide]) -> bool:
+    """Return whether the counterparty has neither a side of its own nor a response."""
+    return len(sides) == 1 and all(
+        one.source.kind is Kind.TRUST_BANK_AFFIRMATION for one in sides[0].responses
+    )
+
+
+class _Comparer:
+    """One comparison. broker: its own position, or the calculation's if that confirms for it."""
+
+    def __init__(self, trade: Trade) -> None:
+        self.trade, self.rules = trade, trade.rules
+        self.broker, self.investor = trade.broker, trade.investor
+        self.calculation: Calculation | None = None
+        self.calculated: Parts = {}
+        self.problems: tuple[Problem, ...] = ()
+        agreeing, compare = self.rules.agreeing, self.rules.compare
+        may_hold = any(one.rests_on_calculation for one in (compare.block, compare.fund, compare.total))
+        if may_hold or agreeing.auto_affirm or agreeing.confirm_by_calculation:
+            self._calculate()
+        # Equal lines match without a closer look, unless a value is required or may stand in another message.
+        self.trusts_equal_lines = not (
+            compare.with_settlement.fund.asks_for_figures
+            or any(map(trade.states, (PAID_CURRENCY, CONDITIONS, STEP_OUT)))
+        )
+
+    def _calculate(self) -> None:
+        found = calculate_trade(self.trade)
+        if not isinstance(found, Calculation):
+            self.problems = found
+            return
+        self.calculation, self.calculated = found, build_calculated_parts(found, self.trade.sides[0])
+        broker, investor = self.broker, self.investor
+        is_allocated = investor.is_complete and not investor.is_overallocated
+        if self.rules.agreeing.confirm_by_calculation and is_allocated and broker.block and not broker.parts:
+            self.problems = tuple(iter_unconfirmable(self.trade, found))
+            if not self.problems:
+                self.broker = replace(broker, parts=self.calculated, quantity=investor.quantity)
+
+    def compare(self) -> Comparison:
+        """Compare parts and block, check what they would agree, and explain any break."""
+        trade, pairs = self.trade, pair_positions(self.broker, self.investor)
+        funds = (*map(self._compare_pair, pairs), *map(_compare_stepped_out, trade.stepped_out))
+        block = self._compare_blocks(funds)
+        found = Comparison(self._derive_status(block, funds), block, funds, problems=self.problems)
+        if self.broker is not trade.broker:
+            found.calculation = self.calculation
+        if found.status is TradeStatus.MATCH_AGREED:
+            self._agree(found, pairs)
+        if self.calculation is not None and any(one.unaffirmed for one in funds):
+            parts = build_calculated_parts(self.calculation, trade.sides[-1])
+            found.unaffirmed = self._diagnose(replace(self.investor, parts=parts))
+        if found.status in BREAKS:
+            found.diagnosis = self._diagnose(self.investor)
+            if self.rules.agreeing.resolve is Resolution.PROPOSE:
+                proposal = self.calculation or calculate_trade(trade)
+                if isinstance(proposal, Calculation):
+                    found.calculation = proposal
+                else:
+                    found.problems = proposal
+        return found
+
+    def _compare_pair(self, pair: PartPair) -> FundState:
+        ours, theirs = pair
+        if ours is None or theirs is None:
+            return self._compare_lone(pair)
+        if self._is_identical(ours, theirs):
+            return _build_state(pair, Status.MATCHED)
+        calculated = find_part(self.calculated, ours.account, ours.price) if self.calculated else None
+        figures = calculated.figures.values if calculated is not None else {}
+        broker, investor = self.trade.read_part(ours), self.trade.read_part(theirs)
+        found = (*compare_part(ours.account, broker, investor, self.rules, figures), *_iter_rejections(pair))
+        if ours.statement is None:
+            found = tuple(
+                _mark(one, Role.BROKER) if one.field in (*NUMBERS, "fees") else one for one in found
+            )
+        is_confirmed, unaffirmed = theirs.has_amounts or ours.is_affirmed, tuple[Difference, ...]()
+        if not is_confirmed and self.rules.agreeing.auto_affirm and figures and ours.response is None:
+            unaffirmed = tuple(
+                _mark(one, Role.INVESTOR) for one in self._iter_unaffirmed(ours.account, broker, figures)
+            )
+            is_confirmed = not unaffirmed
+        state = _build_state(pair, derive_status(found, is_confirmed=is_confirmed))
+        return state.model_copy(update={"differences": found, "unaffirmed": unaffirmed})
+
+    def _is_identical(self, ours: Part, theirs: Part) -> bool:
+        if ours.statement is None or theirs.statement is None or ours.response or theirs.response:
+            return False
+        return (
+            self.trusts_equal_lines
+            and ours.figures == theirs.figures
+            and self.trade.read_terms(ours.statement) == self.trade.read_terms(theirs.statement)
+        )
+
+    def _compare_lone(self, pair: PartPair) -> FundState:
+        """Judge a part of one side. It is a break once the other side has named all its funds."""
+        ours, code = pair[0], account_of(get_either(pair).account).code
+        other, found = self.investor if ours else self.broker, tuple(_iter_rejections(pair))
+        sources: tuple[Source, ...] = ()
+        if other.side is not None and other.is_complete:
+            found = (
+                Difference(field="account", broker=code if ours else "", investor="" if ours else code),
+                *found,
+            )
+            sources = tuple(one.source for one in other.side.headers if one.funds)
+        state = _build_state(pair, derive_status(found, is_confirmed=ours is not None and ours.is_affirmed))
+        return state.model_copy(update={"differences": found, "sources": state.sources + sources})
+
+    def _iter_unaffirmed(self, account: str, broker: Values, calculated: Values) -> Iterator[Difference]:
+        """Yield the broker's figures that the rules cannot affirm for the investor."""
+        tolerances = {
+            name: self.rules.compare.fund.tolerances[name] for name in without_internals(calculated)
+        }
+        tolerances = drop_relabelled_charges(account, broker, calculated, tolerances)
+        yield from (one for one in compare_fields(tolerances, broker, calculated, {}) if not one.within)
+        bond = get_stated_bond(self.investor.side)
+        if broker.get("factor", "1") not in ("1", str(bond and bond.factor)):
+            yield Difference(field="factor", broker=broker["factor"], investor="")
+        if PAID_AMOUNT in broker:
+            yield Difference(field=PAID_AMOUNT, broker=broker[PAID_AMOUNT], investor="")
+
+    def _compare_blocks(self, funds: tuple[FundState, ...]) -> BlockState:
+        broker, investor = self.broker, self.investor
+        ours, theirs = self.trade.read_block(broker), self.trade.read_block(investor)
+        responses = [one for one in broker.side.responses if not one.lines][-1:] if broker.side else []
+        found: tuple[Difference, ...] = ()
+        if responses and not responses[0].agreed:
+            found = (Difference(field="response", broker="", investor=responses[0].reason),)
+        elif ours is not None and theirs is not None:
+            calculated = format_block(self.calculation.block) if self.calculation else {}
+            found = (*compare_block(ours, theirs, self.rules, calculated), *self._compare_totals())
+        is_affirmed = (
+            investor.side is None and broker.is_complete and all(one.status.is_matched for one in funds)
+        )
+        status = derive_status(found, is_confirmed=bool(ours and (theirs or responses or is_affirmed)))
+        if broker.is_overallocated or investor.is_overallocated:
+            totals = [plain(one.quantity) if one.parts else "" for one in (broker, investor)]
+            found += (Difference(field="funds_quantity", broker=totals[0], investor=totals[1]),)
+        headers = [one for side in self.trade.sides for one in side.headers]
+        sources = [one.source for one in headers if one.block] or [one.source for one in headers]
+        if broker.is_implied and not status.is_matched:
+            sources = [*self.trade.sides[0].sources, *sources]
+        return BlockState(
+            status=status, differences=found, sources=(*sources, *(one.source for one in responses))
+        )
+
+    def _compare_totals(self) -> Iterator[Difference]:
+        """Compare the sums over all funds, which limit how far tolerated differences add up."""
+        compared, both = self.rules.compare.total, (self.broker, self.investor)
+        if compared.is_used and all(
+            one.is_complete and not one.is_overallocated and one.has_amounts for one in both
+        ):
+            tolerances = {f"total_{name}": one for name, one in compared.tolerances.items()}
+            yield from compare_fields(
+                tolerances, *map(_sum_amounts, (self.broker.parts, self.investor.parts, self.calculated))
+            )
+
+    def _derive_status(self, block: BlockState, funds: tuple[FundState, ...]) -> TradeStatus:
+        statuses = {block.status, *[one.status for one in funds]}
+        if block.status is not Status.MISMATCHED and (
+            self.broker.is_overallocated or self.investor.is_overallocated
+        ):
+            return TradeStatus.DISQUALIFIED
+        if Status.MISMATCHED in statuses:
+            return TradeStatus.MISMATCHED
+        is_complete = self.broker.is_complete and (self.investor.side is None or self.investor.is_complete)
+        return (
+            TradeStatus.MATCH_AGREED
+            if is_complete and Status.UNMATCHED not in statuses
+            else TradeStatus.PENDING
+        )
+
+    def _agree(self, found: Comparison, pairs: list[PartPair]) -> None:
+        """Build the record of matching sides. If it is not one consistent trade, make that a break."""
+        record = build_record(self.trade, found.block, zip(pairs, found.funds, strict=False), self.calculated)
+        of_block, of_parts = check_record(self.trade, record)
+        if of_block or any(of_parts):
+            found.status, found.block = TradeStatus.MISMATCHED, add_breaks(found.block, of_block)
+            found.funds = (*map(add_breaks, found.funds, of_parts), *found.funds[len(of_parts) :])
+            return
+        found.record = record
+        kinds = {one.source.kind for side in self.trade.sides for one in side.headers if one.funds}
+        if Kind.CALCULATION_REQUEST in kinds and not kinds & {Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION}:
+            adopted = self.calculation or calculate_trade(self.trade)  # no message shows these amounts
+            nets = {(one.figures.account, one.figures.net) for one in record.parts}
+            if isinstance(adopted, Calculation) and nets == {(one.account, one.net) for one in adopted.funds}:
+                found.calculation = adopted
+
+    def _diagnose(self, investor: Position) -> Diagnosis | None:
+        trade = self.trade
+        if len(trade.sides) == 1:
+            return None
+        funds = tuple(
+            FundSides(
+                account_of(get_either(pair).account).code,
+                *(trade.read_part(one) if one else None for one in pair),
+            )
+            for pair in pair_positions(self.broker, investor)
+        )
+        blocks = trade.read_block(self.broker), trade.read_block(investor)
+        master = MasterFacts(trade.security, trade.context.entry.calendars)
+        return diagnose(Sides(*blocks, funds, self.rules, REMAINDER, find_calendar(trade), master=master))
+
+
+def _compare_stepped_out(pair: PartPair) -> FundState:
+    ours, theirs = pair
+    state = _build_state(pair, Status.MATCHED)
+    if ours is None or theirs is None or ours.figures.quantity == theirs.figures.quantity:
+        return state
+    return add_breaks(
+        state, (Difference(field="quantity", broker=ours.figures.quantity, investor=theirs.figures.quantity),)
+    )
+
+
+_STATE: Final = FundState(account=FundAccount(code="-"), status=Status.MATCHED)
+
+
+def _build_state(pair: PartPair, status: Status) -> FundState:
+    ours, theirs = pair
+    fields = {
+        "account": account_of(get_either(pair).account),
+        "status": status,
+        "sources": (ours.sources if ours else ()) + (theirs.sources if theirs else ()),
+        "broker_reference": ours and ours.reference,
+        "investor_reference": theirs and theirs.reference,
+    }
+    return _STATE.model_copy(update=fields)  # each value has been validated
+
+
+def _iter_rejections(pair: PartPair) -> Iterator[Difference]:
+    ours, theirs = pair
+    if ours is not None and ours.response is not None and not ours.response.agreed:
+        yield Difference(field="affirmation", broker="", investor=ours.response.reason)
+    if theirs is not None and theirs.response is not None and not theirs.response.agreed:
+        yield Difference(field="response", broker=theirs.response.reason, investor="")
+
+
+def _mark(difference: Difference, role: Role) -> Difference:
+    return difference.model_copy(update={"calculated_for": role})
+
+
+def _sum_amounts(parts: Parts) -> Values:
+    """Total each amount that all parts state, if they are in one currency."""
+    lines = [part.figures.values for part in flatten(parts)]
+    currencies = sorted({get_net_currency(one) for one in lines})
+    if len(currencies) != 1:
+        return {}
+    suffix = "" if currencies[0] == lines[0]["currency"] else f" {currencies[0]}"
+    return {
+        f"total_{name}": plain(total(Decimal(one[name].partition(" ")[0]) for one in lines)) + suffix
+        for name in TOTAL_FIELDS
+        if all(name in one for one in lines)
+    }
+
+
+State = TypeVar("State", BlockState, FundState)
+
+
+def add_breaks(state: State, breaks: tuple[Difference, ...]) -> State:
+    """Return the state of a block or a part with more breaks, if there are any."""
+    if not breaks:
+        return state
+    return state.model_copy(update={"status": Status.MISMATCHED, "differences": state.differences + breaks})

@@ -1,0 +1,129 @@
+"""Makes the amended figures the statement of the party that consents to them."""
+
+from collections.abc import Iterator
+from decimal import Decimal
+
+from canonical.amounts import Price
+from canonical.contracts.matching.v6.calculation import find_part
+from canonical.contracts.matching.v6.consistency import average_prices, is_average
+from canonical.contracts.matching.v6.figures import format_block, parse_conditions, parse_price
+from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten
+from canonical.contracts.matching.v6.responses import keep_own_details
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import total_investor_block
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
+from canonical.contracts.matching.v6.trade import Position, Trade, imply_block
+from canonical.contracts.matching.v6.trust_bank import collect_affirmations
+from canonical.message import Role
+from canonical.source import Source
+from canonical.trade import BlockFigures, Terms
+
+
+def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
+    """Bind the consenting party to the requester's position, if that has amounts for the whole trade."""
+    book = trade.book
+    theirs, ours = (
+        (trade.broker, trade.investor) if change.by is Role.BROKER else (trade.investor, trade.broker)
+    )
+    if theirs.side is None or not theirs.has_amounts or (change.by is Role.INVESTOR and trade.allocated):
+        return
+    block = theirs.side.block
+    if change.by is Role.BROKER:
+        block = _follow_amendment(trade, theirs.side, change, consent)
+    if ours.side is None:
+        stated = [one for one in theirs.side.statements if one.lines]
+        book.add_responses(
+            theirs.side,
+            (
+                Response(source=consent, answers=one.source, lines=tuple(one.lines), agreed=True)
+                for one in stated
+            ),
+        )
+        return
+    own = ours.side
+    model = next((one.terms.matching_model for one in own.headers if one.terms.matching_model), None)
+    terms = theirs.side.terms.model_copy(update={"matching_model": model})
+    parts = flatten(derive_parts(theirs.side.statements))
+    parts += (
+        other
+        for stated_by_broker, other in trade.stepped_out
+        if other and not stated_by_broker and ours is trade.investor
+    )
+    lines = tuple(_copy_line(trade, part, ours, terms) for part in parts)
+    affirmations = list(_carry_affirmations(own, lines, consent))
+    kept = {one.source for one in affirmations}
+    book.register.retire(*(one for one in list_in_force(own) if one not in kept))
+    own.content.summed_quantity = None
+    header = Header(source=consent, terms=terms, block=block, funds=len(lines), links=own.links)
+    book.restate(own, (Statement(header, lines),))
+    book.add_responses(own, affirmations)
+    total_investor_block(book, own)
+
+
+def list_in_force(side: TradeSide) -> tuple[Source, ...]:
+    """List the messages of a side's statements, and of the responses to them."""
+    return (*side.sources, *(one.source for one in side.responses))
+
+
+def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms) -> Line:
+    values = part.figures.values
+    if (
+        part.statement is not None
+        and (day := part.statement.header.terms.settlement_date) != terms.settlement_date
+    ):
+        values["settlement_date"] = day.isoformat()
+    own = find_part(consenting.parts, part.account, part.price)
+    values = keep_own_details(
+        values, trade.read_part(own) if own else {}, parse_conditions(trade.read_part(part))
+    )
+    return Line(part.account, pack_figures(values))
+
+
+def _carry_affirmations(side: TradeSide, lines: tuple[Line, ...], consent: Source) -> Iterator[Response]:
+    """Redirect the trust bank's affirmations to the broker's consent. Those of changed funds lapse later."""
+    given = collect_affirmations(side)
+    for number, line in enumerate(lines):
+        if (response := given.get(line.account, [None])[0]) is not None:
+            yield response.model_copy(update={"answers": consent, "lines": (number,)})
+
+
+def _follow_amendment(trade: Trade, broker: TradeSide, change: Change, consent: Source) -> Values | None:
+    """Carry a new date or price over to the broker's other messages, and return the block that results.
+
+    A broker that confirms by notice and single confirmations can amend only one of them at a time.
+    """
+    amended = [one for one in broker.statements if one.source.raw == change.raw]
+    days = sorted({one.header.terms.settlement_date for one in broker.statements if one.lines})
+    block, day = broker.block, broker.terms.settlement_date
+    by_fund = bool(amended) and all(one.is_single for one in amended)
+    if by_fund:
+        block, day = _derive_block(trade), days[0] if len(days) == 1 else day
+    elif day == broker.stored.terms.settlement_date or trade.terms.bond is not None:
+        return block  # a bond's interest changes with the date, so each confirmation must be replaced
+    statements = []
+    for one in broker.statements:
+        old = one.header
+        keeps_date = (by_fund and one.lines) or day < old.terms.trade_date
+        terms = None if keeps_date else old.terms.model_copy(update={"settlement_date": day})
+        new_block = block if by_fund and old.block and block != broker.block else None
+        adjustment = Adjustment(reason=Reason.AMENDED, by=consent, terms=terms, block=new_block)
+        statements.append(one.adjust(adjustment) if new_block or old.terms.settlement_date != day else one)
+    trade.book.restate(broker, statements)
+    return block
+
+
+def _derive_block(trade: Trade) -> Values | None:
+    """Return the block after an amendment of single confirmations, at the average of their prices."""
+    broker, block = trade.broker, trade.sides[0].block
+    if block is None and trade.investor.block is not None:
+        block = imply_block(broker.parts, broker.quantity, trade.investor.block)
+    if block is None or broker.quantity != Decimal(block["quantity"]):
+        return block
+    parts = [
+        (Decimal(one.figures.quantity), parse_price(one.figures.values)) for one in flatten(broker.parts)
+    ]
+    if is_average(trade, parse_price(block), parts):
+        return block
+    price = Price(value=average_prices(parts), currency=block["currency"])
+    return format_block(BlockFigures(quantity=broker.quantity, price=price))

@@ -1,0 +1,89 @@
+"""The facts under which an entry is decided: its market, clock and rules."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from datetime import date, datetime, time
+from typing import Any, Final
+
+from canonical.calendar import Calendar
+from canonical.contracts.matching.v6.admission import Stating
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.state import Entry, View, Working
+from canonical.market import Market, market_of
+from canonical.message import Message, Role, whole_reference
+from canonical.result import result_id
+from canonical.rules import Rules
+from canonical.rules.reading import TOKYO_OFFSET, read_rules
+from canonical.rules.spread import Remainder
+from canonical.rules.versions import RulesOn, RulesVersions
+from canonical.trade import Terms
+
+REMAINDER: Final = Remainder.LARGER_FRACTION
+"""Who gets the units left over when a block's charge is spread, unless the rules say."""
+
+
+@dataclass(frozen=True, slots=True)
+class Context:
+    """An entry with its relationship's rules, the version's id, and the market of its trade, if any."""
+
+    entry: Entry
+    rules: RulesOn
+    contract: str
+    market: Market | None = None
+
+    @property
+    def local_time(self) -> datetime:
+        """The ledger's time on the market's clock, or else on the network's."""
+        moment = self.market.on_its_clock(self.entry.time) if self.market else self.entry.time
+        return moment.replace(tzinfo=None)
+
+    def get_rules(self, trade_date: date, currency: str | None = None) -> Rules:
+        """Return the rules of a trade date in this market, as they are read for a trade's currency."""
+        rules = _select_version(self.rules, self.market, trade_date)
+        if currency is not None:
+            rules = read_rules(rules, currency, is_in_tokyo=self.entry.time.utcoffset() == TOKYO_OFFSET)
+        return self.market.rules_on(trade_date, rules, self.entry.calendars) if self.market else rules
+
+    def open_book(self, view: View) -> Book:
+        """Open the book of the entry's relationship, as it was before the entry."""
+        first = self.entry.submission.messages[0]
+        return Book(Working(view), str(first.broker.lei), str(first.investor.lei))
+
+    def identify(self, subject: str) -> dict[str, Any]:
+        """Return the fields that every outcome has. subject: makes its id unique within the entry."""
+        first, position = self.entry.submission.messages[0], self.entry.position
+        return {
+            "id": result_id(self.contract, position, subject),
+            "position": position,
+            "contract": self.contract,
+            "broker": first.broker.lei,
+            "investor": first.investor.lei,
+        }
+
+
+def _select_version(rules: RulesOn, market: Market | None, day: date) -> Rules:
+    if market is not None and isinstance(rules, RulesVersions):
+        rules = replace(rules, deadlines=())  # the market's deadlines replace the network's
+    return rules.on(day)
+
+
+def list_deadlines(
+    rules: RulesOn, market: Market | None, day: date, calendars: tuple[Calendar, ...]
+) -> tuple[time, ...]:
+    """List a trade date's deadlines on the market's clock."""
+    own = _select_version(rules, market, day)
+    return (market.rules_on(day, own, calendars) if market else own).deadlines.remind_at
+
+
+def find_market(book: Book, entry: Entry) -> Market | None:
+    """Find the market of the entry's own terms, or else of the trade that it refers to."""
+    terms = next(_iter_terms(book, entry.submission.messages), None) if entry.markets else None
+    return market_of(entry.markets, terms) if terms is not None else None
+
+
+def _iter_terms(book: Book, messages: tuple[Message, ...]) -> Iterator[Terms]:
+    yield from (one.terms for one in messages if isinstance(one, Stating))
+    cited = (getattr(one, name, None) for one in messages for name in ("answers", "cancels", "about"))
+    for reference in (each for one in cited if one for each in (one, whole_reference(one)[0])):
+        records = (one for role in Role for one in book.register.list_records(role, reference))
+        yield from (side.terms for one in records if (side := book.find(one.half)))

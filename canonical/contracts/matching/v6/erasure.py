@@ -1,0 +1,72 @@
+"""Erases the sides whose messages both parties have destroyed, and every record that names them."""
+
+from canonical.base import Canonical
+from canonical.contracts.matching.v6.admission import Register, find_role
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.lifecycle import Event, Phase
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import prune_waiting
+from canonical.contracts.matching.v6.storage import (
+    LastReport,
+    Mentions,
+    StoredSide,
+    change_key,
+    discard,
+    history_key,
+    mentions_key,
+    report_key,
+    revision_key,
+    side_key,
+)
+from canonical.contracts.state import View, Working
+from canonical.encoding import digest
+from canonical.result import BlockState, Status, TradeStatus
+from canonical.submission import Submission
+
+
+def list_sides(view: View, submission: Submission) -> tuple[str, ...]:
+    """List the ids of the sides that an accepted submission is about, also if they are gone."""
+    found: dict[str, None] = {}
+    for message in submission.messages:
+        register = Register(Working(view), f"{message.broker.lei}/{message.investor.lei}")
+        role = find_role(message, submission.sender)
+        record = register.find(role, message.reference, message.kind) if role is not None else None
+        if record is not None and (record.digest, record.source.raw) == (digest(message), submission.source):
+            found[record.half] = None
+    return tuple(found)
+
+
+def erase_sides(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
+    """Return the changes that erase some sides; None deletes a record. Their references are free again."""
+    state, books = Working(view), dict[tuple[str, str], Book]()
+    for name in dict.fromkeys(names):
+        if (stored := state.get(side_key(name), StoredSide)) is not None:
+            parties = (stored.broker, stored.investor)
+            book = books.setdefault(parties, Book(state, *parties))
+            _erase(book, book.get(name))
+        if (mentions := state.get(mentions_key(name), Mentions)) is not None:
+            discard(state, *mentions.keys, mentions_key(name))
+        discard(state, history_key(name), revision_key(name))
+    for book in books.values():
+        book.close(None)
+    return state.changes
+
+
+def _erase(book: Book, side: TradeSide) -> None:
+    state, other = book.state, book.find(side.counterpart)
+    discard(state, change_key(book.get_trade_id(side)))
+    if side.phase is Phase.CHANGE_REQUESTED:
+        book.advance(side, Event.DECLINE)
+    book.unpair(side)
+    if other is not None and other.is_locked:  # it stays agreed, so that it is not agreed a second time
+        other.is_orphaned = False
+        block = BlockState(status=Status.MATCHED, sources=other.sources)
+        state.put(report_key(other.id), LastReport(status=TradeStatus.MATCH_AGREED, block=block, funds={}))
+    for name in dict.fromkeys((*(card.half for card in book.list_neighbours(side, None)), *side.candidates)):
+        if (rival := book.find(name)) is not None and side.id in rival.candidates:
+            rival.candidates = tuple(one for one in rival.candidates if one != side.id)
+            book.touch(rival)
+            if (report := state.get(report_key(name), LastReport)) is not None:
+                state.put(report_key(name), report.model_copy(update={"candidates": rival.candidates}))
+    book.remove(side)
+    prune_waiting(book, side.terms)

@@ -1,0 +1,183 @@
+"""Finds the side of its author that a new statement belongs to."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from decimal import Decimal
+
+from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.pairing import ORDER_LINKS, break_tie, contradict, is_same_deal
+from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import sends_singly
+from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement
+from canonical.contracts.matching.v6.storage import (
+    NEAR_MAX,
+    Card,
+    Header,
+    LinksByKind,
+    account_of,
+    encode_link,
+    link_key,
+)
+from canonical.identifiers import LinkKind
+from canonical.message import Kind, Role
+from canonical.problems import Rule
+
+
+@dataclass(slots=True)
+class SideSearch:
+    """The search for one statement. given: the links that it names. accounts: the funds of its whole entry.
+
+    continues_block: it names a block whose earlier funds are agreed, and so goes to another trade.
+    """
+
+    book: Book
+    statement: Statement
+    given: LinksByKind
+    accounts: set[str]
+    continues_block: bool = False
+
+    def find_side(self) -> TradeSide | None:
+        """Search by block, then by order, then by economics. Raises RejectedError if several sides fit."""
+        header = self.statement.header
+        near = self.book.look_up(self.book.build_keys(header.links, header.terms, header.block), NEAR_MAX)
+        if len(near) < NEAR_MAX and not any(
+            card.role == header.source.author or card.has_other for card in near
+        ):
+            return None
+        named = self._search_by_block()
+        found = self._keep_open(named)
+        self.continues_block = len(found) < len(named)
+        found = (
+            found or self._keep_open(self._search_by_link()) or self._keep_open(self._search_by_economics())
+        )
+        if len(found) > 1:
+            text = "several of your trades fit: name the block by its own reference"
+            raise reject("links", ", ".join(one.id for one in found), Rule.UNKNOWN_REFERENCE, text)
+        return found[0] if found else self._find_equal_notice()
+
+    def _search_by_block(self) -> list[TradeSide]:
+        """List the sides that the statement names, or else the counterparts of the sides that it names."""
+        author = self.statement.source.author
+        if own := self._list_named(author):
+            return own
+        paired = (self.book.find(one.counterpart) for one in self._list_named(COUNTERPARTY[author]))
+        return [
+            one for one in paired if one and not contradict(self.given, one.names) and self._is_lacking(one)
+        ]
+
+    def _list_named(self, role: Role) -> list[TradeSide]:
+        links = (encode_link(OWN_BLOCK[role], one) for one in sorted(self.given.get(OWN_BLOCK[role], ())))
+        return [self.book.get(card.half) for card in self._look_up(links) if card.role == role]
+
+    def _look_up(self, links: Iterable[str]) -> list[Card]:
+        return self.book.look_up(link_key(self.book.relationship, link) for link in links)
+
+    def _search_by_link(self) -> list[TradeSide]:
+        found = self._keep_fitting(self._list_own(self._look_up(self.statement.header.links)))
+        return break_tie(found, lambda one: not one.is_locked, self._has_room)
+
+    def _search_by_economics(self) -> list[TradeSide]:
+        """Find the one side with equal economics, or without a block and with such a counterpart."""
+        book, header = self.book, self.statement.header
+        cards = book.look_up(book.build_keys((), header.terms, header.block))
+        found = break_tie(self._keep_fitting(self._list_own(cards)), lambda one: not one.is_locked)
+        if not found:
+            theirs = (card for card in cards if card.other_lacks_block and card.role != header.source.author)
+            paired = (book.find(book.get(card.half).counterpart) for card in theirs)
+            found = self._keep_fitting(one for one in paired if one and not contradict(self.given, one.names))
+        return found if len(found) == 1 else []
+
+    def _list_own(self, cards: list[Card]) -> list[TradeSide]:
+        author = self.statement.source.author
+        return [
+            self.book.get(one.half)
+            for one in cards
+            if one.role == author and not contradict(self.given, one.names)
+        ]
+
+    def _keep_fitting(self, sides: Iterable[TradeSide]) -> list[TradeSide]:
+        return [
+            one
+            for one in sides
+            if is_same_deal(one.terms, self.statement.header.terms) and self._is_lacking(one)
+        ]
+
+    def _is_lacking(self, side: TradeSide) -> bool:
+        """Return whether a side lacks what the statement brings, and states no other block."""
+        new = self.statement.header
+        if side.block and new.block and any(side.block[n] != new.block[n] for n in ("quantity", "price")):
+            return False
+        same_kind = [one for one in side.headers if one.source.kind is new.source.kind]
+        by_fund = not any(one.block for one in (new, *same_kind))
+        return not same_kind or (by_fund and find_duplicate_account(side, self.statement) is None)
+
+    def _has_room(self, side: TradeSide) -> bool:
+        block = side.block or self.statement.header.block
+        quantity = sum_quantities(derive_parts((*side.statements, self.statement)))
+        return block is None or quantity <= Decimal(block["quantity"])
+
+    def _keep_open(self, sides: list[TradeSide]) -> list[TradeSide]:
+        return [one for one in sides if not self._is_closed(one)]
+
+    def _is_closed(self, side: TradeSide) -> bool:
+        """Return whether a trade was agreed without the entry's funds, and no stated block covers them."""
+        broker = self.book.find_by_role(side, Role.BROKER) if side.is_locked else None
+        if broker is None or not self.accounts.isdisjoint(side.accounts):
+            return False
+        if broker.block is None and self.statement.lines:
+            return True
+        return len(self.accounts) == 1 and sends_singly(self.book, broker)
+
+    def _find_equal_notice(self) -> TradeSide | None:
+        """Find the broker's side that has reported the same block of the same order already.
+
+        Two blocks stay two if they name different executions or blocks, or if each has its own confirmations.
+        Two bare notices count once only if one names an execution: an order may have equal blocks.
+        """
+        new = self.statement.header
+        if new.source.kind is not Kind.EXECUTION_NOTICE:
+            return None
+        orders = (link for link in new.links if link.partition("/")[0] in ORDER_LINKS)
+        found = [
+            side
+            for side in (
+                self.book.get(card.half) for card in self._look_up(orders) if card.role == Role.BROKER
+            )
+            if any(is_equal_notice(new, one) for one in side.headers)
+            and self._complements(side)
+            and all(not ids.isdisjoint(self.given.get(kind, ids)) for kind, ids in side.given_names.items())
+        ]
+        return found[0] if len(found) == 1 else None
+
+    def _complements(self, side: TradeSide) -> bool:
+        if self.accounts:
+            return not any(one.funds for one in side.headers)
+        has_report = any(one.funds and one.block for one in side.headers)
+        has_execution = LinkKind.EXECUTION in self.given or LinkKind.EXECUTION in side.names
+        return has_execution or (has_report and not side.is_locked)
+
+
+def is_equal_notice(notice: Header, other: Header) -> bool:
+    """Return whether two notices state the same deal, settlement date, quantity and price."""
+    ours, theirs = notice.block or {}, other.block or {}
+    return (
+        notice.source.kind is other.source.kind is Kind.EXECUTION_NOTICE
+        and all(ours[name] == theirs[name] for name in ("quantity", "price", "currency"))
+        and is_same_deal(notice.terms, other.terms)
+        and notice.terms.settlement_date == other.terms.settlement_date
+    )
+
+
+def find_duplicate_account(side: TradeSide, new: Statement) -> str | None:
+    """Find the code of a fund that another statement of the same kind has already, unless at other prices."""
+    prices: dict[str, set[str | None]] = {}
+    for statement in side.statements:
+        for line in statement.lines.values() if statement.source.kind is new.source.kind else ():
+            prices.setdefault(line.account, set()).add(line.figures.values.get("price"))
+    for line in new.lines.values() if prices else ():
+        known, price = prices.get(line.account), line.figures.values.get("price")
+        if known and (price is None or price in known or None in known):
+            return account_of(line.account).code
+    return None

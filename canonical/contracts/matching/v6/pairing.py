@@ -1,0 +1,170 @@
+"""Pairs the two parties' sides: by reference, else by economics. A tie is reported, never guessed.
+
+A better rank separates an open pair of a worse one, so the order of arrival does not matter.
+"""
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from enum import IntEnum
+from typing import Final
+
+from canonical.contracts.matching.v6.admission import COUNTERPARTY
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.storage import Card, LinksByKind, Standing
+from canonical.identifiers import Instrument, LinkKind
+from canonical.trade import Terms
+
+CANDIDATES_MAX: Final = 5
+ORDER_LINKS: Final = (LinkKind.CLIENT_ORDER, LinkKind.BROKER_ORDER)  # an order may have several blocks
+_EXECUTION: Final = LinkKind.EXECUTION.value
+_AGREED, _PAIRED, _UNCLEAR = Standing.AGREED.value, Standing.PAIRED.value, Standing.UNCLEAR.value
+
+
+class Rank(IntEnum):
+    """The evidence that two sides are one trade. Economics: side, security, trade date and quantity."""
+
+    NONE = 0
+    ECONOMICS = 1
+    ORDER = 2
+    ORDER_AND_ECONOMICS = 3
+    BLOCK = 4
+
+
+def pair_sides(book: Book) -> None:
+    """Pair the changed sides, and those that the change affects, as well as they now can be."""
+    changed = tuple(book.touched)
+    queue = deque(dict.fromkeys((*changed, *_list_pairable(book.list_affected()))))
+    while queue:
+        side = book.find(queue.popleft())
+        if side is not None and not side.is_locked and (side.counterpart is None or side.id in changed):
+            queue.extend(_pair_side(book, side))
+
+
+def _list_pairable(cards: Iterable[Card]) -> list[str]:
+    """List the open sides that are in a tie, or whose links may fit one of the counterparty's."""
+    still_open = [card for card in cards if card.standing != _AGREED]
+    offers: dict[str, LinksByKind | None] = {
+        role: _merge_names([card.names for card in still_open if card.role != role]) for role in COUNTERPARTY
+    }
+    return [
+        card.half
+        for card in still_open
+        if card.standing == _UNCLEAR
+        or ((names := offers[card.role]) is not None and not contradict(names, card.names))
+    ]
+
+
+def _merge_names(sides: list[LinksByKind]) -> LinksByKind | None:
+    """Unite the links of the kinds that all sides have: whoever contradicts these contradicts each side."""
+    if len(sides) <= 1:
+        return sides[0] if sides else None
+    shared = sorted(set(sides[0]).intersection(*sides[1:]))
+    return {kind: frozenset[str]().union(*[names[kind] for names in sides]) for kind in shared}
+
+
+def _pair_side(book: Book, side: TradeSide) -> list[str]:
+    """Give a side a better counterpart if there is exactly one. Return the sides to look at again."""
+    again = []
+    if side.counterpart is not None and _rank_current(book, side) is Rank.NONE:
+        again.append(side.counterpart)
+        book.unpair(side)
+    best = _list_best(book, side)
+    if len(best) == 1 and _list_best(book, best[0]) == [side]:
+        return again + _switch(book, side, best[0])
+    candidates = tuple([one.id for one in best[:CANDIDATES_MAX]])
+    if side.counterpart is None and candidates != side.candidates:
+        side.candidates = candidates
+        book.touch(side)
+    return again
+
+
+def _switch(book: Book, side: TradeSide, other: TradeSide) -> list[str]:
+    """Pair two sides. Return their former counterparts, and the neighbours that this may help."""
+    left = [one.counterpart for one in (side, other) if one.counterpart is not None]
+    book.unpair(side)
+    book.unpair(other)
+    near = (*book.list_neighbours(side), *book.list_neighbours(other))
+    if left:
+        helped = _list_pairable(card for card in near if card.standing != _PAIRED)
+    else:
+        helped = [card.half for card in near if card.standing == _UNCLEAR]
+    book.pair(side, other)
+    return left + [name for name in helped if name not in (side.id, other.id)]
+
+
+def _list_best(book: Book, side: TradeSide) -> list[TradeSide]:
+    """List the counterparts of the highest rank that improves on both sides' present pairs."""
+    floor, ranked = _rank_current(book, side), dict[Rank, list[TradeSide]]()
+    for other in iter_open_counterparts(book, side, book.list_neighbours(side)):
+        if (rank := rank_pair(side, other)) > max(floor, _rank_current(book, other)):
+            ranked.setdefault(rank, []).append(other)
+    return break_tie(
+        ranked[max(ranked)] if ranked else [],
+        lambda one: is_same_deal(side.terms, one.terms),
+        lambda one: one.get_figure("quantity") == side.get_figure("quantity"),
+        lambda one: one.get_figure("price") == side.get_figure("price"),
+        lambda one: bool(side.lines) and collect_quantities(one) == collect_quantities(side),
+    )
+
+
+def iter_open_counterparts(book: Book, side: TradeSide, cards: Iterable[Card]) -> Iterator[TradeSide]:
+    """Yield the counterparty's open sides among some cards whose links do not contradict a side's."""
+    for card in cards:
+        if card.role != side.role and card.standing != _AGREED and not contradict(side.names, card.names):
+            yield book.get(card.half)
+
+
+def _rank_current(book: Book, side: TradeSide) -> Rank:
+    other = book.find(side.counterpart)
+    return Rank.NONE if other is None or contradict(side.names, other.names) else rank_pair(side, other)
+
+
+def rank_pair(side: TradeSide, other: TradeSide) -> Rank:
+    """Rank two sides whose links do not contradict each other."""
+    shared = list_shared_kinds(side.names, other.names)
+    if any(kind not in ORDER_LINKS for kind in shared):
+        return Rank.BLOCK
+    quantity = side.get_figure("quantity")
+    if quantity and quantity == other.get_figure("quantity") and is_same_deal(side.terms, other.terms):
+        return Rank.ORDER_AND_ECONOMICS if shared else Rank.ECONOMICS
+    return Rank.ORDER if shared else Rank.NONE
+
+
+def list_shared_kinds(ours: LinksByKind, theirs: LinksByKind) -> list[str]:
+    """List the kinds of link in which both name the same thing."""
+    return [kind for kind, values in ours.items() if not values.isdisjoint(theirs.get(kind, ()))]
+
+
+def contradict(ours: LinksByKind, theirs: LinksByKind) -> bool:
+    """Return whether both name an order or a block, and not the same. A block has many executions."""
+    for kind, values in ours.items():
+        if kind in theirs and kind != _EXECUTION and values.isdisjoint(theirs[kind]):
+            return True
+    return False
+
+
+def is_same_deal(ours: Terms, theirs: Terms) -> bool:
+    """Return whether side, trade date and security are equal."""
+    one, other = name_securities(ours.instrument, theirs.instrument)
+    return ours.side is theirs.side and ours.trade_date == theirs.trade_date and one == other
+
+
+def name_securities(ours: Instrument, theirs: Instrument) -> tuple[str, str]:
+    """Return the codes to compare: the ISINs. A local code counts only where a statement has no ISIN."""
+    if not (ours.isin and theirs.isin) and ours.japan_code and theirs.japan_code:
+        return ours.japan_code, theirs.japan_code
+    return ours.isin or ours.japan_code or "", theirs.isin or theirs.japan_code or ""
+
+
+def collect_quantities(side: TradeSide) -> dict[tuple[str, str], None]:
+    """Return the account and quantity of each fund of a side, as an ordered set."""
+    return {(line.account, line.figures.quantity): None for line in side.lines}
+
+
+def break_tie(sides: list[TradeSide], *tests: Callable[[TradeSide], bool]) -> list[TradeSide]:
+    """Narrow several sides down by one test after the other. A test that none passes decides nothing."""
+    for test in tests:
+        if len(sides) > 1:
+            sides = [one for one in sides if test(one)] or sides
+    return sides

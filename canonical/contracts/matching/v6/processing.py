@@ -1,0 +1,261 @@
+"""Applies one party's messages to its side of a trade."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from canonical.contracts.matching.v6.admission import (
+    COUNTERPARTY,
+    Incoming,
+    RejectedError,
+    Responding,
+    Stating,
+    reject,
+)
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.calculation import build_adoption
+from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account, is_equal_notice
+from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
+from canonical.contracts.matching.v6.repetition import drop_confirmed, drop_from_reports, find_reported_side
+from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import is_split_up, total_investor_block
+from canonical.contracts.matching.v6.statement import (
+    Adjustment,
+    Reason,
+    Statement,
+    collect_accounts,
+    list_given_links,
+    read_statement,
+)
+from canonical.contracts.matching.v6.storage import (
+    Change,
+    Line,
+    MessageRecord,
+    Response,
+    account_key,
+    group_links,
+)
+from canonical.contracts.matching.v6.trade import read_trade
+from canonical.identifiers import FundAccount
+from canonical.message import CalculationRequest, Cancellation, Kind, Message, Role
+from canonical.problems import Rule
+from canonical.result import ChangeState
+from canonical.source import Source
+from canonical.trade import Terms
+
+
+class ConsentNeededError(RejectedError):
+    """A message would change an agreed trade. The entry is then applied as a change request instead."""
+
+    def __init__(self, side: TradeSide, field: str, reference: str) -> None:
+        super().__init__(*reject(field, reference, Rule.NOT_ALLOWED, NEEDS_CONSENT).problems)
+        self.side = side.id
+
+
+@dataclass(slots=True)
+class Effects:
+    """What an entry has done that the sides' statements no longer show, for its results."""
+
+    # By side:
+    withdrawn_by: dict[str, Source] = field(default_factory=dict)
+    cancellations: dict[str, list[Source]] = field(default_factory=dict)
+    cancelled_funds: dict[str, list[tuple[Line, Source]]] = field(default_factory=dict)
+    repetitions: list[tuple[str, Statement]] = field(default_factory=list)
+    requests: list[tuple[str, CalculationRequest, Source]] = field(default_factory=list)
+    continued: list[str] = field(default_factory=list)
+    # By trade:
+    changes: dict[str, tuple[Change, ChangeState]] = field(default_factory=dict)
+    amendments: dict[str, tuple[Message, ...]] = field(default_factory=dict)
+    cancelled_trades: dict[str, tuple[Terms, tuple[Source, ...]]] = field(default_factory=dict)
+
+
+class Processor:
+    """Applies the messages of one submission in order. Its statements all go to one side."""
+
+    def __init__(self, book: Book, context: Context, effects: Effects, messages: Sequence[Message]) -> None:
+        self._book, self._context, self._effects, self._messages = book, context, effects, messages
+        self._side: str | None = None
+        self._replaced: dict[str, dict[Kind, str]] = {}
+
+    def process(self, incoming: Incoming) -> None:
+        """Apply a message. Raises RejectedError, after which the book must be discarded."""
+        message, source = incoming.message, incoming.source
+        target = self._replace(message.replaces, source) if message.replaces is not None else self._side
+        if isinstance(message, Stating):
+            side = self._add_statement(incoming, message, self._book.find(target)).id
+        elif isinstance(message, Cancellation):
+            side = self._cancel(message, source)
+        elif isinstance(message, CalculationRequest):
+            side = self._request_calculation(message, source).id
+        else:
+            assert isinstance(message, Responding), "reminders and change responses do not come here"
+            side = apply_response(self._book, self._context, message, source).id
+        self._book.record_message(incoming, side)
+
+    def _add_statement(self, incoming: Incoming, message: Stating, side: TradeSide | None) -> TradeSide:
+        book, new = self._book, read_statement(message, incoming.source)
+        responses = list[Response]()
+        given = group_links(list_given_links(message)) if side is None else {}
+        if side is None and new.is_single and (side := find_reported_side(book, new, given)):
+            statements, responses = drop_from_reports(side, new)
+            if side.is_locked:
+                self._effects.repetitions.append((side.id, new))
+                return side
+            book.restate(side, statements)
+        if side is None:
+            search = SideSearch(book, new, given, collect_accounts(self._messages))
+            side = search.find_side() or book.open_side(incoming, message.terms)
+            if search.continues_block:
+                self._effects.continued.append(side.id)
+        if new.is_report:
+            new = drop_confirmed(new, side)
+        if (code := find_duplicate_account(side, new)) is not None:
+            text = (
+                "this account stands in another message of yours for this block: replace or cancel that one"
+            )
+            raise reject("account", code, Rule.DUPLICATE, text)
+        if message.block is not None:
+            side.content.summed_quantity = None
+        book.restate(side, (*side.statements, new))
+        book.add_responses(side, responses)
+        if is_split_up(side.headers):
+            total_investor_block(book, side)
+        self._side = side.id
+        return side
+
+    def _replace(self, reference: str, by: Source) -> str:
+        """Withdraw all that the replaced raw message stated. Return the side for its replacement."""
+        if reference not in self._replaced:
+            records = self._book.register.list_in_force(by.author, reference)
+            kinds = [one.kind for one in self._messages if one.replaces == reference]
+            if not (raws := [one.source.raw for one in records if one.source.kind in kinds]):
+                raise _reject_not_in_force("replaces", reference)
+            records = [one for one in records if one.source.raw in raws]
+            for record in records:
+                self._withdraw(record, by, "replaces")
+            self._replaced[reference] = {one.source.kind: one.half for one in records}
+        sides = self._replaced[reference]
+        return sides.get(by.kind) or next(iter(sides.values()))
+
+    def _withdraw(self, record: MessageRecord, by: Source, field: str) -> None:
+        book, source = self._book, record.source
+        side = book.find(record.half)
+        if side is not None:
+            _check_unlocked(side, field, source.reference)
+        book.register.retire(source)
+        if side is None:
+            return
+        side.content.responses = tuple(one for one in side.responses if one.source != source)
+        for one in book.list_pair(
+            side
+        ):  # an affirmation or a consent also has an effect on its author's side
+            kept = tuple(each.revert(source) for each in one.statements if each.source != source)
+            if one is side or kept != one.statements:
+                book.restate(one, kept)
+                total_investor_block(book, one)
+                self._effects.withdrawn_by[one.id] = by
+
+    def _cancel(self, message: Cancellation, by: Source) -> str:
+        """Cancel the author's messages of every kind with a reference, or one fund of them."""
+        if message.replaces is not None:
+            text = "a cancellation stays: to take it back, send what it cancelled under a new reference"
+            raise reject("replaces", message.replaces, Rule.NOT_ALLOWED, text)
+        in_force = self._book.register.list_in_force(by.author, message.cancels)
+        records = [
+            one
+            for one in in_force
+            if one.source.kind is not Kind.CANCELLATION and self._cancel_one(one, message.account, by)
+        ]
+        if not records and message.account is not None:
+            text = "no message of yours with this reference and this fund is in force"
+            raise reject("account", message.account.code, Rule.UNKNOWN_ACCOUNT, text)
+        if not records:
+            raise _reject_not_in_force("cancels", message.cancels)
+        for name in dict.fromkeys(one.half for one in records):
+            self._effects.cancellations.setdefault(name, []).append(by)
+            if (side := self._book.find(name)) is not None:
+                self._cancel_remains(side)
+        self._side = next((one.half for one in records if one.source.kind not in ANSWERED_KINDS), self._side)
+        return records[0].half
+
+    def _cancel_one(self, record: MessageRecord, account: FundAccount | None, by: Source) -> bool:
+        """Cancel a message or one of its funds. Return False if it has no such fund."""
+        book = self._book
+        side = book.find(record.half)
+        statement = side.find_statement(record.source) if side is not None else None
+        stated = statement.lines if statement is not None else {}
+        lines = {
+            n: line for n, line in stated.items() if account is None or line.account == account_key(account)
+        }
+        if account is not None and not lines:
+            return False
+        if side is None or account is None or len(lines) == len(stated):
+            self._withdraw(record, by, "cancels")
+        else:
+            _check_unlocked(side, "cancels", record.source.reference)
+            if len(lines) > 1:
+                text = (
+                    "this fund stands several times in the message, at several prices: take back all of the "
+                    "message"
+                )
+                raise reject("account", account.code, Rule.NOT_ALLOWED, text)
+            adjustment = Adjustment(reason=Reason.CANCELLED, by=by, dropped=tuple(lines))
+            book.restate(
+                side, [one.adjust(adjustment) if one is statement else one for one in side.statements]
+            )
+            total_investor_block(book, side)
+        self._effects.cancelled_funds.setdefault(record.half, []).extend(
+            (line, by) for line in lines.values()
+        )
+        if side is not None and side.role is Role.INVESTOR and (broker := book.find(side.counterpart)):
+            accounts = {line.account for line in lines.values()}
+            broker.keep_responses(lambda _, line: line.account not in accounts)
+            book.touch(broker)
+        return True
+
+    def _cancel_remains(self, side: TradeSide) -> None:
+        """Cancel what cannot stand alone: an adoption, or the duplicate of an agreed trade's notice."""
+        remaining = set(side.sources)
+        cancelled = [one for one in side.stored.statements if one.source not in remaining]
+        twins = cancelled if side.phase is Phase.AMENDING and any(one.funds for one in cancelled) else []
+        if cancelled and all(
+            one.source.kind is Kind.CALCULATION_REQUEST or any(is_equal_notice(one, twin) for twin in twins)
+            for one in side.headers
+        ):
+            self._book.register.retire(*side.sources)
+            self._book.restate(side, ())
+
+    def _request_calculation(self, message: CalculationRequest, source: Source) -> TradeSide:
+        """Note a request for the shared calculation, or let it replace the author's own amounts."""
+        book, authors = self._book, (source.author, COUNTERPARTY[source.author])
+        records = (one for author in authors for one in book.register.list_in_force(author, message.about))
+        if (side := next(filter(None, (book.find(one.half) for one in records)), None)) is None:
+            text = "no message of either side with this reference is in force"
+            raise reject("about", message.about, Rule.UNKNOWN_REFERENCE, text)
+        if not message.adopts:
+            self._effects.requests.append((side.id, message, source))
+            return side
+        if (own := book.find_by_role(side, source.author)) is None:
+            text = "you have said nothing of this trade yet: state it, then take the calculated figures over"
+            raise reject("adopts", message.reference, Rule.NOT_ALLOWED, text)
+        _check_unlocked(own, "about", message.about)
+        trade = read_trade(book, self._context, own)
+        adoption = build_adoption(
+            trade, trade.broker if own.role is Role.BROKER else trade.investor, message, source
+        )
+        book.register.retire(*(one.source for one in own.statements if one.has_amounts))
+        book.restate(own, (*(one for one in own.statements if not one.has_amounts), adoption))
+        return own
+
+
+def _check_unlocked(side: TradeSide, field: str, reference: str) -> None:
+    """Raise ConsentNeededError unless a withdrawal leaves the trade in its phase."""
+    if TRANSITIONS.get((side.phase, Event.WITHDRAW)) is not side.phase:
+        raise ConsentNeededError(side, field, reference)
+
+
+def _reject_not_in_force(field: str, reference: str) -> RejectedError:
+    return reject(
+        field, reference, Rule.UNKNOWN_REFERENCE, "no message of yours with this reference is in force"
+    )

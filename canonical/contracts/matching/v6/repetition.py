@@ -1,0 +1,139 @@
+"""Counts a fund once that a broker confirms twice: in a report of the block, and by itself.
+
+The single confirmation stands for the fund, so that it can be replaced, cancelled and affirmed by itself.
+"""
+
+from collections.abc import Collection, Iterable
+
+from canonical.conditions import merge_conditions
+from canonical.contracts.matching.v6.admission import reject
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.figures import PAID_CURRENCY, parse_conditions, without_internals
+from canonical.contracts.matching.v6.pairing import contradict, is_same_deal
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import OWN_BLOCK, Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.storage import Line, LinksByKind, Response, account_of, link_key
+from canonical.message import Kind, Role
+from canonical.problems import Rule
+from canonical.source import Source
+
+
+def find_reported_side(book: Book, single: Statement, given: LinksByKind) -> TradeSide | None:
+    """Find the side whose report a single confirmation repeats.
+
+    Raises RejectedError if the confirmation names a block whose report has other figures for its fund.
+    """
+    blocks = [link for link in single.header.links if link.partition("/")[0] in OWN_BLOCK.values()]
+    named = _list_reported(book, single, given, blocks)
+    found = []
+    for side in named or _list_reported(book, single, given, single.header.links):
+        reports = [one for one in side.statements if one.is_report]
+        repeated = {number for one in reports for number in _map_repeated(one, single).values()}
+        news = [line.account for number, line in single.lines.items() if number not in repeated]
+        known = {line.account for one in reports for line in one.lines.values()} if named else set()
+        if (account := next((one for one in news if one in known), None)) is not None:
+            text = (
+                "your report of this block gives other figures for this account: replace the report, or "
+                "correct this message"
+            )
+            raise reject("account", account_of(account).code, Rule.DUPLICATE, text)
+        if not news:
+            found.append(side)
+    return found[0] if len(found) == 1 else None
+
+
+def _list_reported(
+    book: Book, single: Statement, given: LinksByKind, links: Iterable[str]
+) -> list[TradeSide]:
+    cards = book.look_up(link_key(book.relationship, link) for link in links)
+    sides = dict.fromkeys(book.find_by_role(book.get(card.half), Role.BROKER) for card in cards)
+    return [
+        side
+        for side in sides
+        if side is not None
+        and is_same_deal(side.terms, single.header.terms)
+        and not contradict(given, side.names)
+        and any(one.source.kind is Kind.CONFIRMATION and one.block and one.funds for one in side.headers)
+    ]
+
+
+def _map_repeated(report: Statement, single: Statement) -> dict[int, int]:
+    """Map the numbers of a report's lines to those of the lines that repeat them."""
+    numbers = {get_part_key(line): number for number, line in single.lines.items()}
+    accounts = {account for account, _ in numbers}
+    return {
+        number: other
+        for number, line in report.lines.items()
+        if line.account in accounts
+        and (other := numbers.get(get_part_key(line))) is not None
+        and _is_repetition(line, single.lines[other])
+    }
+
+
+def get_part_key(line: Line) -> tuple[str, str | None]:
+    """Return the account and price, which identify a line within a message."""
+    return line.account, line.figures.values.get("price")
+
+
+def _is_repetition(line: Line, other: Line) -> bool:
+    theirs = other.figures.values
+    return all(
+        theirs.get(name, value) == value for name, value in without_internals(line.figures.values).items()
+    )
+
+
+def drop_confirmed(report: Statement, side: TradeSide) -> Statement:
+    """Return a new report without the lines that the side's single confirmations have already."""
+    singles = {
+        get_part_key(line): (one, line)
+        for one in side.statements
+        if one.is_single
+        for line in one.lines.values()
+    }
+    dropped = []
+    for number, line in report.lines.items() if singles else ():
+        if (found := singles.get(get_part_key(line))) and _is_repetition(line, found[1]):
+            _check_settles_alike(report, line, *found)
+            dropped.append(number)
+    return _drop(report, dropped, report.source)
+
+
+def _drop(report: Statement, numbers: Collection[int], by: Source) -> Statement:
+    return (
+        report.adjust(Adjustment(reason=Reason.REPEATED, by=by, dropped=tuple(numbers)))
+        if numbers
+        else report
+    )
+
+
+def _check_settles_alike(report: Statement, line: Line, single: Statement, other: Line) -> None:
+    """Raise RejectedError if equal figures are to settle in two ways."""
+    ours, theirs = line.figures.values, other.figures.values
+    if ours.get(PAID_CURRENCY) != theirs.get(PAID_CURRENCY):
+        change = "in another currency"
+    elif report.header.terms.settlement_date != single.header.terms.settlement_date:
+        change = "on another date"
+    elif merge_conditions(parse_conditions(ours), None) != merge_conditions(parse_conditions(theirs), None):
+        change = "under other conditions"
+    else:
+        return
+    text = (
+        f"another confirmation of yours settles this account {change}: replace that one, or correct "
+        "this message"
+    )
+    raise reject("account", account_of(line.account).code, Rule.DUPLICATE, text)
+
+
+def drop_from_reports(side: TradeSide, single: Statement) -> tuple[list[Statement], list[Response]]:
+    """Return a side's statements without the repeated lines, and their responses, redirected to `single`."""
+    statements, moved = [], []
+    for statement in side.statements:
+        repeated = _map_repeated(statement, single) if statement.is_report else {}
+        for number, other in repeated.items():
+            _check_settles_alike(statement, statement.lines[number], single, single.lines[other])
+        statements.append(_drop(statement, repeated, single.source))
+        for one in side.responses if repeated else ():
+            lines = tuple(repeated[number] for number in one.lines if number in repeated)
+            if lines and one.answers == statement.source:
+                moved.append(one.model_copy(update={"answers": single.source, "lines": lines}))
+    return statements, moved

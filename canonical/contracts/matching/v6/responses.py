@@ -1,0 +1,210 @@
+"""Applies an affirmation, acceptance or rejection to the counterparty's statement that it answers."""
+
+from collections import Counter
+from decimal import Decimal
+from functools import reduce
+from typing import Final
+
+from canonical.amounts import plain
+from canonical.conditions import Conditions, merge_conditions, overlay_conditions
+from canonical.contracts.matching.v6.admission import (
+    COUNTERPARTY,
+    RejectedError,
+    Responding,
+    is_acceptance,
+    reject,
+)
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.disclosure import check_disclosed
+from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
+from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT
+from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
+from canonical.contracts.matching.v6.repetition import get_part_key
+from canonical.contracts.matching.v6.revisions import is_awaiting_trust_bank
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import total_investor_block
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.storage import Line, Response, Values, account_key
+from canonical.contracts.matching.v6.trade import read_trade
+from canonical.contracts.matching.v6.trust_bank import needs_trust_bank
+from canonical.encoding import canonical_bytes
+from canonical.message import (
+    Affirmation,
+    AllocationResponse,
+    BlockResponse,
+    Kind,
+    TrustBankAffirmation,
+    whole_reference,
+)
+from canonical.problems import Rule
+from canonical.source import Source
+
+ANSWERED_KINDS: Final = {
+    Kind.AFFIRMATION: (Kind.CONFIRMATION,),
+    Kind.BLOCK_RESPONSE: (Kind.EXECUTION_NOTICE, Kind.CONFIRMATION),
+    Kind.ALLOCATION_RESPONSE: (Kind.ALLOCATION_INSTRUCTION,),
+    # The broker's figures may also stand in its adoption, or in its consent to an amendment.
+    Kind.TRUST_BANK_AFFIRMATION: (
+        Kind.CONFIRMATION,
+        Kind.CALCULATION_REQUEST,
+        Kind.CHANGE_RESPONSE,
+        Kind.ALLOCATION_RESPONSE,
+    ),
+}
+
+Selection = dict[Statement, tuple[int, ...]]
+"""The numbers of some lines of each statement."""
+
+
+def apply_response(book: Book, context: Context, message: Responding, source: Source) -> TradeSide:
+    """Apply a response, and return the side that it answers. Raises RejectedError."""
+    side, answered, number = _find_answered(book, message, source)
+    accepts = is_acceptance(message)
+    if isinstance(message, TrustBankAffirmation) and not needs_trust_bank(read_trade(book, context, side)):
+        text = "the agreed rules ask for no affirmation of this trade by a trust bank: nothing to do"
+        raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
+    if answered is None:  # it only repeated funds of an agreed trade
+        if not side.is_locked or isinstance(message, AllocationResponse):
+            raise _reject_unknown(message)
+        if not accepts:
+            raise reject("answers", message.answers, Rule.NOT_ALLOWED, NEEDS_CONSENT)
+        return side
+    selected = _select_lines(side, answered, message, number)
+    reason = message.remarks or ("" if accepts else "refused")
+    responses = [
+        Response(source=source, answers=one.source, lines=lines, agreed=accepts, reason=reason)
+        for one, lines in selected.items()
+    ]
+    book.add_responses(side, responses)
+    if type(message) is Affirmation and accepts:
+        lines = [one.lines[n] for one, numbers in selected.items() for n in numbers]
+        check_disclosed(book, side, lines, message.answers)
+        own = book.find(side.counterpart)
+        if own is not None and not side.is_locked and not is_awaiting_trust_bank(book, side):
+            takes_block = message.account is None and number is None and _is_all_affirmed(side, own)
+            _accept_figures(book, own, side, lines, source, takes_block=takes_block)
+    return side
+
+
+def _find_answered(
+    book: Book, message: Responding, source: Source
+) -> tuple[TradeSide, Statement | None, int | None]:
+    """Find the answered statement, and the number of one line: "R1/3" is a message, or else line 3 of R1."""
+    author = COUNTERPARTY[source.author]
+    for reference, number in ((message.answers, None), whole_reference(message.answers)):
+        for record in book.register.list_in_force(author, reference, ANSWERED_KINDS[message.kind]):
+            if (
+                (side := book.find(record.half))
+                and (side := book.find_by_role(side, author))
+                and not record.asks
+            ):
+                return side, side.find_statement(record.source), number
+    raise _reject_unknown(message)
+
+
+def _reject_unknown(message: Responding) -> RejectedError:
+    text = "no message of the other side with this reference, or no such fund in it, is in force"
+    return reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
+
+
+def _select_lines(side: TradeSide, answered: Statement, message: Responding, number: int | None) -> Selection:
+    """Select the lines that a response is about; none for a response to the block."""
+    if isinstance(message, BlockResponse):
+        return {answered: ()}
+    if isinstance(message, TrustBankAffirmation) and message.parts is not None:
+        return {answered: _select_parts(answered, message, set(message.parts))}
+    named = message.refused_accounts if isinstance(message, AllocationResponse) else (message.account,)
+    accounts = {account_key(one) for one in named if one is not None}
+    cited = [get_part_key(line) for n, line in enumerate(answered.stated_lines, 1) if n == number]
+    selected: Selection = {}
+    for one in side.statements:
+        # An answer to a report also answers the single confirmations that stand for its lines.
+        if one is answered or (answered.is_report and one.is_single):
+            meant = (n for n, line in one.lines.items() if not accounts or line.account in accounts)
+            if numbers := tuple(n for n in meant if number is None or get_part_key(one.lines[n]) in cited):
+                selected[one] = numbers
+    if not selected and isinstance(message, Affirmation) and message.account is not None:
+        text = "the message that you answer has no such fund: name the account as it has it"
+        raise reject("account", message.account.code, Rule.UNKNOWN_ACCOUNT, text)
+    if not selected or not accounts <= {one.lines[n].account for one, own in selected.items() for n in own}:
+        raise _reject_unknown(message)
+    return selected
+
+
+def _select_parts(answered: Statement, message: Responding, ids: set[str]) -> tuple[int, ...]:
+    """Select lines by the ids of their agreed parts, which number a fund's lines in the order of price."""
+    by_price = sorted(answered.lines.items(), key=lambda one: Decimal(one[1].figures.values.get("price", 0)))
+    counts, numbers = Counter[str](), []
+    for number, line in by_price:
+        counts[line.account] += 1
+        if f"{line.account}/{counts[line.account]}" in ids:
+            numbers.append(number)
+    if len(numbers) < len(ids):
+        raise _reject_unknown(message)
+    return tuple(numbers)
+
+
+def _is_all_affirmed(broker: TradeSide, investor: TradeSide) -> bool:
+    """Return whether the investor has affirmed all its own funds, or else the broker's whole block."""
+    parts = derive_parts(broker.statements, broker.responses)
+    affirmed = {account: own for account, own in parts.items() if all(one.is_affirmed for one in own)}
+    return investor.accounts <= affirmed.keys() or plain(sum_quantities(affirmed)) == broker.get_figure(
+        "quantity"
+    )
+
+
+def _accept_figures(
+    book: Book, investor: TradeSide, broker: TradeSide, lines: list[Line], by: Source, *, takes_block: bool
+) -> None:
+    """Let affirmed figures apply instead of the investor's own. takes_block: also terms and block."""
+    counts = Counter(line.account for line in broker.lines)
+    by_price = {get_part_key(line): line for line in lines}
+    by_account = {line.account: line for line in lines}
+    general = reduce(
+        overlay_conditions, (one.settlement.conditions for one in broker.statements if one.settlement), None
+    )
+    statements = []
+    for one in investor.statements:
+        own_counts, figures = Counter(line.account for line in one.lines.values()), []
+        for number, line in one.lines.items():
+            if (theirs := by_account.get(line.account)) and max(
+                counts[line.account], own_counts[line.account]
+            ) > 1:
+                theirs = by_price.get(get_part_key(line))
+            if theirs and (values := _accept_line(line, theirs, general)) != line.figures.values:
+                figures.append((number, values))
+        terms, block = one.header.terms, one.header.block
+        if takes_block:
+            terms = broker.terms.model_copy(update={"matching_model": terms.matching_model})
+            block = block and (broker.block or block)
+        adjustment = Adjustment(
+            reason=Reason.AFFIRMED,
+            by=by,
+            figures=tuple(figures),
+            terms=terms if takes_block else None,
+            block=block if takes_block else None,
+        )
+        is_changed = figures or (terms, block) != (one.header.terms, one.header.block)
+        statements.append(one.adjust(adjustment) if is_changed else one)
+    if takes_block and broker.block is not None:
+        investor.content.summed_quantity = None
+    book.restate(investor, statements)
+    total_investor_block(book, investor)
+
+
+def _accept_line(own: Line, affirmed: Line, general: Conditions | None) -> Values:
+    """Return the affirmed values. An allocation takes only those that it states, and so gains no amounts."""
+    ours, theirs = own.figures.values, affirmed.figures.values
+    values = dict(theirs) if "net" in ours else {name: theirs.get(name, one) for name, one in ours.items()}
+    return keep_own_details(values, ours, overlay_conditions(general, parse_conditions(theirs)))
+
+
+def keep_own_details(accepted: Values, own: Values, prevailing: Conditions | None) -> Values:
+    """Add a party's own chains to values that it accepts, and its conditions unless they are overruled."""
+    values = {name: one for name, one in accepted.items() if name != CONDITIONS}
+    if CHAINS in own:
+        values[CHAINS] = own[CHAINS]
+    if (conditions := merge_conditions(prevailing, parse_conditions(own))) is not None:
+        values[CONDITIONS] = canonical_bytes(conditions).decode()
+    return values

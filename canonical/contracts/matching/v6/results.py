@@ -1,0 +1,369 @@
+"""Moves each changed trade to its next phase, and builds the results. Only what is new is reported."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.calculation import require_calculation
+from canonical.contracts.matching.v6.changes import list_sources
+from canonical.contracts.matching.v6.comparison import Comparison, State, compare_trade, is_unanswered
+from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.details import add_details
+from canonical.contracts.matching.v6.fields import build_note, compare_settlement, derive_status
+from canonical.contracts.matching.v6.figures import parse_block
+from canonical.contracts.matching.v6.lifecycle import Event, Phase
+from canonical.contracts.matching.v6.pairing import (
+    ORDER_LINKS,
+    break_tie,
+    contradict,
+    is_same_deal,
+    list_shared_kinds,
+)
+from canonical.contracts.matching.v6.parts import derive_parts, flatten
+from canonical.contracts.matching.v6.processing import Effects
+from canonical.contracts.matching.v6.revisions import assess_locked, assess_open, preserve_revision
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.storage import (
+    Change,
+    LastReport,
+    Line,
+    Standing,
+    account_key,
+    account_of,
+    change_key,
+    decode_link,
+    discard,
+    report_key,
+    revision_key,
+)
+from canonical.contracts.matching.v6.trade import Trade, find_security, merge_terms, read_trade
+from canonical.contracts.matching.v6.trust_bank import include_trust_bank
+from canonical.encoding import canonical_bytes, digest_of_bytes
+from canonical.identifiers import LINKS_MAX, LinkKind
+from canonical.message import Kind, Role
+from canonical.problems import Rule
+from canonical.result import (
+    Allegement,
+    BlockState,
+    ChangeState,
+    Deadline,
+    Difference,
+    FundState,
+    Result,
+    Status,
+    TradeStatus,
+)
+from canonical.source import Source
+
+
+@dataclass(frozen=True, slots=True)
+class Reporter:
+    """Builds the results of one entry."""
+
+    book: Book
+    context: Context
+    effects: Effects
+
+    def report_cancelled(self) -> Iterator[Result]:
+        """Report the trades that both sides have cancelled, and remove the sides with no statement left."""
+        book = self.book
+        for trade, (terms, sources) in self.effects.cancelled_trades.items():
+            yield Result(
+                **self.context.identify(trade),
+                trade=trade,
+                status=TradeStatus.CANCEL_AGREED,
+                terms=terms,
+                block=BlockState(status=Status.UNMATCHED, sources=sources),
+                cancellations=tuple(one for one in sources if one.kind is Kind.CANCELLATION),
+            )
+        for side in [one for one in book.list_touched() if not one.headers]:
+            trade, by, other = (
+                book.get_trade_id(side),
+                self.effects.withdrawn_by[side.id],
+                book.find(side.counterpart),
+            )
+            book.unpair(side)
+            book.advance(side, Event.EMPTY)
+            book.remove(side)
+            if other is not None:
+                other.is_orphaned = False  # this result says so
+            yield Result(
+                **self.context.identify(f"{trade}/cancelled/{side.id}"),
+                trade=trade,
+                status=TradeStatus.CANCELLED,
+                terms=merge_terms((side,), find_security(book, self.context, (side,))),
+                block=BlockState(status=Status.UNMATCHED, sources=(by, *(other.sources if other else ()))),
+                cancelled_by=side.role,
+                cancellations=self._list_cancellations((side,)) or (by,),
+            )
+
+    def _list_cancellations(self, sides: Iterable[TradeSide]) -> tuple[Source, ...]:
+        return tuple({one: None for side in sides for one in self.effects.cancellations.get(side.id, ())})
+
+    def report_late_figures(self) -> Iterator[Result]:
+        """Join an investor's new figures to the trade that it has affirmed. Others are only answered."""
+        for own in self.book.list_touched():
+            is_alone = own.counterpart is None and not own.candidates
+            if own.role is not Role.INVESTOR or own.stored.statements or not is_alone:
+                continue
+            if (affirmed := _find_affirmed(self.book, own)) is None:
+                continue
+            found = compare_trade(Trade(self.book, self.context, affirmed, own))
+            if found.status is TradeStatus.MATCH_AGREED:
+                own.phase = affirmed.phase
+                self.book.pair(affirmed, own)
+                continue
+            trade = read_trade(self.book, self.context, affirmed)
+            standing = replace(
+                assess_locked(trade), block=_address(found.block, own), diagnosis=found.diagnosis
+            )
+            funds = (_address(one, own) for one in found.funds)
+            yield _build_result(trade, standing, [one for one in funds if one.sources], f"/unlike/{own.id}")
+            self.book.remove(own)
+
+    def report_changed(self) -> Iterator[Result]:
+        """Compare each changed trade. Raises RejectedError if an agreed one would no longer be agreed."""
+        trades: dict[str, TradeSide] = {}
+        for side in self.book.list_touched():
+            trades.setdefault(self.book.get_trade_id(side), side)
+        for name, side in trades.items():
+            last = self.book.state.get(report_key(name), LastReport)
+            if not side.is_locked and is_unanswered(self.book.list_pair(side)):
+                yield from self._report_unmatched(side, last)
+            else:
+                yield from self._report_trade(side, last)
+
+    def _report_unmatched(self, side: TradeSide, last: LastReport | None) -> Iterator[Result]:
+        """Report a side that is alone. For a new one the receipt is enough, unless it is alleged at once."""
+        self.book.advance(side, Event.DIFFER)
+        discard(self.book.state, revision_key(side.id))
+        is_news = side.is_orphaned or bool(side.candidates)
+        if last is not None:
+            is_news = (last.status, last.candidates) != (TradeStatus.UNMATCHED, side.candidates)
+        side.is_orphaned = False
+        cancellations, is_alleged = self._list_cancellations((side,)), self._is_alleged_at_once(side)
+        if last is None and not (is_news or cancellations or is_alleged):
+            return
+        trade = read_trade(self.book, self.context, side)
+        found = compare_trade(trade)
+        if is_news or last is not None:
+            self.book.state.put(report_key(side.id), _summarize(found, side))
+        if is_news or cancellations:
+            block = found.block if is_news else BlockState(status=Status.UNMATCHED)
+            funds = self._add_cancelled_funds(trade, ())
+            yield _build_result(trade, replace(found, block=block), funds, cancellations=cancellations)
+        elif is_alleged:
+            yield _build_result(trade, found, (), alleged=_build_allegement(side))
+
+    def _is_alleged_at_once(self, side: TradeSide) -> bool:
+        if side.stored.statements:
+            return False
+        day = side.terms.trade_date
+        deadlines = self.context.get_rules(day).deadlines
+        return deadlines.allege_at_once or any(
+            self.context.local_time >= datetime.combine(day, at) for at in deadlines.remind_at[-1:]
+        )
+
+    def _report_trade(self, side: TradeSide, last: LastReport | None) -> Iterator[Result]:
+        trade, record = read_trade(self.book, self.context, side), None
+        if side.is_locked:
+            found = assess_locked(trade)
+            if any(one.holds for fund in found.funds for one in fund.differences):
+                preserve_revision(trade)
+        else:
+            found, record = assess_open(trade, self.effects.amendments.get(trade.id, ()))
+        self.book.advance(side, Event.MATCH if found.status is TradeStatus.MATCH_AGREED else Event.DIFFER)
+        side.is_orphaned = False
+        if side.phase is Phase.CHANGE_REQUESTED:
+            found.status = TradeStatus.CHANGE_REQUESTED
+        report, cancellations = _summarize(found, side), self._list_cancellations(self.book.list_pair(side))
+        self.book.state.put(report_key(trade.id), report)
+        if trade.id in self.effects.changes:
+            yield add_details(trade, _build_change_result(trade, found, *self.effects.changes[trade.id]))
+        elif report != last or cancellations or record is not None:
+            funds = found.funds
+            if last is not None and not side.is_locked and found.waiting is None:
+                digests = zip(funds, report.funds.items(), strict=True)
+                funds = tuple(fund for fund, (key, value) in digests if last.funds.get(key) != value)
+            funds = self._add_cancelled_funds(trade, funds)
+            yield add_details(
+                trade, _build_result(trade, found, funds, cancellations=cancellations, agreed=record)
+            )
+
+    def _add_cancelled_funds(self, trade: Trade, funds: tuple[FundState, ...]) -> tuple[FundState, ...]:
+        """Answer a cancellation for each fund that its author no longer names."""
+        states = list(funds)
+        for side in (one for one in trade.sides if one.id in self.effects.cancelled_funds):
+            places, remaining = {account_key(one.account): n for n, one in enumerate(states)}, side.accounts
+            for line, by in (
+                one for one in self.effects.cancelled_funds[side.id] if one[0].account not in remaining
+            ):
+                if (place := places.setdefault(line.account, len(states))) == len(states):
+                    states.append(FundState(account=account_of(line.account), status=Status.UNMATCHED))
+                sources = tuple(dict.fromkeys((*states[place].sources, by)))
+                states[place] = states[place].model_copy(
+                    update={"sources": sources, f"{by.author}_reference": line.reference}
+                )
+        return tuple(states)
+
+    def report_calculations(self) -> Iterator[Result]:
+        """Answer each request for the shared calculation. Raises RejectedError."""
+        for name, request, source in self.effects.requests:
+            if (side := self.book.find(name)) is None:
+                text = "what you ask about is taken back by the same submission: ask or take back, not both"
+                raise reject("about", request.about, Rule.NOT_ALLOWED, text)
+            trade = read_trade(self.book, self.context, side)
+            calculation, found = require_calculation(trade), _assess(trade)
+            reply = {"sources": (source,), "differences": ()}
+            known = {one.account: one for one in reversed(found.funds)}
+            funds = (
+                (known.get(account) or FundState(account=account, status=Status.UNMATCHED)).model_copy(
+                    update=reply
+                )
+                for account in dict.fromkeys(one.account for one in calculation.funds)
+            )
+            found = replace(found, block=found.block.model_copy(update=reply), calculation=calculation)
+            yield _build_result(trade, found, funds, f"/calculation/{source.reference}", requests=(source,))
+
+    def report_repetitions(self) -> Iterator[Result]:
+        """Answer each confirmation that repeats agreed funds. It may bring settlement details to correct."""
+        for name, statement in self.effects.repetitions:
+            if (side := self.book.find(name)) is not None:
+                trade = read_trade(self.book, self.context, side)
+                found = _assess(trade)
+                found.block = BlockState(status=found.block.status)
+                funds = (_answer_repetition(trade, line, statement.source) for line in statement.stated_lines)
+                yield _build_result(trade, found, funds, f"/repeated/{statement.source.reference}")
+
+
+def report_at_deadline(trade: Trade, deadline: Deadline) -> Result:
+    """Report an open trade again, with its open funds, and allege it if the counterparty has sent nothing."""
+    side, found = trade.sides[0], _assess(trade)
+    if side.phase is Phase.CHANGE_REQUESTED:
+        change = trade.book.state.must(change_key(trade.id), Change)
+        found.status = TradeStatus.CHANGE_REQUESTED
+        result = _build_change_result(trade, found, change, ChangeState(by=change.by, cancels=change.cancels))
+        return result.model_copy(update={"deadline": deadline})
+    alleged = (
+        _build_allegement(side) if found.status is TradeStatus.UNMATCHED and not side.candidates else None
+    )
+    funds = (one for one in found.funds if not one.status.is_matched)
+    return _build_result(trade, found, funds, deadline=deadline, alleged=alleged)
+
+
+def _assess(trade: Trade) -> Comparison:
+    """Compare a trade for a result that changes nothing, and so cannot agree it."""
+    if trade.sides[0].is_locked:
+        return assess_locked(trade)
+    found = include_trust_bank(trade, compare_trade(trade))
+    return replace(found, status=TradeStatus.PENDING) if found.status is TradeStatus.MATCH_AGREED else found
+
+
+def _build_result(
+    trade: Trade, found: Comparison, funds: Iterable[FundState], subject: str = "", **more: Any
+) -> Result:
+    return Result(
+        **trade.context.identify(trade.id + subject),
+        trade=trade.id,
+        status=found.status,
+        terms=trade.terms,
+        block=found.block,
+        funds=tuple(funds),
+        funds_matched=sum([one.status.is_matched for one in found.funds]),
+        funds_total=len(found.funds),
+        candidates=trade.sides[0].candidates,
+        calculation=found.calculation,
+        problems=found.problems,
+        diagnosis=found.diagnosis,
+        unaffirmed=found.unaffirmed,
+        waiting=found.waiting,
+        allocated=trade.allocated if found.status in (TradeStatus.PENDING, TradeStatus.MISMATCHED) else None,
+        **more,
+    )
+
+
+def _build_change_result(trade: Trade, found: Comparison, change: Change, state: ChangeState) -> Result:
+    """Build the result about a change, addressed to the request and to the counterparty's messages."""
+    stated = (*found.block.sources, *(source for fund in found.funds for source in fund.sources))
+    sources = (*list_sources(change), *dict.fromkeys(one for one in stated if one.author is not change.by))
+    return _build_result(
+        trade, replace(found, block=found.block.model_copy(update={"sources": sources})), (), change=state
+    )
+
+
+def _build_allegement(side: TradeSide) -> Allegement:
+    links = tuple(map(decode_link, side.links[:LINKS_MAX]))
+    return Allegement(
+        to=COUNTERPARTY[side.role], block=parse_block(side.block) if side.block else None, links=links
+    )
+
+
+def _answer_repetition(trade: Trade, line: Line, source: Source) -> FundState:
+    notes, sources = tuple[Difference, ...](), [source]
+    for theirs in trade.investor.parts.get(line.account, [])[:1]:
+        found = compare_settlement(line.figures.values, trade.read_part(theirs), trade.rules)
+        if notes := tuple(
+            build_note(one.field, one.broker, one.investor) for one in found if one.broker and one.investor
+        ):
+            sources += (one for one in theirs.sources if one.author is Role.INVESTOR)
+    return FundState(
+        account=account_of(line.account),
+        status=derive_status(notes),
+        differences=notes,
+        sources=tuple(sources),
+    )
+
+
+def _find_affirmed(book: Book, own: TradeSide) -> TradeSide | None:
+    """Find the one trade that an investor's new side is about, and that it has agreed by affirming alone."""
+
+    def fits(side: TradeSide) -> bool:
+        if any(
+            kind not in (*ORDER_LINKS, LinkKind.EXECUTION)
+            for kind in list_shared_kinds(own.names, side.names)
+        ):
+            return True
+        return is_same_deal(own.terms, side.terms) and own.get_figure("quantity") == side.get_figure(
+            "quantity"
+        )
+
+    cards = (
+        one for one in book.list_neighbours(own) if one.role != own.role and one.standing == Standing.AGREED
+    )
+    sides = (book.get(one.half) for one in cards if not contradict(own.names, one.names))
+    found = [one for one in sides if one.counterpart is None and fits(one) and _is_affirmed(one)]
+    found = break_tie(found, lambda one: one.get_figure("price") == own.get_figure("price"))
+    return found[0] if len(found) == 1 else None
+
+
+def _is_affirmed(side: TradeSide) -> bool:
+    parts = flatten(derive_parts(side.statements, side.responses))
+    return side.block is not None and bool(parts) and all(part.is_affirmed for part in parts)
+
+
+def _address(state: State, side: TradeSide) -> State:
+    """Restrict the messages that a block's or fund's state answers to those of one side."""
+    return state.model_copy(update={"sources": tuple(one for one in state.sources if one in side.sources)})
+
+
+def _summarize(found: Comparison, side: TradeSide) -> LastReport:
+    """Summarize a finding with a digest for each part. An agreed trade, reported whole, needs only one."""
+    texts: dict[str, bytes] = {}
+    sources, of_sources = None, b""
+    for fund in found.funds:
+        if fund.sources != sources:  # most parts rest on the same messages
+            sources = fund.sources
+            of_sources = digest_of_bytes(b"".join(map(canonical_bytes, sources))).encode()
+        key = account_key(fund.account)
+        texts[f"{key}/{len(texts)}" if key in texts else key] = canonical_bytes(fund, "sources") + of_sources
+    if side.is_locked:
+        funds = dict.fromkeys(texts, digest_of_bytes(b"".join(texts.values())))
+    else:
+        funds = {key: digest_of_bytes(text) for key, text in texts.items()}
+    matched = sum([one.status.is_matched for one in found.funds])
+    return LastReport(
+        status=found.status, block=found.block, funds=funds, matched=matched, candidates=side.candidates
+    )

@@ -1,0 +1,154 @@
+"""Decides when a trade gets a new revision of its record. An agreed record changes only by consent."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
+from canonical.amounts import Money
+from canonical.base import Canonical
+from canonical.conditions import Conditions
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.comparison import Comparison, State, compare_trade
+from canonical.contracts.matching.v6.fields import derive_status
+from canonical.contracts.matching.v6.figures import CONDITIONS, format_line, without_internals
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import collect_accounts
+from canonical.contracts.matching.v6.storage import AgreedSecurity, account_key, revision_key, security_key
+from canonical.contracts.matching.v6.trade import Trade, read_trade
+from canonical.contracts.matching.v6.trust_bank import include_trust_bank, is_trust_banks, needs_trust_bank
+from canonical.encoding import digest, digest_of_bytes
+from canonical.message import AllocationInstruction, CalculationRequest, Message
+from canonical.result import TradeStatus
+
+
+class Revision(Canonical):
+    """The funds of a trade's last revision, stored only where its statements may come to give others.
+
+    awaited: while the trust bank's affirmation is missing, the digest of the figures that the sides match on.
+    """
+
+    funds: tuple[AgreedFund, ...]
+    awaited: str | None = None
+
+
+def assess_open(trade: Trade, amendment: Sequence[Message]) -> tuple[Comparison, AgreedTrade | None]:
+    """Compare a trade that is not locked. Return the finding, and the record if a revision begins.
+
+    amendment: the messages that both sides have consented to in this entry.
+    """
+    found, state, key = compare_trade(trade), trade.book.state, revision_key(trade.id)
+    is_tripartite = needs_trust_bank(trade)
+    last = state.get(key, Revision)
+    record, matched = found.record, None
+    if record is not None and (last is not None or is_tripartite):
+        matched = digest_of_bytes("\n".join(map(_describe, record.funds)).encode())
+    if record is not None and last is not None:
+        if last.awaited == matched:
+            record = None
+        else:
+            record = _keep_unamended(record, last, amendment) if amendment else record
+            _lapse_affirmations(trade, record, last)
+    found = include_trust_bank(trade, found)
+    if found.waiting is None and found.status is not TradeStatus.MATCH_AGREED:
+        record = None
+    if (last is not None or found.waiting) and (latest := record or last):
+        state.put(key, Revision(funds=latest.funds, awaited=matched if found.waiting else None))
+    if found.status is TradeStatus.MATCH_AGREED and trade.security is not None:
+        for side in trade.sides:
+            state.put(security_key(side.id), AgreedSecurity(terms=trade.security))
+    return found, record
+
+
+def _describe(fund: AgreedFund) -> str:
+    """Describe all that a trust bank affirms of a fund."""
+    values = []
+    for part in fund.parts:
+        figures = without_internals(format_line(part.figures).figures.values)
+        values += [part.id, _describe_deal(part), *(one for name, one in figures.items() if name != "gross")]
+    return " ".join(values)
+
+
+def _describe_deal(part: AgreedPart) -> str:
+    terms = part.terms
+    security = terms.instrument.isin or terms.instrument.japan_code
+    amount = f"{part.figures.quantity} x {(terms.bond and terms.bond.factor) or 1}"
+    conditions = part.conditions and digest(part.conditions)
+    return f"{terms.side} {amount} {security} {terms.trade_date} {terms.settlement_date} {conditions}"
+
+
+def _keep_unamended(record: AgreedTrade, last: Revision, amendment: Sequence[Message]) -> AgreedTrade:
+    """Keep the amounts of the funds that an amendment does not name, which a tolerance could move."""
+    if any(isinstance(one, CalculationRequest) for one in amendment):
+        return record
+    named = collect_accounts(one for one in amendment if not isinstance(one, AllocationInstruction))
+    unnamed = {one.account: one for one in last.funds if account_key(one.account) not in named}
+
+    def choose(fund: AgreedFund) -> AgreedFund:
+        old = unnamed.get(fund.account, fund)
+        if old is fund or any(part.origin is None for part in fund.parts):  # a calculation spans all funds
+            return fund
+        is_same_deal = sorted(map(_describe_deal, old.parts)) == sorted(map(_describe_deal, fund.parts))
+        return old if is_same_deal and _list_paid(old) != _list_paid(fund) else fund
+
+    return record.model_copy(update={"funds": tuple(map(choose, record.funds))})
+
+
+def _list_paid(fund: AgreedFund) -> list[Money]:
+    return [(part.figures.settlement_amount or part.figures).net for part in fund.parts]
+
+
+def _lapse_affirmations(trade: Trade, record: AgreedTrade, last: Revision) -> None:
+    """Drop the trust bank's affirmations of the funds that a revision changes."""
+    broker = trade.sides[0]
+    if any(map(is_trust_banks, broker.responses)):
+        known = set(map(_describe, last.funds))
+        changed = {account_key(one.account) for one in record.funds if _describe(one) not in known}
+        broker.keep_responses(
+            lambda one, line: not (is_trust_banks(one) and one.agreed and line.account in changed)
+        )
+        trade.book.touch(broker)
+
+
+def is_awaiting_trust_bank(book: Book, side: TradeSide) -> bool:
+    """Return whether both sides agree on a revision that the trust bank has yet to affirm."""
+    last = book.state.get(revision_key(book.get_trade_id(side)), Revision)
+    return last is not None and last.awaited is not None
+
+
+def assess_locked(trade: Trade) -> Comparison:
+    """Compare an agreed trade. It stays agreed unless the entry brings a new break.
+
+    So a trade that an earlier version agreed stays agreed, even if this version would not agree it.
+    """
+    found = include_trust_bank(trade, compare_trade(trade))
+    if found.status is TradeStatus.MATCH_AGREED:
+        if trade.states(CONDITIONS) and _list_conditions(found) != _list_conditions(_compare_before(trade)):
+            return replace(found, status=TradeStatus.MISMATCHED)
+        return found
+    before = _compare_before(trade)
+    is_unchanged = (before.status, len(before.funds)) == (found.status, len(found.funds))
+    if not found.funds or not is_unchanged or not found.breaks <= before.breaks:
+        return found
+    return Comparison(TradeStatus.MATCH_AGREED, _waive(found.block), tuple(map(_waive, found.funds)))
+
+
+def _list_conditions(found: Comparison) -> dict[str, Conditions]:
+    return {one.id: one.conditions for one in found.record.parts if one.conditions} if found.record else {}
+
+
+def _waive(state: State) -> State:
+    tolerated = tuple(one for one in state.differences if one.within)
+    return state.model_copy(update={"status": derive_status(tolerated), "differences": tolerated})
+
+
+def _compare_before(trade: Trade) -> Comparison:
+    book = trade.context.open_book(trade.book.state.view)
+    earlier = read_trade(book, trade.context, book.find(trade.id) or book.get(trade.sides[0].id))
+    return include_trust_bank(earlier, compare_trade(earlier))
+
+
+def preserve_revision(trade: Trade) -> None:
+    """Store an agreed trade's funds before an amendment or a late statement obscures them."""
+    state, key = trade.book.state, revision_key(trade.id)
+    if state.get(key, Revision) is None and (record := _compare_before(trade).record) is not None:
+        state.put(key, Revision(funds=record.funds))

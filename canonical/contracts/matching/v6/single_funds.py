@@ -1,0 +1,269 @@
+"""Builds blocks from messages that each name one fund, and may arrive in any order.
+
+Such a party's block is the total of its funds. Each message may open a side of its own at first. The sides
+are merged once exactly one combination of them makes up a side of the counterparty.
+"""
+
+from collections.abc import Collection, Sequence
+from decimal import Decimal
+from itertools import combinations
+from typing import Final
+
+from canonical.amounts import plain, total
+from canonical.contracts.matching.v6.book import Book, list_mentions
+from canonical.contracts.matching.v6.pairing import (
+    Rank,
+    collect_quantities,
+    contradict,
+    is_same_deal,
+    iter_open_counterparts,
+    pair_sides,
+    rank_pair,
+)
+from canonical.contracts.matching.v6.parts import sum_funds
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import OWN_BLOCK
+from canonical.contracts.matching.v6.storage import LISTED_MAX, Header, LinksByKind, Singles, economics_keys
+from canonical.message import Kind, Role
+from canonical.trade import Terms
+
+_SPLITS: Final = (Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION)
+
+
+def is_split_up(headers: Sequence[Header]) -> bool:
+    """Return whether an investor has stated its block in several messages of one kind."""
+    kinds = [one.source.kind for one in headers if one.block and one.source.author is Role.INVESTOR]
+    return len(kinds) > len(set(kinds))
+
+
+def allocates_singly(headers: Sequence[Header]) -> bool:
+    """Return whether an investor's messages are about single funds, so that more may follow."""
+    if not headers or headers[0].source.author is not Role.INVESTOR:
+        return False
+    return all(one.funds == 1 for one in headers if one.source.kind in _SPLITS) or is_split_up(headers)
+
+
+def sends_singly(book: Book, side: TradeSide) -> bool:
+    """Return whether a party names one fund in each message, and a broker states no block by itself."""
+    raws = {one.source.raw for one in side.headers if one.funds}
+    if not raws or side.role is Role.INVESTOR:
+        return bool(raws) and allocates_singly(side.headers)
+    notices = (one.source for one in side.headers if one.source.raw not in raws)
+    # With the cancellation of one fund, a node states the block that is left.
+    return all(one.funds <= 1 for one in side.headers) and all(
+        book.register.find(side.role, one.reference, Kind.CANCELLATION) for one in notices
+    )
+
+
+def total_investor_block(book: Book, side: TradeSide) -> None:
+    """Make an investor's block the total of its funds, unless it equals the broker's and awaits more."""
+    if side.role is Role.INVESTOR and side.block is not None and (quantity := sum_funds(side)):
+        stated, other = side.block["quantity"], book.find(side.counterpart)
+        if other is None or other.get_figure("quantity") != stated or quantity >= Decimal(stated):
+            book.set_quantity(side, quantity)
+
+
+def total_broker_blocks(book: Book, continued: Collection[str]) -> None:
+    """Total the blocks of a broker that confirms fund by fund. continued: sides that follow agreed funds."""
+    for side in book.list_touched():
+        if side.role is Role.BROKER and side.block is not None and not side.is_locked:
+            blocks = (
+                {one.source.raw for one in each if one.block}
+                for each in (side.headers, side.stored.statements)
+            )
+            if (side.id in continued or max(map(len, blocks)) > 1) and sends_singly(book, side):
+                book.set_quantity(side, sum_funds(side))
+
+
+def merge_by_funds(book: Book) -> None:
+    """Where both parties send single funds, pair a side with the messages about exactly its funds."""
+    for side in book.list_touched():
+        if side.is_locked or not sends_singly(book, side) or _is_covered(book, side):
+            continue
+        near = list(iter_open_counterparts(book, side, book.list_neighbours(side)))
+        if side.role is Role.BROKER and side.block is not None:
+            waiting = (one for one in _list_waiting(book, side) if is_split_up(one.headers))
+            near += (one for one in waiting if not contradict(side.names, one.names))
+        groups = dict.fromkeys((side, *(one for one in near if _may_belong(book, side, one))))
+        covers = [(group, *pieces) for group in groups if (pieces := _find_cover(book, group))]
+        covers = [cover for cover in covers if side in cover]
+        # Two single funds find each other. Any other second cover would make it a guess.
+        if len(set(map(frozenset, covers))) == 1:
+            _merge(book, *covers[0])
+            pair_sides(book)
+
+
+def _is_covered(book: Book, side: TradeSide) -> bool:
+    other = book.find(side.counterpart)
+    return other is not None and side.accounts == other.accounts
+
+
+def _may_belong(book: Book, side: TradeSide, other: TradeSide) -> bool:
+    has_price = side.block is None or other.block is None or _get_price(side) == _get_price(other)
+    return has_price and is_same_deal(side.terms, other.terms) and sends_singly(book, other)
+
+
+def _get_price(side: TradeSide) -> tuple[str | None, str | None]:
+    return side.get_figure("price"), side.get_figure("currency")
+
+
+def _find_cover(book: Book, group: TradeSide) -> list[TradeSide]:
+    """Find the counterparty's sides that together have exactly the funds of `group`; else none."""
+    if _is_covered(book, group):
+        return []
+    missing, pieces = collect_quantities(group), list[TradeSide]()
+    while missing:
+        fund = next(reversed(missing))  # the latest is the likeliest to have no counterpart yet
+        alike = economics_keys(book.relationship, group.terms, fund[1]) if group.block else []
+        cards = (*book.list_neighbours(group), *book.look_up(alike))
+        found = [
+            one
+            for one in dict.fromkeys(iter_open_counterparts(book, group, cards))
+            if _may_belong(book, group, one)
+            and fund in collect_quantities(one)
+            and _may_move(book, one, group)
+        ]
+        if len(found) != 1 or not (covered := collect_quantities(found[0])).keys() <= missing.keys():
+            return []
+        pieces += found
+        missing = {one: None for one in missing if one not in covered}
+    if len(pieces) == 1 and group.counterpart is None and pieces[0].counterpart is None:
+        return []  # pairing has left the two apart, because of a tie
+    names = [{k: v for k, v in one.names.items() if k != OWN_BLOCK[one.role]} for one in pieces]
+    if _any_contradict(names) or not any(_may_move(book, group, one) for one in pieces):
+        return []
+    return sorted(pieces, key=lambda one: (one.stored.opened, one.id))
+
+
+def _may_move(book: Book, side: TradeSide, to: TradeSide) -> bool:
+    """Return whether a side may leave its counterpart: one with other funds, and no better reference."""
+    other = book.find(side.counterpart)
+    if other is None or other is to:
+        return True
+    if not sends_singly(book, other) or not side.accounts.isdisjoint(other.accounts):
+        return False
+    return rank_pair(side, to) is Rank.BLOCK or rank_pair(side, other) is not Rank.BLOCK
+
+
+def _any_contradict(names: list[LinksByKind]) -> bool:
+    return any(contradict(*pair) for pair in combinations(names, 2))
+
+
+def merge_by_quantity(book: Book) -> None:
+    """Merge an investor's single funds of one deal and price that add up to one block of the broker."""
+    for side in book.list_touched():
+        if side.is_locked or side.block is None:
+            continue
+        if side.role is Role.BROKER:
+            if _lacks_funds(book, side):
+                _fill(book, side, _list_waiting(book, side))
+        elif _is_waiting(book, side) and len(singles := _list_waiting(book, side)) > 1:
+            quantity = total(sum_funds(one) for one in singles if _get_price(one) == _get_price(side))
+            keys = economics_keys(book.relationship, side.terms, plain(quantity))
+            cards = (*book.look_up(keys), *book.list_neighbours(side))
+            for broker in dict.fromkeys(book.get(card.half) for card in cards if card.role == Role.BROKER):
+                if not broker.is_locked and _lacks_funds(book, broker):
+                    _fill(book, broker, singles)
+
+
+def _lacks_funds(book: Book, broker: TradeSide) -> bool:
+    other = book.find(broker.counterpart)
+    if broker.block is None or other is None:
+        return broker.block is not None
+    return allocates_singly(other.headers) and plain(sum_funds(other)) != broker.block["quantity"]
+
+
+def _is_waiting(book: Book, side: TradeSide) -> bool:
+    if side.is_locked or not allocates_singly(side.headers):
+        return False
+    return side.counterpart is None or _lacks_funds(book, book.get(side.counterpart))
+
+
+def _fill(book: Book, broker: TradeSide, singles: list[TradeSide]) -> None:
+    pieces = [
+        one
+        for one in singles
+        if one.counterpart in (None, broker.id)
+        and _get_price(one) == _get_price(broker)
+        and is_same_deal(one.terms, broker.terms)
+        and not contradict(broker.given_names, one.given_names)
+    ]
+    if len(pieces) <= 1 or plain(total(map(sum_funds, pieces))) != broker.get_figure("quantity"):
+        return
+    accounts = [account for one in pieces for account in sorted(one.accounts)]
+    if len(set(accounts)) < len(accounts) or _any_contradict([one.given_names for one in pieces]):
+        return
+    alone = (card for card in book.list_neighbours(broker) if card.role == broker.role and not card.has_other)
+    rivals = (book.get(card.half) for card in alone if card.half != broker.id)
+    if not any(one.block == broker.block and is_same_deal(one.terms, broker.terms) for one in rivals):
+        _merge(book, broker, *pieces)
+
+
+def _merge(book: Book, group: TradeSide, *pieces: TradeSide) -> None:
+    """Make one side of the pieces, and pair it with `group`."""
+    whole = next((one for one in pieces if one.counterpart == group.id), pieces[0])
+    is_paired = whole.counterpart == group.id
+    for side in (group, *pieces):
+        if not is_paired or side not in (group, whole):
+            book.unpair(side)
+    for piece in pieces:
+        if piece is not whole:
+            _absorb(book, whole, piece)
+    book.set_quantity(whole, sum_funds(whole))
+    if not is_paired:
+        book.pair(whole, group)
+
+
+def _absorb(book: Book, whole: TradeSide, piece: TradeSide) -> None:
+    for mention in list_mentions(piece):
+        for record in book.register.list_records(*mention):
+            if record.half == piece.id:
+                book.register.store(record.model_copy(update={"half": whole.id}))
+    book.restate(whole, whole.statements + piece.statements)
+    book.add_responses(whole, piece.responses)
+    whole.mentions, piece.mentions = tuple(dict.fromkeys(whole.mentions + piece.mentions)), ()
+    book.remove(piece)
+
+
+def _list_waiting(book: Book, side: TradeSide) -> list[TradeSide]:
+    """List the investor's open sides of single funds in a side's deal, oldest first."""
+    names = [name for key in _build_waiting_keys(book, side.terms) for name in _read_waiting(book, key)]
+    found = map(book.find, dict.fromkeys((*names, side.id)))
+    return [one for one in found if one and not one.is_locked and allocates_singly(one.headers)]
+
+
+def update_waiting(book: Book) -> None:
+    """Update the index of single funds that wait for a block, for each changed or removed side."""
+    for side in book.touched.values():
+        old = _build_waiting_keys(book, side.stored.terms) if allocates_singly(side.stored.statements) else []
+        new = _build_waiting_keys(book, side.terms) if _is_waiting(book, side) else []
+        for key in dict.fromkeys(old + new):
+            names = _read_waiting(book, key)
+            if key in new and side.id not in names:
+                _write_waiting(book, key, (*names, side.id))
+            elif key not in new and side.id in names:
+                _write_waiting(book, key, tuple(name for name in names if name != side.id))
+
+
+def prune_waiting(book: Book, terms: Terms) -> None:
+    """Remove from a deal's index all sides that are gone, as earlier versions left merged ones in it."""
+    for key in _build_waiting_keys(book, terms):
+        names = _read_waiting(book, key)
+        if (kept := tuple(filter(book.find, names))) != names:
+            _write_waiting(book, key, kept)
+
+
+def _build_waiting_keys(book: Book, terms: Terms) -> list[str]:
+    return economics_keys(book.relationship, terms, "singles")
+
+
+def _read_waiting(book: Book, key: str) -> tuple[str, ...]:
+    record = book.state.get(key, Singles)
+    return record.halves if record is not None else ()
+
+
+def _write_waiting(book: Book, key: str, names: tuple[str, ...]) -> None:
+    if names:
+        book.state.put(key, Singles(halves=names[-LISTED_MAX:]))
+    else:
+        book.state.delete(key)

@@ -1,0 +1,140 @@
+"""A party's statement, kept as it came. Later messages add adjustments, from which its effect is derived."""
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from canonical.base import Canonical, Term
+from canonical.contracts.matching.v6.admission import Stating
+from canonical.contracts.matching.v6.figures import format_block, format_line
+from canonical.contracts.matching.v6.storage import (
+    Header,
+    Line,
+    Values,
+    account_key,
+    encode_link,
+    pack_figures,
+)
+from canonical.identifiers import LinkKind
+from canonical.message import (
+    AllocationInstruction,
+    Confirmation,
+    ExecutionNotice,
+    InvestorCalculation,
+    Kind,
+    Message,
+    Role,
+)
+from canonical.source import Source
+from canonical.trade import Allocation, FundFigures, Settlement, Terms
+
+OWN_BLOCK: Final = {Role.BROKER: LinkKind.BROKER_BLOCK, Role.INVESTOR: LinkKind.INVESTOR_BLOCK}
+_NO_REFERENCE: Final = "NONREF"  # SWIFT's filler for a reference field
+
+
+class Reason(Term):
+    """The reason why a statement no longer applies as it came."""
+
+    CANCELLED = "cancelled"  # its author cancelled one fund
+    REPEATED = "repeated"  # a confirmation of single funds stands for lines of this report
+    AFFIRMED = "affirmed"  # its author affirmed the broker's figures instead
+    AMENDED = "amended"  # both sides agreed on another date or average price
+
+
+class Adjustment(Canonical):
+    """The effect of the message `by` on an earlier statement. Lines are numbered as they came, from 0.
+
+    dropped: the lines that no longer count. figures, terms, block: what applies instead of the stated.
+    """
+
+    reason: Reason
+    by: Source
+    dropped: tuple[int, ...] = ()
+    figures: tuple[tuple[int, Values], ...] = ()
+    terms: Terms | None = None
+    block: Values | None = None
+
+
+class Statement:
+    """A notice, allocation, confirmation, calculation, adoption or consent that is in force. Immutable.
+
+    stated, stated_lines: as they came. settlement: a notice's details for all funds.
+    header, lines: as they apply; the lines by their original numbers.
+    """
+
+    __slots__ = ("adjustments", "header", "lines", "settlement", "source", "stated", "stated_lines")
+
+    def __init__(
+        self,
+        stated: Header,
+        lines: tuple[Line, ...],
+        adjustments: tuple[Adjustment, ...] = (),
+        settlement: Settlement | None = None,
+    ) -> None:
+        self.stated, self.stated_lines, self.adjustments = stated, lines, adjustments
+        self.source, self.settlement = stated.source, settlement
+        self.header, self.lines = stated, dict(enumerate(lines))
+        for one in adjustments:
+            for number, values in one.figures:
+                self.lines[number] = lines[number]._replace(figures=pack_figures(values))
+            for number in one.dropped:
+                del self.lines[number]
+            terms, block = one.terms or self.header.terms, one.block or self.header.block
+            self.header = stated.model_copy(update={"terms": terms, "block": block, "funds": len(self.lines)})
+
+    def adjust(self, adjustment: Adjustment) -> "Statement":
+        """Return this statement with one more adjustment."""
+        return Statement(self.stated, self.stated_lines, (*self.adjustments, adjustment), self.settlement)
+
+    def revert(self, affirmation: Source) -> "Statement":
+        """Return this statement without the effect of a withdrawn affirmation."""
+        kept = tuple(
+            one for one in self.adjustments if (one.reason, one.by) != (Reason.AFFIRMED, affirmation)
+        )
+        return (
+            self
+            if kept == self.adjustments
+            else Statement(self.stated, self.stated_lines, kept, self.settlement)
+        )
+
+    @property
+    def has_amounts(self) -> bool:
+        """Whether it states what funds pay or receive."""
+        return bool(self.lines) and self.source.kind is not Kind.ALLOCATION_INSTRUCTION
+
+    @property
+    def is_report(self) -> bool:
+        """Whether it confirms a whole block, as FIX AS does."""
+        return self.source.kind is Kind.CONFIRMATION and self.stated.block is not None
+
+    @property
+    def is_single(self) -> bool:
+        """Whether it confirms funds without their block, as FIX AK does."""
+        return self.source.kind is Kind.CONFIRMATION and self.stated.block is None
+
+
+def read_statement(message: Stating, source: Source) -> Statement:
+    """Build a message's statement. Its own reference is the last of its links."""
+    lines = tuple(map(format_line, list_funds(message)))
+    links = (*list_given_links(message), encode_link(OWN_BLOCK[source.author], source.reference))
+    block = format_block(message.block) if message.block is not None else None
+    header = Header(
+        source=source, terms=message.terms, block=block, funds=len(lines), links=tuple(dict.fromkeys(links))
+    )
+    return Statement(header, lines, (), message.settlement if isinstance(message, ExecutionNotice) else None)
+
+
+def list_funds(message: Message) -> Sequence[Allocation | FundFigures]:
+    """List the funds of a message of any kind."""
+    if isinstance(message, AllocationInstruction):
+        return message.allocations
+    return message.funds if isinstance(message, Confirmation | InvestorCalculation) else ()
+
+
+def collect_accounts(messages: Iterable[Message]) -> set[str]:
+    """Return the account keys of the funds in some messages."""
+    return {account_key(fund.account) for message in messages for fund in list_funds(message)}
+
+
+def list_given_links(message: Stating) -> list[str]:
+    """List the orders, executions and blocks that a message names."""
+    return [encode_link(link.kind, link.value) for link in message.links if link.value != _NO_REFERENCE]

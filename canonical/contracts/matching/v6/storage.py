@@ -1,0 +1,103 @@
+"""The stored form of trades, which matching/6 takes over from versions 1 to 5.
+
+Their records, keys and indexes stay as they are, so a trade of any version goes on without a conversion.
+This is the only module that imports them, and it imports nothing that pairs, compares or agrees.
+"""
+
+from datetime import datetime
+
+from canonical.base import Canonical
+from canonical.contracts.matching.v1 import cards, lines, lists, messages, open_list, records
+from canonical.contracts.matching.v1.cards import Card, Standing
+from canonical.contracts.matching.v1.lines import Figures, Line, Lines, account_key, account_of
+from canonical.contracts.matching.v1.lists import LISTED_MAX, NEAR_MAX
+from canonical.contracts.matching.v1.messages import (
+    Mentions,
+    MessageRecord,
+    Messages,
+    mentions_key,
+    messages_key,
+)
+from canonical.contracts.matching.v1.records import Change, Values, change_key, lines_key, link_key
+from canonical.contracts.matching.v1.reminding import Reminded
+from canonical.contracts.matching.v3.records import Singles
+from canonical.contracts.matching.v4 import records as records_v4
+from canonical.contracts.matching.v4.records import Details, TradedIn, details_key, traded_key
+from canonical.contracts.matching.v5.records import AgreedSecurity, security_key
+from canonical.contracts.state import Working
+from canonical.trade import Terms
+
+__all__ = [
+    "LISTED_MAX", "NEAR_MAX", "AgreedSecurity", "Card", "Change", "Details", "Figures", "Line", "Lines",
+    "Mentions", "MessageRecord", "Messages", "Reminded", "Singles", "Standing", "TradedIn", "Values",
+    "account_key", "account_of", "change_key", "details_key", "lines_key", "link_key", "mentions_key",
+    "messages_key", "security_key", "traded_key",
+]  # fmt: skip
+
+StoredSide = records.Half
+Header = records.Statement  # a statement without its lines
+Response = records.Word  # an affirmation, acceptance or rejection of a statement
+LastReport = records.Trade
+Disclosed = records_v4.Heard
+LinksByKind = cards.Named
+SideIndex = lists.Lists
+
+derive_side_id = records.half_id
+side_key = records.half_key
+report_key = records.trade_key
+disclosed_key = records_v4.heard_key
+open_day_key = open_list.day_key
+
+pack_figures = lines.figures_in
+encode_lines = lines.kept_lines
+decode_lines = lines.lines_of
+decode_card = cards.card_in
+encode_link = records.link_text
+decode_link = records.link_in
+group_links = cards.named
+store_message = messages.keep
+keep_mentions = messages.outlive
+iter_open = open_list.listed_after
+
+
+def encode_card(card: Card, links: tuple[str, ...]) -> str:
+    """Encode a side's entry in an index. With too many links it says only that the side must be read."""
+    if len(links) > cards.LINKS_LISTED_MAX:
+        return f"{card.half}\n{card.role}\n"
+    standing = f"{card.standing}, other lacks block" if card.other_lacks_block else card.standing
+    return "\n".join((card.half, card.role, standing, *links))
+
+
+def economics_keys(relationship: str, terms: Terms, quantity: str) -> list[str]:
+    """Return the keys of the index by side, security, trade date and quantity: one for each code."""
+    codes = (terms.instrument.isin, terms.instrument.japan_code)
+    return [
+        f"economics/{relationship}/{terms.side}/{code}/{terms.trade_date}/{quantity}"
+        for code in codes
+        if code
+    ]
+
+
+def update_open_list(
+    state: Working, old: StoredSide | None, new: StoredSide | None, now: datetime | None
+) -> None:
+    """Enter a side in the list of open trades, move it, or take it out."""
+    if open_list.is_moved(old, new):
+        open_list.relist(state, old, new, now)
+
+
+def history_key(side: str) -> str:
+    """Return the key of a side's `History`."""
+    return f"half/{side}/history"
+
+
+def revision_key(trade: str) -> str:
+    """Return the key of a trade's `Revision`."""
+    return f"half/{trade}/revision"
+
+
+def discard(state: Working, *keys: str) -> None:
+    """Delete records. One that is not there leaves no change."""
+    for key in keys:
+        if state.get(key, Canonical) is not None:
+            state.delete(key)

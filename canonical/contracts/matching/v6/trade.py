@@ -1,0 +1,261 @@
+"""Derives a trade from both sides' statements: each side's block and parts, as they are compared."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from decimal import Decimal
+
+from canonical.amounts import plain
+from canonical.conditions import overlay_conditions
+from canonical.contracts.matching.v6.book import Book, list_mentions
+from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.figures import (
+    CHAINS,
+    CONDITIONS,
+    PAID_CURRENCY,
+    STEP_OUT,
+    format_settlement,
+    format_terms,
+    get_net_currency,
+    parse_conditions,
+)
+from canonical.contracts.matching.v6.parts import (
+    Part,
+    PartPair,
+    Parts,
+    align_parts,
+    derive_parts,
+    flatten,
+    sum_quantities,
+)
+from canonical.contracts.matching.v6.side import TradeSide, resize_block
+from canonical.contracts.matching.v6.single_funds import allocates_singly
+from canonical.contracts.matching.v6.statement import Statement
+from canonical.contracts.matching.v6.storage import AgreedSecurity, Values, security_key
+from canonical.encoding import canonical_bytes
+from canonical.message import Kind, Role
+from canonical.result import Allocated
+from canonical.rules.compared import SETTLEMENT_FIELDS
+from canonical.security import SecurityTerms
+from canonical.trade import BondTerms, Terms
+
+
+@dataclass(slots=True)
+class Position:
+    """What one party holds to. side: None if it has stated nothing.
+
+    block: stated, or implied by its funds. quantity: of all its parts, with those that are stepped out.
+    is_implied: the broker states no block, and its confirmations fill the investor's.
+    """
+
+    side: TradeSide | None
+    block: Values | None
+    parts: Parts
+    quantity: Decimal
+    is_implied: bool = False
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether its funds fill its block."""
+        return self.block is not None and self.quantity >= Decimal(self.block["quantity"])
+
+    @property
+    def is_overallocated(self) -> bool:
+        """Whether its funds exceed its block."""
+        return self.block is not None and self.quantity > Decimal(self.block["quantity"])
+
+    @property
+    def has_amounts(self) -> bool:
+        """Whether it has funds, and amounts for all of them."""
+        return bool(self.parts) and all(part.has_amounts for part in flatten(self.parts))
+
+
+class Trade:
+    """One or two sides with their rules and master data.
+
+    sides: the broker's first. terms: the first side's, with the bond terms that either side states.
+    stepped_out: the parts that another broker settles. allocated: set while more of the investor's funds may
+    follow. notice_details: the settlement details and conditions in the broker's notices.
+    """
+
+    def __init__(self, book: Book, context: Context, *sides: TradeSide) -> None:
+        self.book, self.context, self.id = book, context, book.get_trade_id(sides[0])
+        self.sides = sides if sides[0].role is Role.BROKER else sides[::-1]
+        by_role = {side.role: side for side in sides}
+        self.broker = _read_position(by_role.get(Role.BROKER))
+        self.investor = _read_position(by_role.get(Role.INVESTOR))
+        self._names = {
+            name for names in {line.figures.names for side in sides for line in side.lines} for name in names
+        }
+        self.stepped_out = self._step_out() if STEP_OUT in self._names else []
+        self.allocated = self._align_blocks()
+        self.security = find_security(book, context, self.sides)
+        self.terms = merge_terms(self.sides, self.security)
+        figures = self.broker.block or self.investor.block or sides[0].lines[0].figures.values
+        self.rules = context.get_rules(self.terms.trade_date, figures["currency"])
+        self._formatted: dict[Statement | TradeSide, Values] = {}
+        self._bonds = {side.role: get_stated_bond(side) for side in sides}
+        stated = (one.settlement for one in self.sides[0].statements if one.settlement)
+        self.notice_details = {
+            name: value for one in stated for name, value in format_settlement(one).items()
+        }
+
+    def states(self, name: str) -> bool:
+        """Return whether any line or notice of either side has a value."""
+        return name in self._names or name in self.notice_details
+
+    def _step_out(self) -> list[PartPair]:
+        """Set aside the parts that the investor marks, unless the broker confirms them as its own."""
+        found = list[PartPair]()
+        for ours, theirs in self.pair_parts():
+            if all(_is_stepped_out(one) for one in (ours, theirs) if one) and (
+                theirs or not self.investor.side
+            ):
+                found.append((ours, theirs))
+                if ours is None and theirs is not None:
+                    self.broker.quantity += Decimal(theirs.figures.quantity)
+                for position, part in ((self.broker, ours), (self.investor, theirs)):
+                    if part is not None:
+                        position.parts[part.account].remove(part)
+        for position in (self.broker, self.investor):
+            position.parts = {account: parts for account, parts in position.parts.items() if parts}
+        return found
+
+    def _align_blocks(self) -> Allocated | None:
+        """Derive the blocks of parties that send their funds one by one."""
+        broker, investor = self.broker, self.investor
+        if broker.side is None or investor.side is None or investor.block is None:
+            return None
+        stated = Decimal(investor.block["quantity"])
+        if broker.block is None and broker.quantity == stated:
+            broker.block, broker.is_implied = imply_block(broker.parts, broker.quantity, investor.block), True
+        whole = Decimal(broker.block["quantity"]) if broker.block else broker.quantity
+        if not investor.quantity:
+            return None
+        if whole != stated:
+            if investor.quantity < whole and not _may_grow(self.book, investor.side):
+                return None
+            investor.block = resize_block(investor.block, plain(max(investor.quantity, whole)))
+        return Allocated(quantity=investor.quantity, block=whole) if investor.quantity < whole else None
+
+    def pair_parts(self) -> list[PartPair]:
+        """Pair the broker's parts with the investor's, in the order in which the investor names the funds."""
+        return pair_positions(self.broker, self.investor)
+
+    def read_block(self, position: Position) -> Values | None:
+        """Return a party's terms and block figures; None if it has no block."""
+        if position.side is None or position.block is None:
+            return None
+        return self.read_terms(position.side) | position.block
+
+    def read_part(self, part: Part) -> Values:
+        """Return all that a party holds to for a part: terms, figures, settlement details and conditions."""
+        role = part.sources[0].author
+        own = part.figures.values
+        values = self.read_terms(part.statement or self.sides[0 if role is Role.BROKER else -1]) | own
+        general = self.notice_details if role is Role.BROKER else part.allocation and part.allocation.values
+        if general:
+            is_detailed = any(name in own for name in SETTLEMENT_FIELDS)
+            inherited = (PAID_CURRENCY, STEP_OUT, *(() if is_detailed else (CHAINS, *SETTLEMENT_FIELDS)))
+            values = {name: general[name] for name in inherited if name in general} | values
+            if conditions := overlay_conditions(parse_conditions(general), parse_conditions(own)):
+                values[CONDITIONS] = canonical_bytes(conditions).decode()
+        if part.has_amounts and part.statement and self.states(PAID_CURRENCY):
+            values.setdefault(PAID_CURRENCY, get_net_currency(values))
+        return values
+
+    def read_terms(self, of: Statement | TradeSide) -> Values:
+        """Return the terms of a statement or a block, with the bond terms that its side states elsewhere."""
+        if of not in self._formatted:
+            terms, role = (
+                (of.header.terms, of.source.author) if isinstance(of, Statement) else (of.terms, of.role)
+            )
+            values = self._formatted[of] = format_terms(terms)
+            bond = merge_bonds((terms.bond if isinstance(of, Statement) else None, self._bonds[role]))
+            if bond is not None:
+                stated = {
+                    "quantity_type": "face_amount",
+                    "factor": bond.factor,
+                    "days_accrued": bond.days_accrued,
+                }
+                values |= {name: str(value) for name, value in stated.items() if value is not None}
+            elif terms.per_piece:
+                values["quantity_type"] = "units"
+            elif self.terms.bond is not None and self.security is not None and self.security.kind is not None:
+                values["quantity_type"] = "face_amount" if self.security.is_bond else "units"
+        return self._formatted[of]
+
+
+def read_trade(book: Book, context: Context, side: TradeSide) -> Trade:
+    """Derive the trade that a side belongs to."""
+    return Trade(book, context, *book.list_pair(side))
+
+
+def _read_position(side: TradeSide | None) -> Position:
+    if side is None:
+        return Position(None, None, {}, Decimal(0))
+    parts = derive_parts(side.statements, side.responses)
+    return Position(side, side.block, parts, sum_quantities(parts))
+
+
+def pair_positions(broker: Position, investor: Position) -> list[PartPair]:
+    """Pair the parts of two positions, fund by fund."""
+    ours, theirs = broker.parts, investor.parts
+    return [
+        pair
+        for account in theirs | ours
+        for pair in align_parts(ours.get(account, []), theirs.get(account, []))
+    ]
+
+
+def _is_stepped_out(part: Part) -> bool:
+    return any(STEP_OUT in figures.names for figures in (part.figures, part.allocation) if figures)
+
+
+def imply_block(parts: Parts, quantity: Decimal, stated: Values) -> Values:
+    """Return the block of single confirmations: at their one price, or else at the investor's average."""
+    lines = (part.figures.values for part in flatten(parts))
+    prices = list(dict.fromkeys((one["price"], one["currency"]) for one in lines))
+    price, currency = prices[0] if len(prices) == 1 else (stated["price"], stated["currency"])
+    return {"quantity": plain(quantity), "price": price, "currency": currency}
+
+
+def _may_grow(book: Book, side: TradeSide) -> bool:
+    """Return whether more funds may follow: they come singly, or one was cancelled."""
+    own = (reference for author, reference in list_mentions(side) if author is side.role)
+    return allocates_singly(side.headers) or any(
+        book.register.find(side.role, one, Kind.CANCELLATION) for one in own
+    )
+
+
+def find_security(book: Book, context: Context, sides: Sequence[TradeSide]) -> SecurityTerms | None:
+    """Find a security's optional master data. An agreed trade keeps that under which it was agreed."""
+    if sides[0].is_locked:
+        record = book.state.get(security_key(sides[0].id), AgreedSecurity)
+        return record.terms if record is not None else None
+    return context.entry.securities.get(sides[0].terms.instrument.isin or "")
+
+
+def merge_terms(sides: Sequence[TradeSide], security: SecurityTerms | None) -> Terms:
+    """Return the first side's terms, marked as a bond if either side or the master data says so."""
+    terms, bond = sides[0].terms, merge_bonds(map(get_stated_bond, sides))
+    if bond is None and any(one.terms.per_piece for side in sides for one in side.headers):
+        return terms.model_copy(update={"per_piece": True})
+    if bond is None and security is not None and security.is_bond:
+        bond = BondTerms()
+    return terms if bond == terms.bond else terms.model_copy(update={"bond": bond, "per_piece": None})
+
+
+def get_stated_bond(side: TradeSide | None) -> BondTerms | None:
+    """Return a side's latest value of each bond term; None if it marks no bond."""
+    return merge_bonds([one.terms.bond for one in reversed(side.headers)]) if side is not None else None
+
+
+def merge_bonds(stated: Iterable[BondTerms | None]) -> BondTerms | None:
+    """Merge bond terms, taking the first stated value of each."""
+    bonds = [bond for bond in stated if bond is not None]
+    if len(bonds) <= 1:
+        return bonds[0] if bonds else None
+    return BondTerms(
+        factor=next((bond.factor for bond in bonds if bond.factor is not None), None),
+        days_accrued=next((bond.days_accrued for bond in bonds if bond.days_accrued is not None), None),
+    )
