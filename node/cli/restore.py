@@ -14,12 +14,15 @@ from rich.table import Table
 from adapters.clock import monotonic
 from node.cli.options import HERE, AsJson, Folder, load_node_settings, make_console, print_json
 from node.consortium.network.loader import load_network
+from node.consortium.setup.key_protection import load_key_protection
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.exit_codes import FOUND
 from node.core.base.logs import LogLevel, configure_logging
+from node.core.keys.keyring import KeyRing
 from node.daemon.catch_up import catch_up as caught_up
 from node.daemon.catch_up import check_can_catch_up
 from node.operations.recovery.backup_start import restore_node_store
+from node.operations.recovery.rejoin import prepare_rejoin
 from node.operations.recovery.restore import StoreRestoreReport
 from node.operations.recovery.salvage import SalvageReport, TableSalvageReport
 from node.operations.recovery.stream_refill import ArchiveMismatchError, LedgerRewoundError
@@ -49,6 +52,20 @@ _WORDS = {
     "second_flight": "second block in flight",
 }
 
+CatchUp = Annotated[
+    bool,
+    typer.Option(
+        "--catch-up/--no-catch-up",
+        help="Fetch the ledger from the other members now, or at the node's next start.",
+    ),
+]
+Rejoin = Annotated[
+    bool,
+    typer.Option(
+        "--rejoin",
+        help="After a `day secret` alarm: leave out what a counterparty could not read, and submit it again.",
+    ),
+]
 LostDays = Annotated[
     list[datetime] | None,
     typer.Option(
@@ -63,17 +80,12 @@ LostDays = Annotated[
 def restore(
     folder: Folder = HERE,
     *,
-    catch_up: Annotated[
-        bool,
-        typer.Option(
-            "--catch-up/--no-catch-up",
-            help="Fetch the ledger from the other members now, or at the node's next start.",
-        ),
-    ] = True,
+    catch_up: CatchUp = True,
     full: Annotated[
         bool, typer.Option("--full", help="Replay the ledger from block 1, even after `backup restore`.")
     ] = False,
     lost_day: LostDays = None,
+    rejoin: Rejoin = False,
     as_json: AsJson = False,
 ) -> None:
     """Replace a damaged or lost store with a new one.
@@ -87,7 +99,9 @@ def restore(
     settings = load_node_settings(folder)
     if catch_up:
         check_can_catch_up(settings)
-    done = restore_node_store(settings, full=full, lost_days=[day.date() for day in lost_day or ()])
+    if rejoin:
+        _prepare_rejoin(settings, make_console(stderr=as_json))
+    done = restore_node_store(settings, full=full or rejoin, lost_days=[day.date() for day in lost_day or ()])
     reached = None
     if done.backup_sequence is not None and catch_up:
         done, reached = _catch_up_from_backup(settings, done)
@@ -106,6 +120,14 @@ def restore(
         text = describe_possible_loss(loss, load_network(settings.network_file).time_zone)
         make_console(stderr=as_json).print(f"Once the node runs: {text}.", style="bold")
     raise typer.Exit(FOUND if done.salvaged is not None and not done.salvaged.is_whole else 0)
+
+
+def _prepare_rejoin(settings: NodeSettings, console: Console) -> None:
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    found = prepare_rejoin(settings, load_network(settings.network_file), ring)
+    console.print(f"Relationships that rejoin: {found.relationships:,}.")
+    console.print(f"Messages that the node will submit again: {found.messages:,}.")
+    console.print("Make a new backup afterwards: the keys folder has changed.")
 
 
 def _catch_up_from_backup(

@@ -11,7 +11,6 @@ from types import MappingProxyType
 import structlog
 
 from adapters.link import Link, Reconfigurable, RejectionHandler
-from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
@@ -71,12 +70,10 @@ from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.sender import DeliverySender
-from node.pipeline.publishing.block_builder import BlockBuilder, BlockKey
+from node.pipeline.publishing.block_builder import make_block_builder
 from node.pipeline.publishing.lease import NO_LEASE, HostLease
-from node.pipeline.publishing.origins import OriginRecorder
-from node.pipeline.publishing.outbox import Outbox
 from node.pipeline.publishing.publisher import Publisher
-from node.pipeline.replica.assembly import MakeHandlers, build_replica, business_date
+from node.pipeline.replica.assembly import MakeHandlers, build_replica
 from node.pipeline.replica.divergence import DivergenceFinder
 from node.pipeline.replica.entry_applier import EntryHandlers
 from node.pipeline.replica.replica import Replica, read_ledger_head
@@ -216,10 +213,10 @@ async def serve(
     first = StartupReplay(store.read(read_ledger_head).sequence, replica, ledger, pace.away, lease)
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
-    today = today or partial(business_date, network)
+    blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
     api = build_api(settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk)
-    publisher = Publisher(_flights(settings, handlers, ring, today), replica, store, ledger, to_publish)
+    publisher = Publisher(blocks, replica, store, ledger, to_publish)
     serving = ClientServices(clients, links, _doors(links, api, others), deliveries, inbound, outbound, store)
     operating = build_command_handler(settings, serving, handlers, ring, changed, taken_over, replica=replica)
     replicate = partial(start_replication, settings, state.id, ring, serving, (api, desk), lease, today)
@@ -381,15 +378,6 @@ def _copies(
 ) -> ShadowIntake | None:
     """Return a shadow node's intake of copied messages."""
     return ShadowIntake(serving, store, settings.data_folder) if network.shadow else None
-
-
-def _flights(
-    settings: NodeSettings, handlers: EntryHandlers, ring: KeyRing, today: Callable[[], date]
-) -> BlockBuilder:
-    origins = OriginRecorder(SelfCipher(handlers.register.id, settings.sp, ring))
-    outbox = Outbox(settings.sp, handlers.secrets, today, origins)
-    key = BlockKey(settings.sp, handlers.register, ring.signing)
-    return BlockBuilder(handlers.register.id, key, outbox)
 
 
 def _parser(handlers: EntryHandlers) -> Callable[[], MessageParser]:

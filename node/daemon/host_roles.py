@@ -21,10 +21,12 @@ from node.core.base.named_tasks import NamedTask, run_together
 from node.core.base.requests import serve_requests
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger
+from node.core.store.awaited_days import run_when_readable
 from node.core.store.internal_errors import collect_reports, keep_running
-from node.core.store.store import Store
+from node.core.store.store import STORE_FILE, Store
 from node.daemon.host_monitor import HostMonitor
 from node.daemon.periodic_tasks import PeriodicTasks, TaskIntervals
+from node.daemon.retries import resume_on_standby
 from node.daemon.standby import Standby
 from node.daemon.standby_commands import StandbyCommands
 from node.daemon.startup import LedgerAttachment
@@ -80,6 +82,10 @@ class HostRoles:
 
         Raises HostSupersededError if a host without [standby] is superseded.
         """
+        path = self.current().data_folder / STORE_FILE
+        await run_when_readable(self.store, path, partial(self._run, serve))
+
+    async def _run(self, serve: Serve) -> None:
         settings = self.current()
         if settings.standby is None:
             await self._run_alone(settings, serve)
@@ -179,6 +185,7 @@ class HostRoles:
         )
         yield "replica", replica.run()
         yield "duties", duties.run_on_standby()
+        yield "awaited days", resume_on_standby(self.store, handlers, replica, settings.data_folder)
         yield "error reports", collect_reports(settings.data_folder, self.store)
         yield "scrub", scrub_nightly(settings, self.network, self.store)
         yield "old days", archive_nightly(settings, self.network.time_zone, self.store)

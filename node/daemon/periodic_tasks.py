@@ -15,6 +15,7 @@ from typing import Any
 import structlog
 
 from adapters.clock import epoch_microseconds, monotonic
+from node.consortium.encryption.chain_repair import ChainMonitor
 from node.consortium.network.act import InstalledContracts, encode_act
 from node.consortium.network.network_file import delegation_id
 from node.core.keys.keyring import KeyRing
@@ -100,6 +101,7 @@ class PeriodicTasks:
             group.create_task(self._destroy_keys(), name="destroyed days")
             for name, task in (
                 ("provisional results", self._end_waits),
+                ("day secrets", self._check_chains),
                 ("deadlines", self._remind),
                 ("custodians", self._follow_custodians),
             ):
@@ -139,7 +141,7 @@ class PeriodicTasks:
             days = [today + datetime.timedelta(days=number) for number in range(ANNOUNCED_DAYS)]
             own = next(d for d in register.now.by_lei[lei].delegations if d.sp == self._sp)
             called, needed = delegation_id(lei, own), days[:ANNOUNCED_DAYS_MIN]
-            is_under_way = self._announced_until.get(called, datetime.date.min) >= needed[-1]
+            is_under_way = self._announced_until.get(called) in days[ANNOUNCED_DAYS_MIN - 1 :]
             if is_under_way or all(day in announced for day in needed):
                 continue
             tree = self._ring.keys.institutions[lei].days
@@ -147,6 +149,17 @@ class PeriodicTasks:
             if len(keys) == len(days):  # future keys are never destroyed, but a key set may have no tree
                 queue_public(connection, DayKeysEntry(called, days[0], keys))
                 self._announced_until[called] = days[-1]
+
+    async def _check_chains(self) -> None:
+        monitor = ChainMonitor(self._handlers.register, self._handlers.secrets)
+
+        def check(connection: sqlite3.Connection) -> None:
+            for entry in monitor.check(connection, self._today()):
+                queue_public(connection, entry)
+
+        while True:
+            await self._write(check)
+            await asyncio.sleep(self._pace.announce)
 
     async def _announce_contracts(self) -> None:
         while True:

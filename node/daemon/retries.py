@@ -3,15 +3,12 @@
 import asyncio
 import sqlite3
 from collections.abc import Sequence
-from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
 from adapters.clock import epoch_microseconds
-from node.core.store.archived_days import ArchivedDayReader, read_store
-from node.core.store.internal_errors import UNREADABLE_DAY
+from node.core.store.awaited_days import watch_day_files
 from node.core.store.set_aside import (
-    FailedWork,
     WorkItem,
     WorkKind,
     clear_other_alarms,
@@ -21,19 +18,24 @@ from node.core.store.set_aside import (
     savepoint,
     set_aside,
 )
-from node.core.store.store import STORE_FILE
+from node.core.store.store import STORE_FILE, Store
 from node.daemon.reload import OperatorResult
 from node.pipeline.inbound.client_changes import ClientServices
 from node.pipeline.inbound.failed_messages import queue_retry
 from node.pipeline.outbound.retryable import retry_copies, retry_reply
 from node.pipeline.replica.assembly import TAKEN_UP_MAX
-from node.pipeline.replica.entry_applier import EntryHandlers
+from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
+from node.pipeline.replica.failed_entries import (
+    LEDGER_WORK,
+    follows_matching,
+    resume_waiting,
+    retry_ledger_work,
+)
 from node.pipeline.replica.replica import Replica
 from node.pipeline.settlement.dispatch_record import dismiss_hold
 from node.pipeline.settlement.inherited_instructions import keep_instruction
 
 ITEMS_PER_TRANSACTION = 200
-DAY_FILE_SECONDS = 5.0  # between looks at the files for which work waits
 
 
 class FailedWorkRetrier:
@@ -71,14 +73,7 @@ class FailedWorkRetrier:
     async def watch_day_files(self) -> None:
         """Retry the work that waits for an archived day's file once that is intact again, until cancelled."""
         await self._caught_up.wait()
-        checked: dict[str, object] = {}
-        while True:
-            await asyncio.sleep(DAY_FILE_SECONDS)
-            failed = [one for one in self._store.read(list_failed) if one.error.startswith(UNREADABLE_DAY)]
-            if not failed:
-                checked.clear()
-            elif back := await asyncio.to_thread(_list_restored, self._path, failed, checked):
-                await self._retry(back)
+        await watch_day_files(self._store, self._path, tuple(WorkKind), self._retry)
 
     async def retry_all(self) -> OperatorResult:
         """Retry all set-aside work, and clear the alarms of internal errors that do not recur."""
@@ -106,10 +101,7 @@ class FailedWorkRetrier:
                     some = items[first : first + ITEMS_PER_TRANSACTION]
                     await self._store.write(partial(self._retry_some, items=some))
                     self._changed.set()
-            if any(item.kind is WorkKind.MATCHING for item in items):
-                await self._store.write(self._handlers.deferral.release)
-                while await self._store.write(self._resume_matching):
-                    self._changed.set()
+            await _resume_matching(self._store, self._handlers, self._application, items, self._changed)
             await self._serving.inbound.finish_retries()
 
     def _retry_some(self, connection: sqlite3.Connection, items: Sequence[WorkItem]) -> None:
@@ -122,7 +114,7 @@ class FailedWorkRetrier:
                 queue_retry(connection, item)
             elif item.kind is WorkKind.INSTRUCTION:
                 self._handlers.instructing.retry(connection, item)
-            elif remove(connection, item):
+            elif not follows_matching(connection, item) and remove(connection, item):
                 try:
                     with savepoint(connection):
                         self._retry_one(connection, item)
@@ -136,36 +128,46 @@ class FailedWorkRetrier:
                 retry_reply(connection, deliveries, self._serving.clients[item.client], item)
             case WorkKind.COPY:
                 retry_copies(connection, deliveries, item)
-            case WorkKind.ENTRY:
-                self._application.retry_entry(connection, item)
+            case kind if kind in LEDGER_WORK:
+                retry_ledger_work(connection, item, self._application.retry_entry)
             case _:
                 self._handlers.results.retry(connection, item)
 
-    def _resume_matching(self, connection: sqlite3.Connection) -> int:
-        """Match and attest a batch of deferred submissions; return how many."""
-        self._handlers.results.invalidate_workers()
-        done = self._application.apply_deferred(connection, TAKEN_UP_MAX)
-        self._application.finish(connection)
+
+async def resume_on_standby(
+    store: Store, handlers: EntryHandlers, replica: Replica, data_folder: Path
+) -> None:
+    """Resume a standby's work once a day's file is back, until cancelled. Answers wait for a takeover."""
+    application = replica.application
+
+    async def retry(items: Sequence[WorkItem]) -> None:
+        await store.write(partial(resume_waiting, retry_entry=application.retry_entry))
+        await _resume_matching(store, handlers, application, items, asyncio.Event())
+
+    await replica.caught_up.wait()
+    await watch_day_files(store, data_folder / STORE_FILE, (*LEDGER_WORK, WorkKind.MATCHING), retry)
+
+
+async def _resume_matching(
+    store: Store,
+    handlers: EntryHandlers,
+    application: EntryApplier,
+    items: Sequence[WorkItem],
+    changed: asyncio.Event,
+) -> None:
+    """Match and attest the deferred submissions, if any of the items holds some."""
+
+    def match_batch(connection: sqlite3.Connection) -> int:
+        handlers.results.invalidate_workers()
+        done = application.apply_deferred(connection, TAKEN_UP_MAX)
+        resume_waiting(connection, application.retry_entry)
+        application.finish(connection)
         return done
 
-
-def _list_restored(store: Path, failed: Sequence[FailedWork], checked: dict[str, object]) -> list[WorkItem]:
-    """List the items whose file is intact. checked: inode and change time of files that were read in vain."""
-    back = list[WorkItem]()
-    with closing(read_store(store)) as connection, closing(ArchivedDayReader(connection)) as days:
-        for day in days.all():
-            items = [one.item for one in failed if one.error == f"{UNREADABLE_DAY}{day.day}"]
-            if not items or days.quick_fault(day) is not None:
-                continue
-            with suppress(OSError):  # it has gone again
-                found = days.file_path(day).stat()
-                if checked.get(day.day) == (found.st_ino, found.st_ctime_ns):
-                    continue
-                if days.fault(day) is None:
-                    back += items
-                else:
-                    checked[day.day] = (found.st_ino, found.st_ctime_ns)
-    return back
+    if any(item.kind is WorkKind.MATCHING for item in items):
+        await store.write(handlers.deferral.release)
+        while await store.write(match_batch):
+            changed.set()
 
 
 def _dismiss(connection: sqlite3.Connection, name: str) -> OperatorResult:

@@ -69,6 +69,7 @@ class Node:
 
     today: the business day, as it sees it. clock, monotonic: its clocks, which a test may replace while it
     runs. make_handlers: another contract, say. desk: takes what people do on its page, if it has one.
+    With `today` None, the members' clocks decide the day. ring: one that outlasts restarts.
     """
 
     sp: str
@@ -81,13 +82,14 @@ class Node:
     task: asyncio.Task[None] | None = None
     make_store: Callable[[Path], Store] = Store
     make_handlers: MakeHandlers = build_handlers
-    today: date = DAY
+    today: date | None = DAY
     pace: TaskIntervals = PACE
     clock: MicrosecondClock = epoch_microseconds
     monotonic: Callable[[], float] = LOOP_CLOCK.monotonic
     desk: ActionDispatcher | None = None
     make_workers: MakeWorkers = ALONE
     watching: sqlite3.Connection | None = None
+    ring: KeyRing | None = None
 
     @property
     def settings(self) -> NodeSettings:
@@ -133,13 +135,13 @@ class Node:
             await compose.serve(
                 self.settings,
                 self.network,
-                KeyRing(self.keys or keys_of(self.sp)),
+                self.ring or KeyRing(self.keys or keys_of(self.sp)),
                 store,
                 self.ledger,
                 ready.set,
                 make_links=links,
                 make_handlers=self.make_handlers,
-                today=lambda: self.today,
+                today=self.today and (lambda: self.today),
                 pace=self.pace,
                 desk=self.desk,
                 make_workers=self.make_workers,

@@ -145,7 +145,8 @@ class Host(Node):
             roles = HostRoles(lambda: self.settings, *parts, self.lease, lambda _: None, self.pace)
             serve = partial(compose.serve, make_links=links, make_workers=self.make_workers, pace=self.pace)
             self.desk = ActionDispatcher(self.settings, self.network) if self.settings.page else None
-            serve = partial(serve, desk=self.desk, today=lambda: self.today, lease=self.lease)
+            today = self.today and (lambda: self.today)
+            serve = partial(serve, desk=self.desk, today=today, lease=self.lease)
             await roles.run(partial(serve, self.settings, *parts))
 
 

@@ -28,6 +28,8 @@ from node.consortium.encryption.cipher import (
 )
 from node.consortium.encryption.held_secrets import HeldSecrets, read_key_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
+from node.consortium.network.network_file import Network
+from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.network_state.state import NetworkState
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import GrantEntry, KeyEntry, SealedEntry, encode_entry
@@ -67,11 +69,11 @@ class DaySecrets:
         self.own = InstitutionSecrets(register, ring)
 
     def apply_key_entry(
-        self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str
+        self, connection: sqlite3.Connection, entry: KeyEntry, position: int, sp: str, time: int
     ) -> DaySecret | None:
         """Process a key entry from a block of `sp`; return its secret if readable here and valid.
 
-        Raises BadCiphertextError for an entry that no honest author would write.
+        time: ledger time. Raises BadCiphertextError for an entry that no honest author would write.
         """
         row = (entry.key_id, entry.day.isoformat())
         connection.execute("INSERT OR IGNORE INTO known_key VALUES (?, ?)", row)
@@ -81,13 +83,13 @@ class DaySecrets:
             return None
         secret = opened.secret
         self._check_author(secret, sp)
-        if not self._follows(secret):
+        if self._is_abandoned(secret, position) or not self._follows(connection, secret, time):
             return None
         before = self._chains.get(_relationship(secret))
         self._held.add(secret)
         store_day_key(connection, entry, position)
         chain = SecretChain(secret.key_id, secret.day)
-        goes_on = before is not None and before.complete and not self._has_missed(secret, before)
+        goes_on = before is not None and before.complete and not self._has_missed(connection, secret, before)
         chain.complete = goes_on or self._reaches_back(connection, secret)
         self._keep_chain(connection, _relationship(secret), chain)
         return secret
@@ -138,15 +140,17 @@ class DaySecrets:
         if broker == investor:
             return self.own.current_secret(broker, day)
         chain = self._chains.get((broker, investor))
-        # A later day's secret is also valid: clocks differ around midnight, and a chain does not go back.
+        # A later day's secret is also valid: nodes begin a day at slightly different moments.
         usable = chain is not None and not chain.retired and chain.day >= day
         return self._held.get(chain.last) if chain is not None and usable else None
 
-    def create_entry(self, broker: str, investor: str, day: date) -> KeyEntry | None:
+    def create_entry(
+        self, broker: str, investor: str, day: date, *, rewinds: bool = False
+    ) -> KeyEntry | None:
         """Create a relationship's next secret as a key entry. It is used only once it is on the ledger.
 
         None if this node does not know the chain, because it got its delegation later and must wait for a
-        grant or for another node's secret.
+        grant or for another node's secret. rewinds: also if the chain is at a later day.
         """
         if broker == investor:
             return self.own.create_entry(broker, day)
@@ -154,7 +158,7 @@ class DaySecrets:
         if chain is None and not self._was_founded(broker, investor):
             return None
         previous, latest = (chain.last, chain.day) if chain is not None else (FIRST, day)
-        named = (self._register.id, broker, investor, max(day, latest), previous)
+        named = (self._register.id, broker, investor, day if rewinds else max(day, latest), previous)
         secret = new_secret(*named, acts=self._register.acts)
         readers = self._register.reader_keys(broker, investor, secret.day)
         return encrypt_secret(secret, readers) if readers else None  # all delegations may have expired
@@ -177,6 +181,12 @@ class DaySecrets:
     def complete(self) -> frozenset[PartyPair]:
         """Return the relationships for which this node was given every day secret."""
         return frozenset(relationship for relationship, chain in self._chains.items() if chain.complete)
+
+    def list_current(self) -> list[DaySecret]:
+        """Return the last secret of each relationship in which this node acts for a party."""
+        served = self._register.served_by(self._sp)
+        chains = (chain for sides, chain in self._chains.items() if served.intersection(sides))
+        return [last for chain in chains if not chain.granted and (last := self._held.get(chain.last))]
 
     def key_ids(self, broker: str, investor: str) -> frozenset[bytes]:
         """Return the key ids of the relationship's day secrets that this node holds."""
@@ -232,7 +242,13 @@ class DaySecrets:
         if not self._register.served_by(sp) & set(relationship):
             raise BadCiphertextError(f"{sp} made a day secret for two institutions, but it acts for neither")
 
-    def _follows(self, secret: DaySecret) -> bool:
+    def _is_abandoned(self, secret: DaySecret, position: int) -> bool:
+        """Return whether the operator has given up a secret that one party could not read."""
+        spans = (one for one in self._ring.abandoned if (one.broker, one.investor) == _relationship(secret))
+        is_within = any(one.first <= position < one.end for one in spans)
+        return is_within and bool(list_excluded(self._register.now, secret))
+
+    def _follows(self, connection: sqlite3.Connection, secret: DaySecret, time: int) -> bool:
         """Return whether a secret is the next in its chain."""
         chain = self._chains.get(_relationship(secret))
         if secret.acts != self._register.acts:  # predates an act that may have changed the readers
@@ -241,16 +257,24 @@ class DaySecrets:
             return False
         if chain is not None:
             follows = secret.previous == chain.last or secret.previous in self._destroyed
-            return (follows or self._has_missed(secret, chain)) and secret.day >= chain.day
+            today = to_local_time(time, self._register.genesis.time_zone).date()
+            is_rewind = secret.day == today and secret.previous == chain.last  # see chain_repair
+            is_in_order = secret.day >= chain.day or is_rewind
+            return is_in_order and (follows or self._has_missed(connection, secret, chain))
         is_first = secret.previous == FIRST or secret.previous in self._destroyed
         return is_first or not self._was_founded(secret.broker, secret.investor)
 
-    def _has_missed(self, secret: DaySecret, chain: SecretChain) -> bool:
+    def _has_missed(self, connection: sqlite3.Connection, secret: DaySecret, chain: SecretChain) -> bool:
         """Return whether this node lost access for a while after the chain's last secret."""
-        last = self._held.get(chain.last)
-        return last is not None and not self._register.served_throughout(
-            self._sp, _relationship(secret), last.acts, secret.acts
-        )
+        if (last := self._held.get(chain.last)) is None:
+            return False
+        if not self._register.served_throughout(self._sp, _relationship(secret), last.acts, secret.acts):
+            return True
+        # The first rewind from a secret of a day beyond this SP's delegation.
+        query = """SELECT 1 FROM known_key WHERE key_id = ?1 AND day > ?2
+            AND NOT EXISTS (SELECT 1 FROM day_key WHERE key_id = ?1)"""
+        is_first = secret.previous != last.previous
+        return is_first and bool(fetch_all(connection, query, secret.previous, secret.day.isoformat()))
 
     def _was_founded(self, broker: str, investor: str) -> bool:
         """Return whether this node's keys could read a relationship from its start."""
@@ -359,6 +383,13 @@ class DaySecrets:
     ) -> None:
         self._chains[relationship] = chain
         store_chain(connection, relationship, chain)
+
+
+def list_excluded(network: Network, secret: DaySecret) -> list[str]:
+    """Return the parties whose SPs cannot read a secret, because their delegations end before its day."""
+    delegations = {lei: network.by_lei[lei].delegations for lei in _relationship(secret)}
+    readers = {one.sp for own in delegations.values() for one in own if one.is_valid_on(secret.day)}
+    return [lei for lei, own in delegations.items() if own and readers.isdisjoint(one.sp for one in own)]
 
 
 def secret_parties(secret: DaySecret | None) -> PartyPair | None:

@@ -1,10 +1,12 @@
 """A running node's private keys, together with their folder so that day keys can be destroyed."""
 
 import datetime
+from collections.abc import Iterable
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from node.core.keys.abandoned_secrets import AbandonedSecrets, load_abandoned, save_abandoned
 from node.core.keys.files import destroy_day, load_keys, load_next_key
 from node.core.keys.node_keys import NodeKeys
 from node.core.keys.wrapping import Protection, make_wrapping
@@ -13,7 +15,8 @@ from node.core.keys.wrapping import Protection, make_wrapping
 class KeyRing:
     """A running node's current private keys. folder, protection: their storage; None if only in memory.
 
-    signing: the SP's signing key, followed by its successor during a key rotation.
+    signing: the SP's signing key, followed by its successor during a key rotation. abandoned: the day
+    secrets that the node ignores.
     """
 
     def __init__(
@@ -25,6 +28,7 @@ class KeyRing:
     ) -> None:
         self.keys = keys
         self.signing = (keys.signing, *([following] if following is not None else []))
+        self.abandoned = load_abandoned(folder) if folder is not None else ()
         self._folder = folder
         self._protection = protection
 
@@ -33,6 +37,12 @@ class KeyRing:
         """Load the key ring from a keys folder. Raises KeyFileError."""
         wrapping = make_wrapping(protection)  # reused, so that its slow step runs once
         return cls(load_keys(folder, wrapping), folder, wrapping, load_next_key(folder, wrapping))
+
+    def abandon(self, secrets: Iterable[AbandonedSecrets]) -> None:
+        """Ignore some day secrets in every later replay of the ledger. Raises OSError."""
+        self.abandoned = tuple(dict.fromkeys((*self.abandoned, *secrets)))
+        if self._folder is not None:
+            save_abandoned(self._folder, self.abandoned)
 
     def has_day(self, lei: str, day: datetime.date) -> bool:
         """Return whether the ring still holds an institution's key for a day."""

@@ -16,5 +16,6 @@ destroyed_rows                          which rows were destroyed on purpose rat
 seal, integrity                         integrity checks after a clean shutdown and after a crash
 sqlite_log, sqlite_pages, sqlite_rows   reading a possibly damaged file without SQLite
 internal_errors, set_aside              alarms for bugs; failed work that waits for a retry
+awaited_days                            work that waits for an archived day's file
 alarms, disk_space                      alarms for operators; handling of a full disk
 """

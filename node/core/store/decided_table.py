@@ -94,6 +94,13 @@ def has_digest(connection: sqlite3.Connection, position: int, digest: str) -> bo
     return bool(fetch_all(connection, declare(query, "decided said", position=1), position, digest))
 
 
+def has_final(connection: sqlite3.Connection, key_id: bytes) -> bool:
+    """Return whether a live submission under a day secret has a final decision."""
+    query = """SELECT 1 FROM main.said CROSS JOIN main.decided USING (position)
+        WHERE said.key_id = ? AND finality = 'final' LIMIT 1"""
+    return bool(fetch_all(connection, declare(query, "said decided"), key_id))
+
+
 def attestations(connection: sqlite3.Connection, position: int) -> list[tuple[str, str, str, str]]:
     """Return SP, digest, contract and sides of each attestation of a position."""
     return fetch_all(

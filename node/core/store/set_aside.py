@@ -6,7 +6,7 @@ node.daemon.retries calls them.
 
 import hashlib
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
@@ -15,7 +15,13 @@ import structlog
 
 from adapters.clock import epoch_microseconds
 from node.core.store.alarms import active_alarms, clear_alarm
-from node.core.store.internal_errors import ALARM_PREFIX, describe_error, raise_error_alarm, raise_if_fatal
+from node.core.store.internal_errors import (
+    ALARM_PREFIX,
+    UNREADABLE_DAY,
+    describe_error,
+    raise_error_alarm,
+    raise_if_fatal,
+)
 from node.core.store.store import fetch_all
 
 ALARMS_MAX: Final = 20  # further items share one alarm for each line of code that fails
@@ -37,6 +43,8 @@ class WorkKind(StrEnum):
     MESSAGE = "message"  # a client's message that could not be processed
     MATCHING = "matching"  # a submission, and all later ones of its relationship
     ENTRY = "entry"  # another ledger entry: a trade note, a user action, a custodian's answer
+    ORIGIN = "origin"  # the record of which client sent a message, from this member's other host
+    UPDATE = "update"  # a change of a row on that host
     REPLY = "reply"  # an answer that needs no ledger, such as a rejection
     ANSWER = "answer"  # the report of one outcome to one side
     COPY = "copy"  # copies of one submission for one side
@@ -49,6 +57,8 @@ _CONSEQUENCES: Final = {
     WorkKind.MESSAGE: "The message is kept, and the client was told; other messages go on",
     WorkKind.MATCHING: "Their messages wait in ledger order; all other relationships go on",
     WorkKind.ENTRY: "The entry takes no effect until it is retried; all others go on",
+    WorkKind.ORIGIN: "This host lacks the record until then; all else goes on",
+    WorkKind.UPDATE: "This host lacks the change until then; all else goes on",
     WorkKind.INSTRUCTION: "It is undelivered until it is retried: do not send it in another way as well",
 }
 
@@ -119,6 +129,15 @@ def savepoint(connection: sqlite3.Connection) -> Iterator[None]:
 def list_failed(connection: sqlite3.Connection) -> list[FailedWork]:
     """List all items that await a retry, oldest first."""
     return [_parse(row) for row in fetch_all(connection, f"{_SELECT} WHERE state = 'waiting' ORDER BY rowid")]
+
+
+def list_awaiting_days(
+    connection: sqlite3.Connection, kinds: Collection[WorkKind], prefix: str = ""
+) -> list[tuple[str, FailedWork]]:
+    """List the items that wait for an archived day, oldest first, with that day. prefix: of their keys."""
+    query = f"{_SELECT} WHERE state = 'waiting' AND instr(error, ?) = 1 AND instr(key, ?) = 1 ORDER BY rowid"
+    found = (_parse(row) for row in fetch_all(connection, query, UNREADABLE_DAY, prefix) if row[0] in kinds)
+    return [(one.error.removeprefix(UNREADABLE_DAY), one) for one in found]
 
 
 def list_failed_for(connection: sqlite3.Connection, institution: str) -> list[FailedWork]:

@@ -19,6 +19,7 @@ from node.consortium.network.act import (
     ActivateContract,
     AdmitInstitution,
     AdmitMember,
+    DestroyDay,
     GovernanceAct,
     InstitutionStatement,
     encode_act,
@@ -27,6 +28,7 @@ from node.consortium.network.act import (
 from node.consortium.network.act_descriptions import SHORT_DIGITS, describe_act, shorten_description
 from node.consortium.network.network_file import Member
 from node.consortium.network_state.replay import load_network_state
+from node.consortium.network_state.shared_day import read_shared_day
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.consortium.setup.data_folder import is_running, lock_data_folder
 from node.consortium.setup.settings import NodeSettings, SettingsError
@@ -161,6 +163,8 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
     register = load_network_state(view.connection, view.network)
     _check_member(view, register)
     today = current_time(ZoneInfo(view.network.time_zone)).date()
+    if any(isinstance(act, DestroyDay) for act in acts):  # one clock must not end the day
+        today = min(today, read_shared_day(view.connection, register, view.settings.sp))
     for position, act in enumerate(acts, start=read_ledger_head(view.connection).size):
         try:
             register.apply(view.settings.sp, act, position, today)

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
-from adapters.clock import epoch_microseconds
 from canonical.encoding import canonical_bytes
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
 from canonical.settlement.instruction import SettlementInstruction
@@ -14,7 +13,7 @@ from canonical.settlement.next_step import Standing, taking_back
 from canonical.trade_ids import plain_id
 from node.consortium.encryption.cipher import encrypt_entry, new_secret
 from node.consortium.encryption.institution_secrets import encrypt_for_institution
-from node.consortium.network_state.ledger_time import to_local_time
+from node.consortium.network_state.shared_day import read_shared_day
 from node.consortium.setup.cards import SetupError
 from node.core.ledger.entry import DocumentEntry, EntryKind, GrantEntry, KeyEntry, SealedEntry, decode_entry
 from node.core.store.statements import declare
@@ -64,7 +63,7 @@ def build_phone_cancellation(view: StoreReader, reference: str, person: str) -> 
         about=taken_back,
         statuses=(CustodianStatus(stage=Stage.CANCELLED, reasons=(heard,)),),
     )
-    today = to_local_time(epoch_microseconds(), view.network.time_zone).date()
+    today = read_shared_day(view.connection, view.register, view.settings.sp)
     return _sealed(
         view,
         lei,

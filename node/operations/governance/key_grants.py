@@ -11,7 +11,6 @@ from typing import NamedTuple
 
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
-from adapters.clock import epoch_microseconds
 from adapters.file_errors import describe_read_error
 from adapters.toml_text import parse_toml
 from canonical.base import Canonical
@@ -22,8 +21,8 @@ from node.consortium.encryption.document import encrypt_document
 from node.consortium.encryption.document_store import is_internal_document, load_documents
 from node.consortium.encryption.institution_secrets import encrypt_for_institution
 from node.consortium.network.network_file import delegation_id
-from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.network_state.replay import load_announced_keys, load_network_state
+from node.consortium.network_state.shared_day import read_shared_day
 from node.consortium.setup.cards import SetupError
 from node.core.keys.day_keys import DayKeyError
 from node.core.keys.keyring import KeyRing
@@ -113,7 +112,7 @@ def next_secrets(view: StoreReader, ring: KeyRing, lei: str) -> list[KeyEntry]:
     Each names its predecessor, so an SP that was granted that one knows it has all, and need not wait. Raises
     SetupError or SecretsUnreadableError.
     """
-    today = to_local_time(epoch_microseconds(), view.network.time_zone).date()
+    today = read_shared_day(view.connection, view.register, view.settings.sp)
     return _secrets(view, ring, lei).create_missing_entries(lei, today)
 
 

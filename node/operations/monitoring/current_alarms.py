@@ -28,6 +28,7 @@ KINDS = (
     "publishing",
     "diverged",
     "disputed",
+    "day secret",
     "disk",
     "watchdog",
     "expiring",

@@ -34,6 +34,7 @@ from node.core.store.statements import declare
 from node.core.store.store import drop_setting, save_setting
 from node.operations.recovery.table_roots import TableRoots
 from node.pipeline.history.client_starts import CLIENT_STARTS
+from node.pipeline.history.message_state import ABANDONED
 from node.pipeline.publishing.unconfirmed_blocks import TABLES
 
 # Rows are never deleted from these: a missing number is a lost row, and rows on an unreachable page are still
@@ -41,7 +42,7 @@ from node.pipeline.publishing.unconfirmed_blocks import TABLES
 APPEND_ONLY = ("raw", "submission", "delivery", "unwritten", "refused", "sealed_day")
 TRANSIENT = ("part", "outbox", *TABLES, "set_aside", "lapsed_approval", "swift_message")
 BUNDLES = ("bundle_file", "bundle_group", "recalled_bundle")  # needed only to read the archived trades
-KEPT_SETTINGS = ("network", FOLDER, RENAMED, CLIENT_STARTS, *SETTINGS)
+KEPT_SETTINGS = ("network", FOLDER, RENAMED, CLIENT_STARTS, ABANDONED, *SETTINGS)
 SPANS_MAX = 1_000
 NAMED_MAX = 1_000
 

@@ -85,14 +85,15 @@ class DeferralQueue:
         self._held_positions.add(position)
         self._held_relationships.add((secret.broker, secret.investor))
 
-    def hold_shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> bool:
-        """Defer a day's destruction if it must follow held entries; return whether it was deferred."""
-        if not self._held_institutions and not any(lei in sides for sides in self._held_relationships):
-            return False
+    def holds_back_shred(self, lei: str) -> bool:
+        """Return whether the destruction of an institution's day must follow held entries."""
+        return bool(self._held_institutions) or any(lei in sides for sides in self._held_relationships)
+
+    def hold_shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> None:
+        """Defer a day's destruction, and all later submissions of its institution, until `release`."""
         self.defer_shred(connection, position, lei, day)
         self._held_positions.add(position)
         self._held_institutions.add(lei)
-        return True
 
     def release(self, connection: sqlite3.Connection) -> None:
         """Clear all holds, so that the held entries can be applied."""

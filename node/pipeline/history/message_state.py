@@ -14,7 +14,7 @@ from typing import Any
 from node.core.store import part_table, raw_table
 from node.core.store.destroyed_rows import destroy_rows
 from node.core.store.statements import declare
-from node.core.store.store import fetch_all
+from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 
 _OF_SOURCES = """
     SELECT source, submission.client, mapping, echo, origin
@@ -39,6 +39,7 @@ class MessageState(StrEnum):
     ORDERED = "ordered"  # it was seen on the ledger
 
 
+ABANDONED = "abandoned messages"  # a setting: see `note_abandoned`
 NAMED_MAX = 20  # messages
 LOOKED_THROUGH_MAX = 10_000  # of the last messages of all clients
 _FILE = re.compile(
@@ -145,6 +146,7 @@ def record_message(
 
 def find_local_states(connection: sqlite3.Connection, client: str, reference: str) -> frozenset[MessageState]:
     """Return the states of a client's messages with this reference that never reached the ledger."""
+    _reopen_abandoned(connection)
     return frozenset(
         MessageState(fate)
         for (fate,) in fetch_all(
@@ -221,8 +223,28 @@ def find_processed_sources(connection: sqlite3.Connection, raws: Sequence[int]) 
     return found
 
 
+def note_abandoned(connection: sqlite3.Connection, sources: Iterable[str]) -> int:
+    """Have the next restore treat as lost the clients' messages with these sources; return their number."""
+    query = "SELECT DISTINCT source FROM submission WHERE source IN (SELECT value FROM json_each(?))"
+    rows = fetch_all(connection, declare(query, "submission", texts=1), json.dumps(sorted(sources)))
+    save_setting(connection, ABANDONED, json.dumps([source for (source,) in rows]))
+    return len(rows)
+
+
+def _reopen_abandoned(connection: sqlite3.Connection) -> None:
+    """Mark as under way the messages whose ledger entries the replay has ignored."""
+    query = """UPDATE submission SET fate = 'under way' WHERE source IN (SELECT value FROM json_each(?))
+        AND NOT EXISTS (SELECT 1 FROM said WHERE said.source = submission.source) RETURNING raw"""
+    sources = read_setting(connection, ABANDONED) or "[]"
+    for (raw,) in fetch_all(connection, declare(query, "submission said", texts=1), sources):
+        if raw_table.read_column(connection, raw, "digest") != raw_table.NOTHING:
+            raw_table.read_again(connection, raw)
+    drop_setting(connection, ABANDONED)
+
+
 def requeue_lost_messages(connection: sqlite3.Connection) -> None:
     """Mark for reprocessing only those messages that left the outbox but never reached the ledger."""
+    _reopen_abandoned(connection)
     connection.execute(declare(f"CREATE TEMP TABLE lost AS {_LOST}", "submission said delivery"))
     connection.execute(declare(f"INSERT INTO lost {_PARTS_OF_LOST}", "submission"))
     raw_table.read_lost_again(connection)

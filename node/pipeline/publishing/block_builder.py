@@ -9,19 +9,26 @@ accept one more block with the former key, so no second block is built during a 
 """
 
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from datetime import date
 from typing import Final
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from adapters.clock import epoch_microseconds
+from node.consortium.encryption.day_secrets import DaySecrets
+from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network.act_votes import ReplaceMemberKey
+from node.consortium.network_state.shared_day import DayStep, SharedDay
 from node.consortium.network_state.state import NetworkState
+from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import format_signing_key
 from node.core.ledger.block import Block, parse_archived_block, sign_block
+from node.core.ledger.entry import TimeEntry, encode_entry
 from node.core.store.store import read_setting
-from node.pipeline.publishing.outbox import ENTRIES_PER_BLOCK_MAX, Outbox
+from node.pipeline.publishing.origins import OriginRecorder
+from node.pipeline.publishing.outbox import ENTRIES_PER_BLOCK_MAX, BlockContents, Outbox
 from node.pipeline.publishing.unconfirmed_blocks import (
     BlockRows,
     list_block_rows,
@@ -65,13 +72,14 @@ class UnconfirmedBlock:
 
 
 class BlockBuilder:
-    """Builds signed blocks from the outbox. Writer thread only."""
+    """Builds signed blocks from the outbox. days: None if the outbox has a fixed day. Writer thread only."""
 
-    def __init__(self, network: bytes, key: BlockKey, outbox: Outbox) -> None:
+    def __init__(self, network: bytes, key: BlockKey, outbox: Outbox, days: SharedDay | None = None) -> None:
         self.sp = outbox.sp
         self._network = network
         self._key = key
         self._outbox = outbox
+        self._days = days
         self._last: UnconfirmedBlock | None = None
 
     def load_or_build(self, connection: sqlite3.Connection) -> tuple[UnconfirmedBlock, ...]:
@@ -98,7 +106,7 @@ class BlockBuilder:
         key, before = self._key.now(), list_block_rows(connection)
         if key is None or (before and not self._is_followed(connection, before)):
             return None
-        selected = self._outbox.next_entries(connection, {row for one in before for row in one.rows})
+        selected = self._select(connection, before)
         if selected is None:
             return None
         seq = before[-1].seq + 1 if before else int(read_setting(connection, f"seq/{self.sp}") or 0) + 1
@@ -115,11 +123,30 @@ class BlockBuilder:
         self._last = UnconfirmedBlock(seq, raw, selected.is_followed)
         return self._last
 
+    def _select(self, connection: sqlite3.Connection, before: Sequence[BlockRows]) -> BlockContents | None:
+        match self._days.review(connection) if self._days is not None else DayStep.PUBLISH:
+            case DayStep.ASK:
+                return BlockContents((encode_entry(TimeEntry()),), ())
+            case DayStep.WAIT:
+                return None
+            case DayStep.PUBLISH:
+                return self._outbox.next_entries(connection, {row for one in before for row in one.rows})
+
     def _is_followed(self, connection: sqlite3.Connection, before: Sequence[BlockRows]) -> bool:
         """Return whether a second block can be built now, and is worthwhile."""
         last = self._last
         known = last is not None and last.is_followed and last.seq == before[0].seq
         return known and is_second_block_worthwhile(connection) and not self._key.is_changing
+
+
+def make_block_builder(
+    sp: str, register: NetworkState, secrets: DaySecrets, ring: KeyRing, fixed: Callable[[], date] | None
+) -> tuple[BlockBuilder, Callable[[], date]]:
+    """Return a node's block builder, and the source of its business day. fixed: replaces the shared day."""
+    days, origins = SharedDay(sp, register), OriginRecorder(SelfCipher(register.id, sp, ring))
+    outbox = Outbox(sp, secrets, fixed or (lambda: days.decided), origins)
+    key = BlockKey(sp, register, ring.signing)
+    return BlockBuilder(register.id, key, outbox, None if fixed else days), fixed or days.today
 
 
 def is_second_block_worthwhile(connection: sqlite3.Connection) -> bool:

@@ -1,13 +1,17 @@
 """Record in each block which clients sent its messages, so that this node can recover a lost store."""
 
 import datetime
+import json
 import sqlite3
 from collections.abc import Iterable
-from typing import NamedTuple
+from functools import partial
+from typing import Any, NamedTuple
 
 from node.consortium.encryption.self_encryption import SUITE, SelfCipher
 from node.core.ledger.block import Block
 from node.core.ledger.entry import EntryKind, OriginEntry, encode_entry
+from node.core.store.awaited_days import defer_if_unreadable
+from node.core.store.set_aside import WorkItem, WorkKind
 from node.pipeline.history.message_state import encode_origins, store_origins
 
 BYTES_MAX = 256 * 1024  # fits in a block together with the largest message
@@ -54,4 +58,19 @@ class OriginRecorder:
     def restore_from(self, connection: sqlite3.Connection, block: Block) -> None:
         """Store the senders recorded in one of this node's own blocks."""
         for content in self._boxes.open_entries(block, EntryKind.ORIGIN):
-            store_origins(connection, content, block.time)
+            for row in json.loads(content):
+                with defer_if_unreadable(connection, partial(_describe, row, block.time)):
+                    store_origins(connection, json.dumps([row]).encode(), block.time)
+
+
+def _describe(row: list[Any], time: int) -> WorkItem:
+    source, client, *_ = row
+    subject = f"recording that {client} has sent a message"
+    return WorkItem(
+        WorkKind.ORIGIN, f"{time}/{source}/{client}", subject, source=source, detail=json.dumps([row])
+    )
+
+
+def retry_origin(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Store a sender that has waited for an archived day."""
+    store_origins(connection, item.detail.encode(), int(item.key.partition("/")[0]))

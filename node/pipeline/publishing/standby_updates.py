@@ -5,6 +5,7 @@ active host does. They wait in its queue until an update says that they were del
 """
 
 import base64
+import hashlib
 import json
 import sqlite3
 import struct
@@ -20,6 +21,7 @@ from adapters.errors import YakujoError
 from adapters.file_errors import describe_os_error
 from node.core.ledger.host_epoch import EPOCH_SPAN
 from node.core.store import delivery_table
+from node.core.store.awaited_days import defer_if_unreadable, wait_behind
 from node.core.store.replicated_rows import (
     RowChange,
     apply_change,
@@ -27,6 +29,7 @@ from node.core.store.replicated_rows import (
     list_last_arrivals,
     queue_replayed,
 )
+from node.core.store.set_aside import WorkItem, WorkKind, list_awaiting_days
 from node.core.store.store import drop_setting, read_setting, save_setting, settings_matching
 from node.pipeline.history.after_restore import (
     mark_delivered_so_far,
@@ -75,7 +78,7 @@ class StandbyUpdates:
         kind, *arguments = cbor2.loads(update)
         if kind == UpdateKind.ROWS:
             for change in arguments[0]:
-                apply_change(connection, RowChange(*change))
+                _apply_or_defer(connection, RowChange(*change))
         elif kind == UpdateKind.FILES:
             self._write(connection, *arguments)
         elif kind == UpdateKind.CLIENTS:
@@ -94,6 +97,29 @@ class StandbyUpdates:
                 reason = describe_os_error(error)
                 raise StandbyFileError(f"the standby cannot copy a file into {folder}: {reason}") from error
             save_stamp(connection, group, piece)
+
+
+def _apply_or_defer(connection: sqlite3.Connection, change: RowChange) -> None:
+    """Apply a change, unless it or an earlier one of the same row needs an unreadable archived day."""
+    row = hashlib.sha256(cbor2.dumps(change.key)).hexdigest()
+
+    def describe() -> WorkItem:
+        key = f"{row}/{len(list_awaiting_days(connection, (WorkKind.UPDATE,), row))}"
+        subject = f"copying the active host's record about {change.client}"
+        columns = {**change.key, **(change.values or {})}
+        source, detail = columns.get("source") or columns.get("digest", ""), cbor2.dumps(change).hex()
+        return WorkItem(WorkKind.UPDATE, key, subject, source=source, detail=detail)
+
+    with defer_if_unreadable(connection, describe):
+        wait_behind(connection, WorkKind.UPDATE, prefix=row)
+        if change.kind == "sent" and not delivery_table.exists(connection, change.key["id"]):
+            wait_behind(connection, WorkKind.MATCHING, WorkKind.ENTRY)  # which may yet make this delivery
+        apply_change(connection, change)
+
+
+def retry_update(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Apply a change that has waited."""
+    apply_change(connection, RowChange(*cbor2.loads(bytes.fromhex(item.detail))))
 
 
 def _join(connection: sqlite3.Connection, record: bytes) -> bytes | None:

@@ -20,7 +20,7 @@ from node.core.keys.node_keys import NodeKeys
 from node.core.store import decrypted_table, delivery_table, instruction_table, outcome_table, swift_table
 from node.core.store.alarms import raise_alarm
 from node.core.store.history import recall_for_destruction, recall_highest
-from node.core.store.set_aside import remove_destroyed
+from node.core.store.set_aside import remove_destroyed, savepoint
 from node.pipeline.clients import rejection_log
 from node.pipeline.contracts.deferral import list_deferred_shreds
 from node.pipeline.contracts.entry_judgements import EntryJudgement, encode_judgements
@@ -52,12 +52,17 @@ class DayShredder:
         self._own = frozenset(keys.institutions)
         self._casework, self._custodians = of_institutions
 
+    def recall(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
+        """Recall the archived trades that `take` needs, all or none. Raises ArchivedDayError."""
+        of_the_day = self._secrets.for_institution(lei, day, day)
+        with savepoint(connection):
+            recall_for_destruction(connection, [one.key_id for one in of_the_day])
+
     def take(
         self, connection: sqlite3.Connection, lei: str, day: datetime.date, contract: MatchingVersion
     ) -> None:
         """Destroy this node's data for an institution's day. contract: the version at the order."""
         of_the_day = self._secrets.for_institution(lei, day, day)
-        recall_for_destruction(connection, [one.key_id for one in of_the_day])
         leaned = self._submissions.forget(connection, [one.key_id for one in of_the_day], contract)
         idle = self._secrets.list_idle_since(lei, day)
         self._queue_standing_state(connection, of_the_day, idle, leaned)

@@ -413,7 +413,7 @@ class EntryApplier:
                     return
                 learned = (document.broker, document.investor) if document is not None else None
             case KeyEntry():
-                secret = self._handlers.secrets.apply_key_entry(connection, entry, *where)
+                secret = self._handlers.secrets.apply_key_entry(connection, entry, *where, place.time)
                 if secret is not None and secret.previous == FIRST:
                     return  # no earlier entries can exist
                 learned = secret_parties(secret)

@@ -23,6 +23,8 @@ from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.base.log_throttle import ThrottledLog
 from node.core.ledger.entry import DayKeysEntry
 from node.core.store.alarms import clear_alarm, raise_alarm
+from node.core.store.awaited_days import defer_if_unreadable
+from node.core.store.set_aside import WorkItem, WorkKind
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.deferral import DeferralQueue
 from node.pipeline.contracts.versions import MatchingVersion
@@ -90,9 +92,19 @@ class GovernanceHandler:
         day: datetime.date,
         contract: MatchingVersion,
     ) -> None:
-        """Destroy an institution's day, or defer that while one of its relationships is on hold."""
-        if not self._deferral.hold_shred(connection, position, lei, day):
+        """Destroy an institution's day, or defer that while a relationship is on hold or a file is away."""
+        is_ready = False
+        if not self._deferral.holds_back_shred(lei):
+            subject = f"destroying {day} for {self._register.now.by_lei[lei].name}"
+            with defer_if_unreadable(
+                connection, lambda: WorkItem(WorkKind.MATCHING, str(position), subject, lei)
+            ):
+                self._shredding.recall(connection, lei, day)
+                is_ready = True
+        if is_ready:
             self._shredding.take(connection, lei, day, contract)
+        else:
+            self._deferral.hold_shred(connection, position, lei, day)
 
     def store_day_keys(
         self, connection: sqlite3.Connection, sp: str, position: int, entry: DayKeysEntry

@@ -32,6 +32,7 @@ from node.pipeline.match_workers.pool import MatchWorkerPool
 from node.pipeline.publishing.host_state import record_active_host
 from node.pipeline.publishing.publisher import BlockReceipt, BlockReceipts, ForeignBlockError, OwnBlockTracker
 from node.pipeline.replica.entry_applier import EntryApplier
+from node.pipeline.replica.failed_entries import resume_waiting
 from node.pipeline.replica.invalid_blocks import InvalidBlockHandler
 from node.pipeline.replica.lookahead import (
     LedgerCursor,
@@ -274,6 +275,8 @@ class Replica:
         """
         at = read_ledger_head(connection)
         size = at.size
+        if resume_waiting(connection, self.application.retry_entry):
+            judged = None
         self._decides = judged is None or not judged.is_usable(connection, self.application)
         self.application.judged = NOTHING if judged is None or self._decides else judged.rows
         for number, (sequence, raw) in enumerate(batch):

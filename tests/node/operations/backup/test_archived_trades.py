@@ -20,13 +20,12 @@ from scene import Scene, in_folder, running, until
 from shredded_days import OLD, restarted, shred, traded
 from store_reader import seen
 
-from node.core.store import decrypted_table, delivery_table, raw_table
+from node.core.store import awaited_days, decrypted_table, delivery_table, raw_table
 from node.core.store.archived_days import ArchivedDayError
 from node.core.store.bundle_counts import count_archived
 from node.core.store.connections import unwrap_udf_errors
 from node.core.store.locator import LOCATOR_FILE
 from node.core.store.store import STORE_FILE, read_store
-from node.daemon import retries
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
 from node.operations.recovery.salvage import ArchivedDayFiles
@@ -135,7 +134,7 @@ async def test_a_trade_that_changes_while_it_is_archived_stays(
 async def test_a_lost_file_is_named_and_never_read_as_no_trade(
     scene: Scene, investors: Archiver, fault: str, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr(retries, "DAY_FILE_SECONDS", 0.02)
+    monkeypatch.setattr(awaited_days, "DAY_FILE_SECONDS", 0.02)
     await investors.archive()
     await restarted(scene.sp2)
     [path] = investors.folder.iterdir()
