@@ -40,7 +40,7 @@ def apply_or_set_aside(
     item = WorkItem(
         WorkKind.ENTRY, str(position), f"applying {name} at position:{position}", position=position
     )
-    with defer_if_unreadable(connection, lambda: item):
+    with defer_if_unreadable(connection, lambda: item._replace(detail=kind.name)):
         if kind in _REPEATABLE:
             apply()
             return

@@ -30,7 +30,7 @@ from canonical.submission import Submission
 from canonical.trade import Side
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network_state.state import NetworkState
-from node.core.ledger.entry import RecordingEntry
+from node.core.ledger.entry import EntryKind, RecordingEntry
 from node.core.store import decrypted_table, instruction_table, outcome_table
 from node.core.store.set_aside import WorkItem, WorkKind, list_failed
 from node.core.store.shared_ids import find_stored_id, list_qualified
@@ -351,7 +351,9 @@ class SettlementInstructor:
     def decide_due(self, connection: sqlite3.Connection) -> None:
         """Decide the messages that a former host, or the firm's former provider, has not dispatched."""
         waiting = list_due(connection, self._deliveries.sp, _DUE_AT_ONCE)
-        if waiting and any(one.item.kind is WorkKind.ENTRY for one in list_failed(connection)):
+        failed = (one.item for one in (list_failed(connection) if waiting else ()))
+        # An entry that only waits for an archived day has its kind as its detail.
+        if any(one.kind is WorkKind.ENTRY and one.detail in ("", EntryKind.DISPATCH.name) for one in failed):
             return  # the entry that is set aside may have their records
         for due in waiting:
             decide = partial(self._dispatcher.take_over, connection, due)
