@@ -33,7 +33,7 @@ JSON_CLIENTS = {BROKER: "broker-json", INVESTOR: "manager-json"}
 FUNDS = tuple(f"{letter}{number}" for number in range(32) for letter in "AB")
 OPENING = time(9)  # also when the nodes archive
 PATIENCE_SECONDS = 150.0
-PACE = TaskIntervals(look=2.0)
+PACE = TaskIntervals(look=2.0, watch=10.0)
 
 LinkFault = Callable[[SimulatedHost, Delivery, Callable[[], None]], None]
 """Disturbs a delivery, which arrives only if it calls its last argument."""

@@ -88,7 +88,11 @@ class ConversationTrade(SimulatedTrade):
         self, network: SimulatedNetwork, number: int, *, agrees_first: bool, steps: int = STEPS_PER_ROUND
     ) -> None:
         super().__init__(network, number)
-        self.talk = Conversation(number * len(SPLITS) + self.chance.randrange(len(SPLITS)), self.chance)
+        self.talk = Conversation(
+            number * len(SPLITS) + self.chance.randrange(len(SPLITS)),
+            self.chance,
+            contract=network.plan.matching,
+        )
         self._agrees_first, self._steps, self._status = agrees_first, steps, "NMAT"
 
     @property

@@ -17,7 +17,7 @@ from simulated_host import SimulatedHost
 from simulated_network import FUNDS, OPENING, LinkFault, SimulatedNetwork, wait_for
 
 from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError
-from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, READ_AGAIN, TAKE_OVER
+from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, FETCH_SETTINGS, READ_AGAIN, TAKE_OVER
 
 ARCHIVE_POLL_SECONDS = 2.0
 DAY_SECONDS = 86_400
@@ -158,19 +158,24 @@ async def change_custodian(network: SimulatedNetwork, chance: Random) -> None:
 
 
 async def update_clients(network: SimulatedNetwork, host: SimulatedHost, delay: float = 0.0) -> None:
-    """Edit the files on a host of the manager's providers. Reload an active host, and restart any other."""
+    """Reload a host that serves the manager; a standby with --from-active. Failing that, edit and restart."""
+
+    def is_current() -> bool:
+        wanted = {one.name: one.funds for one in network.list_clients(host.sp)}
+        return wanted == {one.name: one.funds for one in host.clients}
+
     if host.sp not in network.list_providers(INVESTOR):
         return
-    await asyncio.sleep(delay)
-    host.write_clients(network.list_clients(host.sp))
-    network.story.add(f"{host.name} reads the new client files")
+    await asyncio.sleep(delay + 2 * (not host.is_serving))
     if host.is_serving:
-        host.command(READ_AGAIN)
-    funds = {one.name: one.funds for one in network.list_clients(host.sp)}
-    if not await wait_for(
-        lambda: funds == {one.name: one.funds for one in host.clients}, 3 * host.is_serving
-    ):
+        host.write_clients(network.list_clients(host.sp))
+    host.command(READ_AGAIN if host.is_serving else FETCH_SETTINGS)
+    if not (is_reloaded := await wait_for(is_current, 3)):
+        host.write_clients(network.list_clients(host.sp))
         host.kill()
+    network.story.add(
+        f"{host.name} {'has reloaded' if is_reloaded else 'restarts with'} the new client files"
+    )
 
 
 async def backup(network: SimulatedNetwork, chance: Random) -> None:
