@@ -9,6 +9,7 @@ from decimal import Decimal
 from typing import Final, TypeVar
 
 from canonical.agreed.record import AgreedTrade
+from canonical.amounts import total
 from canonical.calculation.calculation import Calculation, calculate
 from canonical.calculation.deal import Deal, deal_of
 from canonical.calendar import Calendar, calendar_named
@@ -65,7 +66,9 @@ class TradeRules:
         covered_only: leave out the amounts and the tax that do not cover the trade's currency.
         """
         terms = record.terms.model_copy(update={"bond": record.parts[0].terms.bond})
-        deal = deal_of(terms, record.block, [part.figures for part in record.parts], self.security)
+        others = total(one.quantity for one in record.stepped_out or ())
+        block = record.block.model_copy(update={"quantity": record.block.quantity - others})
+        deal = deal_of(terms, block, [part.figures for part in record.parts], self.security)
         if not isinstance(deal, Deal):
             return None
         rules = self._narrow_rules(deal.currency) if covered_only else self.rules

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "ea5f85fc31462ea09921b771ae19a1ade4e2464fc0febc1161f1488bee3c35ab"
+JUDGED = "8abe4be7733a659153eadd22463287ceba2f5896f9965f03ce9e5dab877a4d69"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

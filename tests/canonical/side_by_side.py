@@ -1,0 +1,259 @@
+"""Plays random conversations on matching/5 and matching/6, and names the correction behind each difference.
+
+Half are drawn message by message. The others are the golden scenarios with steps moved, dropped and repeated.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache
+from random import Random
+from typing import Any
+
+from random_conversations import TARIFF, Conversation, Part
+from scenarios import FOLDER, calendars_of, rules_of, steps
+from trades import BROKER, INVESTOR, Replica, message, submission
+
+from canonical.agreed.builder import build_agreed
+from canonical.agreed.record import AgreedTrade
+from canonical.agreed.revisions import is_locked
+from canonical.calendar import Calendar
+from canonical.contracts.state import Entry
+from canonical.message import Cancellation, Confirmation, ExecutionNotice, Kind, Message
+from canonical.result import AnyOutcome, Difference, Rejection, Result, TradeStatus
+from canonical.rules import Rules
+from canonical.rules.reading import ESSENTIAL
+from canonical.rules.tolerance import Holder
+from canonical.submission import Submission
+
+NEAR = {"code": "MNMX", "below": 2, "above": 2}
+AMOUNTS = ("commission", "consumption_tax", "net")
+RULES = [
+    Rules.model_validate({"commission": TARIFF, **more})
+    for more in (
+        {},
+        *({"compare": {"fund": dict.fromkeys(AMOUNTS, NEAR | {"holds": one})}} for one in Holder),
+        {"agreeing": {"auto_affirm": True, "confirm_by_calculation": True}},
+        {"agreeing": {"own_figures_first": True, "resolve": "propose"}},
+    )
+]
+
+
+class Talk(Conversation):
+    """A conversation that only draws steps, and has no opinion on the figures."""
+
+    def _agree(self) -> tuple[Part, ...]:
+        return tuple((self.last_stated("broker") or self.last_stated("manager")).values())
+
+
+@dataclass
+class Pair:
+    """Both versions with the same input. old, new: their outcomes of the last entry.
+
+    request, was_agreed: the pending change, and whether a trade was agreed, before that entry.
+    """
+
+    five: Replica
+    six: Replica
+    sent: list[Submission] = field(default_factory=list)
+    old: tuple[AnyOutcome, ...] = ()
+    new: tuple[AnyOutcome, ...] = ()
+    request: Any = None
+    was_agreed: bool = False
+
+    def apply(self, entry: Submission) -> bool:
+        """Apply an entry. Return whether outcomes and agreed figures are equal."""
+        before = dict(self.five.state)
+        self.request = next((one for key, one in before.items() if key.startswith("change/")), None)
+        self.was_agreed = any(getattr(one, "agreed", False) for one in before.values())
+        self.sent.append(entry)
+        self.old, self.new = self.five.apply(entry), self.six.apply(entry)
+        if list(map(normalize, self.old)) != list(map(normalize, self.new)):
+            return False
+        for one in self.new:
+            if (
+                isinstance(one, Result)
+                and is_locked(self.five.view, one.trade)
+                and not is_locked(before.get, one.trade)
+            ):
+                given = Entry(
+                    one.position, entry, self.five.time, self.five.calendars, securities=self.five.securities
+                )
+                built = build_agreed(
+                    self.five.view, replace(one, contract="matching/5"), given, self.five.rules
+                )
+                if not one.requests and list_figures(built) != list_figures(one.agreed):
+                    return False
+        return True
+
+    @property
+    def last(self) -> Message:
+        """The last message."""
+        return self.sent[-1].messages[-1]
+
+    @property
+    def messages(self) -> list[Message]:
+        """All messages."""
+        return [one for entry in self.sent for one in entry.messages]
+
+    @property
+    def statuses(self) -> tuple[str, str]:
+        """Each version's last status, or else "receipt" or "rejection"."""
+        return get_status(self.old), get_status(self.new)
+
+    def is_rejected(self, text: str) -> bool:
+        """Return whether version 6 rejects the entry with a text."""
+        return any(
+            text in problem.text for one in self.new if isinstance(one, Rejection) for problem in one.problems
+        )
+
+
+def normalize(outcome: AnyOutcome) -> AnyOutcome:
+    """Leave out the record, the order of a change's addressees, and the bond mark of a cancelled trade."""
+    if not isinstance(outcome, Result):
+        return outcome
+    changes: dict[str, object] = {"agreed": None}
+    if outcome.change is not None:
+        changes["block"] = outcome.block.model_copy(update={"sources": set(outcome.block.sources)})
+    if outcome.status is TradeStatus.CANCEL_AGREED:
+        changes["terms"] = outcome.terms.model_copy(update={"bond": None})
+    return outcome.model_copy(update=changes)
+
+
+def get_status(outcomes: Sequence[AnyOutcome]) -> str:
+    return str(getattr(outcomes[-1], "status", outcomes[-1].kind)) if outcomes else ""
+
+
+def list_figures(record: AgreedTrade | None) -> list[object]:
+    return [(one.figures, one.terms.settlement_date) for one in record.parts] if record else []
+
+
+def list_differences(outcomes: Sequence[AnyOutcome]) -> list[Difference]:
+    states = (state for one in outcomes if isinstance(one, Result) for state in (one.block, *one.funds))
+    return [one for state in states for one in state.differences]
+
+
+def start(rules: Rules, calendars: tuple[Calendar, ...] = ()) -> Pair:
+    return Pair(*(Replica(contract=f"matching/{one}", rules=rules, calendars=calendars) for one in (5, 6)))
+
+
+def play(seed: int) -> tuple[Pair, bool]:
+    """Play a conversation up to its first difference. Return whether it had none."""
+    chance = Random(seed)
+    return play_scenario(chance) if seed % 2 else play_drawn(chance)
+
+
+def play_drawn(chance: Random) -> tuple[Pair, bool]:
+    pair, talk, status = start(chance.choice(RULES)), Talk(chance.randrange(4), chance), "NMAT"
+    while len(pair.sent) < 10 and not talk.is_over:
+        step = talk.draw()
+        if not pair.apply(
+            submission(BROKER if step.party == "broker" else INVESTOR, *map(message, talk.write(step)))
+        ):
+            return pair, False
+        status = getattr(pair.old[-1], "status", status)
+        talk.follow(step, None if isinstance(pair.old[0], Rejection) else status)
+    return pair, True
+
+
+@cache
+def load_scenarios():
+    paths = (one for one in sorted(FOLDER.glob("*.toml")) if '"matching/6"' not in one.read_text())
+    return [(rules_of(path), calendars_of(path), steps(path)) for path in paths]
+
+
+def play_scenario(chance: Random) -> tuple[Pair, bool]:
+    rules, calendars, script = chance.choice(load_scenarios())
+    pair = start(rules, calendars)
+    places = [n for n in range(len(script)) for _ in range(chance.choices((0, 1, 2), (1, 8, 1))[0])]
+    for step in (script[n] for n in sorted(places, key=lambda n: n + chance.uniform(0, 3))):
+        for replica in (pair.five, pair.six):
+            replica.time = max(replica.time, step.time)
+            replica.securities = step.securities or replica.securities
+        if not pair.apply(step.submission):
+            return pair, False
+    return pair, True
+
+
+def list_changed_fields(pair: Pair) -> set[str]:
+    return {one.field for one in set(list_differences(pair.old)) ^ set(list_differences(pair.new))}
+
+
+def has_several_prices(pair: Pair) -> bool:
+    parts = {(fund.account, fund.price) for one in pair.messages for fund in getattr(one, "funds", ())}
+    return len(parts) > len({account for account, _ in parts})
+
+
+def has_sent(pair: Pair, kind: Kind) -> bool:
+    return any(one.kind is kind for one in pair.messages)
+
+
+def cancels_after_adoption(pair: Pair) -> bool:
+    is_whole = any(
+        isinstance(one, Result) and (one.cancelled_by or (one.change and one.change.cancels))
+        for one in pair.new
+    )
+    return is_whole and isinstance(pair.last, Cancellation) and has_sent(pair, Kind.CALCULATION_REQUEST)
+
+
+def amends_one_message(pair: Pair) -> bool:
+    if pair.request is None or pair.statuses[1] != "MAGR" or len(pair.request.messages) > 1:
+        return False
+    [amended] = pair.request.messages
+    return isinstance(amended, ExecutionNotice) or (isinstance(amended, Confirmation) and not amended.block)
+
+
+def differs_only_in_foreign_tax(pair: Pair) -> bool:
+    def strip(one: AnyOutcome) -> AnyOutcome:
+        found = getattr(one, "calculation", None)
+        is_foreign = found is not None and found.totals.net.currency != "JPY"
+        return normalize(one).model_copy(update={"calculation": found.funds} if is_foreign else {})
+
+    return pair.old[-1] != normalize(pair.new[-1]) and list(map(strip, pair.old)) == list(
+        map(strip, pair.new)
+    )
+
+
+def compares_waived_field(pair: Pair) -> bool:
+    waived = {name for name, one in pair.six.rules.compare.fund.tolerances.items() if not one.compares}
+    return pair.statuses[1] == "MISM" and set() < list_changed_fields(pair) <= waived & {"net", *ESSENTIAL}
+
+
+CORRECTIONS: dict[str, Callable[[Pair], object]] = {
+    "inconsistent trade": lambda p: (
+        p.statuses == ("MAGR", "MISM") and any(one.expected for one in list_differences(p.new))
+    ),
+    "repetition": lambda p: p.is_rejected("on another date"),
+    "crossing amendments": lambda p: p.statuses[0] == "MISM" and p.is_rejected("answer that first"),
+    "amendment by message": amends_one_message,
+    "cancellation after adoption": cancels_after_adoption,
+    "routine affirmation": lambda p: (
+        p.was_agreed
+        and p.last.kind is Kind.AFFIRMATION
+        and p.statuses[0] in ("MAGR", "CREQ")
+        and p.statuses[1] in (p.statuses[0], "receipt")
+        and not any(getattr(one, "agreed", None) for one in p.new)
+    ),
+    "affirmation of one fund": lambda p: (
+        has_sent(p, Kind.AFFIRMATION) and "settlement_date" in list_changed_fields(p)
+    ),
+    "affirmation at several prices": lambda p: (
+        has_sent(p, Kind.AFFIRMATION)
+        and has_several_prices(p)
+        and (p.last.kind is Kind.AFFIRMATION or set() < list_changed_fields(p) <= set(AMOUNTS))
+    ),
+    "withheld amounts": lambda p: p.is_rejected("these figures wait") and p.statuses[0] != "rejection",
+    "essential fields": compares_waived_field,
+    "currencies": differs_only_in_foreign_tax,
+    "calculated figure": lambda p: (
+        p.six.rules.compare.fund.rests_on_calculation
+        and any(
+            one.holds not in ("", one.investor)
+            for one in set(list_differences(p.old)) - set(list_differences(p.new))
+        )
+    ),
+}
+"""How each correction of docs/matching.md shows."""
+
+
+def name_correction(pair: Pair) -> str | None:
+    return next((name for name, shows in CORRECTIONS.items() if shows(pair)), None)
