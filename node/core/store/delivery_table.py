@@ -142,7 +142,7 @@ def list_dispatched(connection: sqlite3.Connection, reference: str) -> list[Disp
 
 def skip_repetition(connection: sqlite3.Connection, reference: str) -> None:
     """Count a replayed message to a custodian as delivered by the former host."""
-    query = """UPDATE delivery SET delivered = queued WHERE id > ?1 || '-' AND id < ?1 || '.'
+    query = """UPDATE delivery SET delivered = queued + 1 WHERE id > ?1 || '-' AND id < ?1 || '.'
         AND delivered IS NULL"""
     connection.execute(declare(query, "delivery", text=1), (reference,))
 
