@@ -70,11 +70,11 @@ WITH_AGREED_TRADE = frozenset({"matching/6"})
 """Versions that attest the agreed trade, and support settlement chains, conditions and signed charges."""
 
 FORGET = {
-    "matching/1": forgetting_v1.forget,
-    "matching/2": matching_v2.forget,
-    "matching/3": matching_v3.forget,
-    "matching/4": matching_v4.forget,
-    "matching/5": matching_v5.forget,
+    "matching/1": erasure.extend_erasure(forgetting_v1.forget),
+    "matching/2": erasure.extend_erasure(matching_v2.forget),
+    "matching/3": erasure.extend_erasure(matching_v3.forget),
+    "matching/4": erasure.extend_erasure(matching_v4.forget),
+    "matching/5": erasure.extend_erasure(matching_v5.forget),
     "matching/6": erasure.erase_sides,
 }
 HALVES_OF = {

@@ -12,6 +12,7 @@ from canonical.contracts.matching.v1 import pairing
 from canonical.contracts.matching.v1.cards import Named
 from canonical.contracts.matching.v1.lists import NEAR_MAX
 from canonical.contracts.matching.v1.pairing import contradict
+from canonical.contracts.matching.v6 import pairing as pairing_v6
 from canonical.identifiers import LINKS_MAX, Link, LinkKind
 from canonical.result import Result, Source, TradeStatus
 from canonical.submission import Submission
@@ -102,7 +103,8 @@ def linked(number: int, draw: Random) -> Submission:
 
 
 @pytest.mark.heavy
-def test_a_message_that_names_very_many_things(monkeypatch: pytest.MonkeyPatch):
+@pytest.mark.parametrize(("version", "module"), [("matching/5", pairing), ("matching/6", pairing_v6)])
+def test_a_message_that_names_very_many_things(version: str, module: object, monkeypatch: pytest.MonkeyPatch):
     """However many blocks share some link with each other: each is compared with so many of them at most."""
     compared = 0
 
@@ -111,8 +113,8 @@ def test_a_message_that_names_very_many_things(monkeypatch: pytest.MonkeyPatch):
         compared += 1
         return contradict(ours, theirs)
 
-    monkeypatch.setattr(pairing, "contradict", counted)
-    replica, draw, most = Replica(), Random(1), 0
+    monkeypatch.setattr(module, "contradict", counted)
+    replica, draw, most = Replica(contract=version), Random(1), 0
     for number in range(LINKED_BLOCKS):
         compared = 0
         replica.apply(linked(number, draw))

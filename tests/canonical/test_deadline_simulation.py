@@ -14,6 +14,7 @@ from canonical.contracts.matching.v1 import open_list
 from canonical.contracts.matching.v1.open_list import OpenBucket
 from canonical.contracts.matching.v1.records import Half
 from canonical.contracts.matching.v4 import reminding
+from canonical.contracts.matching.v6 import reminders
 from canonical.encoding import canonical_bytes
 from canonical.message import Reminder
 from canonical.result import AnyOutcome, Result, TradeStatus
@@ -140,6 +141,8 @@ def test_reminders_of_any_length_tell_the_same(limits: tuple[int, int], monkeypa
     whole, state = remind(replica, random.Random(0)), dict(replica.state)
     monkeypatch.setattr(reminding, "LOOKED_AT_MAX", limits[0])
     monkeypatch.setattr(reminding, "FUNDS_MAX", limits[1])
+    monkeypatch.setattr(reminders, "SIDES_MAX", limits[0])
+    monkeypatch.setattr(reminders, "FUNDS_COMPARED_MAX", limits[1])
     replica.time = datetime.combine(MORNING, TIMES[1], MORNING.tzinfo)
     parts = remind(replica, random.Random(0))
     assert len(parts) > len(whole)

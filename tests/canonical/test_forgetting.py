@@ -145,9 +145,8 @@ def test_every_scenario_can_be_forgotten():
         assert play_and_forget(path, "matching/1" if path == SINGLE_FUNDS else NEWEST) == {}, path.stem
 
 
-@pytest.mark.xfail(reason="matching/3 to 5 can leave a list key with the parties, side, security and date")
 def test_a_list_of_single_funds_is_forgotten():
-    assert play_and_forget(SINGLE_FUNDS, NEWEST) == {}
+    assert play_and_forget(SINGLE_FUNDS, "matching/6") == {}
 
 
 def play_and_forget(path: Path, contract: str) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import tomllib
 from dataclasses import replace
 from datetime import date
 from decimal import Decimal
+from itertools import product
 
 import pytest
 from release_checks import Agreement, iter_agreements
@@ -11,7 +12,7 @@ from scenarios import FOLDER, replica_of, steps
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.agreed import builder
-from canonical.contracts import CONTRACTS
+from canonical.contracts import CONTRACTS, WITH_AGREED_TRADE
 from canonical.identifiers import Instrument
 from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
@@ -135,7 +136,18 @@ NEEDS_RULES = {
 }
 
 
-@pytest.mark.parametrize("version", CONTRACTS)
+@pytest.mark.parametrize("text", HELD)
+def test_matching_6_agrees_nothing_that_would_be_held(text: str):
+    rules, *entries = HELD[text]
+    replica, accepted = (
+        Replica(contract="matching/6", rules=Rules.model_validate(tomllib.loads(rules, parse_float=Decimal))),
+        [],
+    )
+    agreed = (each for one in entries for each in iter_agreements(replica, accepted, one, replica.apply(one)))
+    assert not any(one.check() for one in agreed)
+
+
+@pytest.mark.parametrize("version", sorted(CONTRACTS.keys() - WITH_AGREED_TRADE))
 @pytest.mark.parametrize("text", HELD)
 def test_an_unproven_trade_is_held_with_its_cause(text: str, version: str):
     (english, japanese), _ = describe_finding(agree(*HELD[text], version=version).check()["F1"])
@@ -196,8 +208,8 @@ def test_equal_figures_need_no_signed_rules():
 @pytest.mark.heavy
 def test_the_matching_scenarios_are_released_unless_the_sides_differ_in_a_date():
     held, count = set(), 0
-    for path in FOLDER.glob("*.toml"):
-        replica, accepted = replica_of(path), []
+    for path, version in product(FOLDER.glob("*.toml"), (None, "matching/6")):
+        replica, accepted = replica_of(path, contract=version), []
         for step in steps(path):
             for agreed in iter_agreements(replica, accepted, step.submission, step.apply(replica)):
                 count += 1

@@ -84,7 +84,7 @@ def test_details_go_with_their_trade():
 
 def test_a_correction_takes_the_place_of_what_was_said():
     """A wrong detail that is left out the next time is told no more; a cancelled trade leaves nothing."""
-    replica = Replica()
+    replica = Replica(contract="matching/5")  # matching/6 keeps details in the statements themselves
     wrong = message({"instruction": "A1", "links": LINKS, "funds": [fund({"broker_cash_account": "1"})]})
     right = message({"instruction": "A2", "replaces": "A1", "links": LINKS, "funds": [fund({})]})
     for each in (wrong, right):

@@ -36,10 +36,10 @@ def test_the_specification_lists_the_corrections():
 @pytest.mark.heavy
 def test_each_scenario_goes_on_after_a_vote_in_its_middle():
     for number, path in enumerate(sorted(FOLDER.glob("*.toml"))):
-        if "\ncontract =" in (text := path.read_text()) or "\nuntil =" in text or '"matching/6"' in text:
+        if "contract =" in (text := path.read_text()) or "\nuntil =" in text or '"matching/6"' in text:
             continue
         script = steps(path)
-        replica = replica_of(path, stored=True, contract=EARLIER[-1 if "\nsince =" in text else number % 5])
+        replica = replica_of(path, stored=True, contract=EARLIER[-1 if "since =" in text else number % 5])
         for place, step in enumerate(script):
             replica.contract = "matching/6" if place >= len(script) // 2 else replica.contract
             assert actual(step.apply(replica)) == step.expected, f"{path.stem}, step {place + 1}"

@@ -10,6 +10,8 @@ from canonical.contracts import CONTRACTS
 from canonical.contracts.facade import Half, Stating, says_more
 from canonical.message import Message
 from node.consortium.network.act import ActivateContract
+from node.pipeline.clients.known_charges import has_later_figures
+from node.pipeline.clients.known_settlement import has_chains_or_conditions
 from node.pipeline.history.sides import find_pending_change, iter_open_sides, list_messages_in_force
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -64,3 +66,7 @@ def _iter_versioned_fields(message: Message) -> Iterator[tuple[str, str]]:
         yield "settlement currency", "matching/5"
     if any(one.settlement_amount for one in funds):
         yield "settlement amount", "matching/5"
+    if has_chains_or_conditions(message):
+        yield "settlement chains or conditions", "matching/6"
+    if has_later_figures(message):
+        yield "itemised figures", "matching/6"

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "8abe4be7733a659153eadd22463287ceba2f5896f9965f03ce9e5dab877a4d69"
+JUDGED = "68d17759916052149b68d1b9276e4fdaed1cce459a09001195fb1883557c6d04"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

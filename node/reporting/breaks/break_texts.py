@@ -13,6 +13,7 @@ from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.diagnosis.written import grouped, has_uncompared_inputs, parting
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
+from canonical.rules.compared import NUMBERS
 from node.reporting.breaks.bilingual_text import join_words, untranslated, words
 from node.reporting.breaks.break_groups import (
     DAYS,
@@ -108,6 +109,21 @@ def format_title(group: BreakGroup) -> Words:
     reason = group.reason
     if reason.kind is Kind.DIFFERS:
         return _mismatch_title(group)
+    if reason.inconsistent is not None:
+        account, one = reason.inconsistent
+        values = (
+            grouped(text) if one.field in NUMBERS else text for text in (one.broker, one.expected or "")
+        )
+        stated, expected = (_figure(group, one.field, text) for text in values)
+        code = "break_inconsistent" if account is None else "break_inconsistent_fund"
+        return words(
+            code,
+            name=group.name,
+            account=account,
+            field=field_name(one.field),
+            stated=stated,
+            expected=expected,
+        )
     code = f"break_{_kind_code(group)}{'_own' if group.is_own else ''}"
     return words(
         "break_rejected_by_trust_bank" if reason.kind is Kind.REJECTED and reason.by is None else code,

@@ -30,6 +30,7 @@ class Kind(StrEnum):
     DIFFERS = "differs"  # the two sides' values differ
     REJECTED = "rejected"  # one side rejects the other's figures
     OVER = "over"  # a side's allocations exceed its block
+    INCONSISTENT = "inconsistent"  # the sides match on a value that the rest of the trade contradicts
     SPLIT = "split"  # the investor has not allocated the whole block
     FIGURES = "figures"  # the broker has not stated all figures
     WORD = "word"  # the investor has neither stated its figures nor affirmed
@@ -58,7 +59,7 @@ class BreakReason:
 
     acts: the sides that must act; empty if both wait for a third party. by: the side that the reason is
     about, if any. cause: the diagnosis. parted: the mismatches that it explains. says: the reason given for a
-    rejection. alike: what else trades must share to be grouped.
+    rejection. alike: what else trades must share to be grouped. inconsistent: that fund and value.
     """
 
     kind: Kind
@@ -68,6 +69,7 @@ class BreakReason:
     by: Role | None = None
     says: str = ""
     alike: tuple[str, ...] = ()
+    inconsistent: tuple[str | None, Difference] | None = None
 
 
 BOTH = frozenset(Role)
@@ -128,6 +130,9 @@ def _differs(trade: OpenTrade) -> BreakReason | None:
     for account, each in found:
         if each.field in REFUSING:
             return _rejected(account, each)
+        if each.expected is not None:
+            alike = (account or "", each.field, each.broker, each.expected)
+            return BreakReason(Kind.INCONSISTENT, BOTH, alike=alike, inconsistent=(account, each))
     for cause in trade.diagnosis.causes if trade.diagnosis is not None else ():
         parted = _most_telling(_of_cause(cause, found))
         if parted:

@@ -23,6 +23,7 @@ from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import total_broker_blocks
 from canonical.contracts.matching.v6.statement import collect_accounts
 from canonical.contracts.matching.v6.storage import Change, account_key, change_key, discard, security_key
 from canonical.contracts.matching.v6.trade import read_trade
@@ -156,6 +157,7 @@ class ChangeDesk:
         for change in changes:
             self._apply(change)
         if all(one.headers for one in sides):
+            total_broker_blocks(book, ())
             self.effects.amendments[before.id] = tuple(one for change in changes for one in change.messages)
             return True
         book.advance(side, Event.EMPTY)

@@ -1,5 +1,7 @@
 """Erases the sides whose messages both parties have destroyed, and every record that names them."""
 
+from collections.abc import Callable
+
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.admission import Register, find_role
 from canonical.contracts.matching.v6.book import Book
@@ -22,6 +24,8 @@ from canonical.contracts.state import View, Working
 from canonical.encoding import digest
 from canonical.result import BlockState, Status, TradeStatus
 from canonical.submission import Submission
+
+Erase = Callable[[View, tuple[str, ...]], dict[str, Canonical | None]]
 
 
 def list_sides(view: View, submission: Submission) -> tuple[str, ...]:
@@ -46,10 +50,20 @@ def erase_sides(view: View, names: tuple[str, ...]) -> dict[str, Canonical | Non
             _erase(book, book.get(name))
         if (mentions := state.get(mentions_key(name), Mentions)) is not None:
             discard(state, *mentions.keys, mentions_key(name))
-        discard(state, history_key(name), revision_key(name))
+        discard(state, history_key(name), revision_key(name))  # an earlier version may have removed the side
     for book in books.values():
         book.close(None)
     return state.changes
+
+
+def extend_erasure(earlier: Erase) -> Erase:
+    """Let an earlier version erase this one's records too, for a network that has voted its way back."""
+
+    def erase(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
+        keys = (key(name) for name in names for key in (history_key, revision_key))
+        return earlier(view, names) | {key: None for key in keys if view(key) is not None}
+
+    return erase
 
 
 def _erase(book: Book, side: TradeSide) -> None:

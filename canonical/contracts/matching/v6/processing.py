@@ -34,6 +34,7 @@ from canonical.contracts.matching.v6.storage import (
     MessageRecord,
     Response,
     account_key,
+    drop_details,
     group_links,
 )
 from canonical.contracts.matching.v6.trade import read_trade
@@ -146,6 +147,8 @@ class Processor:
         book.register.retire(source)
         if side is None:
             return
+        if (statement := side.find_statement(source)) is not None:
+            drop_details(book.state, side.id, statement.lines.values())
         side.content.responses = tuple(one for one in side.responses if one.source != source)
         for one in book.list_pair(
             side

@@ -4,6 +4,7 @@ Their records, keys and indexes stay as they are, so a trade of any version goes
 This is the only module that imports them, and it imports nothing that pairs, compares or agrees.
 """
 
+from collections.abc import Iterable
 from datetime import datetime
 
 from canonical.base import Canonical
@@ -84,6 +85,14 @@ def update_open_list(
     """Enter a side in the list of open trades, move it, or take it out."""
     if open_list.is_moved(old, new):
         open_list.relist(state, old, new, now)
+
+
+def drop_details(state: Working, side: str, withdrawn: Iterable[Line]) -> None:
+    """Drop the settlement details that versions 4 and 5 kept beside some lines."""
+    if (details := state.get(details_key(side), Details)) is not None:
+        accounts = {line.account for line in withdrawn}
+        funds = {account: values for account, values in details.funds.items() if account not in accounts}
+        state.put(details_key(side), Details(block=details.block, funds=funds))
 
 
 def history_key(side: str) -> str:

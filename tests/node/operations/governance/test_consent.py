@@ -20,6 +20,7 @@ from node.consortium.setup.settings import load_settings
 from node.core.ledger.entry import ActEntry
 from node.core.rules.document import RulesDocument, load_rules
 from node.operations.governance.act_submission import ActSubmissionError, submit_act, submit_entries
+from node.operations.governance.rule_readings import list_reading_warnings
 from node.reporting.inspection.store_reader import open_reader
 
 pytestmark = pytest.mark.xdist_group("consenting node")
@@ -53,6 +54,15 @@ def test_admitted_rules_replay_and_are_unsigned_until_both_firms_sign(later: Rul
     assert are_rules_signed(state, OLD, INVESTOR, DAY, 100) is ratifies
     assert are_rules_signed(state, OLD, INVESTOR, NEXT_DAY, 50) is ratifies
     assert not list(list_unsigned_rules(state, "sp2"))
+
+
+def test_a_vote_for_matching_6_lists_the_amounts_without_a_currency():
+    state = NetworkState(network())
+    enact(state, admission(INVESTOR))
+    assert list_reading_warnings(state, "matching/5") == []
+    assert "compare.fund.net: its amounts are in JPY" in "".join(
+        list_reading_warnings(state, "matching/6:ab")
+    )
 
 
 def test_default_and_founding_rules_need_no_further_signature():

@@ -34,10 +34,10 @@ AFFIRMING = {"trust_bank_affirms": True}
 Booking = tuple[str, str, str]  # reference, the reference that it replaces, net amount (none: a cancellation)
 
 
-def scene_of(folder: Path, **rules: Any) -> Scene:
+def scene_of(folder: Path, contract: str = "matching/5", **rules: Any) -> Scene:
     scene = in_folder(folder, MemoryLedger(), {})
     for node in scene.nodes.values():
-        node.network = founded(SERVED, "matching/5", **rules)
+        node.network = founded(SERVED, contract, **rules)
     banks = [
         client(
             like,
@@ -203,6 +203,39 @@ async def test_an_amendment_is_affirmed_once_the_broker_confirms_it(tmp_path: Pa
         assert_booked(scene, [100_010], [200_025])
         await affirm_book(scene)
         assert statuses(scene.sp2)[-1] == "MAGR"
+
+
+@pytest.mark.heavy
+async def test_a_revision_is_affirmed_after_the_brokers_bare_consent(tmp_path: Path):
+    async with running(scene_of(tmp_path, "matching/6", agreeing=AFFIRMING)) as scene:
+        await send(scene, "broker", F1, F2, confirmation="C1")
+        await send(scene, "investor", F1, F2, calculation="K1")
+        await affirm_book(scene)
+        names = []
+        for n in (2, 3):
+            await send(scene, "investor", F1, fund("F2", 200, n), calculation=f"K{n}", replaces=f"K{n - 1}")
+            await send(scene, "broker", change_response=f"R{n}", answers=f"K{n}", agreed=True)
+            assert_booked(scene, [100_010], [200_000 + n])
+            names += book_of(scene, "F2")
+            for name in names:  # that of a superseded revision affirms nothing
+                assert statuses(scene.sp2)[-1] == "PEND"
+                fields = (("35", "AU"), ("664", name), ("75", "20261120"), ("940", "3"), ("58", f"round {n}"))
+                await scene.sp2.arrives("bank-F2", fix(*fields))
+                await scene.settled()
+            assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+
+
+@pytest.mark.heavy
+async def test_an_inconsistent_trade_reaches_no_bank_and_the_page_says_why(tmp_path: Path):
+    async with running(scene_of(tmp_path, "matching/6")) as scene:
+        for side, kind in (("broker", "confirmation"), ("investor", "calculation")):
+            await send(scene, side, fund("F1", 100, 10, price=1300), F2, **{kind: "M1"})
+        assert book_of(scene, "fix") == {}
+    async with viewing(scene.sp2) as pages:
+        assert (
+            "is 1,000, but its funds give 1,100"
+            in html.fromstring(await pages.text("/trades/M1")).text_content()
+        )
 
 
 async def test_amounts_that_no_side_has_stated_reach_every_reader(tmp_path: Path):
