@@ -38,12 +38,12 @@ def _read_own_day(_connection, register, _sp):
 REVERTED_FIXES = {
     "a standby drops holds": RevertedFix(
         {f"{_READER}._adopt_hold": lambda *_: None},
-        SimulationPlan(0, ((), ("takeover",)), standby="sp2"),
+        SimulationPlan(1, ((), ("takeover",)), standby="sp2"),
         ("neither instructed nor held",),
     ),
     "a replay derives the recipient": RevertedFix(
         {f"{_READER}._queue": _queue_by_present_files},
-        SimulationPlan(0, ((), ("change-custodian", "restore"))),
+        SimulationPlan(2, ((), ("change-custodian", "restore"))),
         ("sent to two custodians",),
     ),
     "a restore repeats without a mark": RevertedFix(
@@ -51,17 +51,20 @@ REVERTED_FIXES = {
             "node.pipeline.settlement.recovery.is_answered": lambda *_: False,
             "node.pipeline.publishing.publisher.mark_repeated_so_far": lambda _: None,
         },
-        SimulationPlan(0, ((), ("restore",))),
+        SimulationPlan(2, ((), ("restore",))),
         ("unmarked repetition",),
     ),
     "one clock decides the day": RevertedFix(
         {"node.consortium.network_state.shared_day.read_shared_day": _read_own_day},
-        SimulationPlan(0, (("clock-step",),)),
+        SimulationPlan(7, (("clock-step",),)),
         ("no answer", "neither instructed nor held", "not agreed after the faults"),
     ),
     "an entry needs its day's file": RevertedFix(
-        {"node.pipeline.replica.failed_entries.defer_if_unreadable": lambda *_: nullcontext()},
-        SimulationPlan(0, ((), ("lose-files",)), topology=1),
+        {
+            "node.pipeline.replica.failed_entries.defer_if_unreadable": lambda *_: nullcontext(),
+            "node.daemon.host_roles.run_when_readable": lambda _store, _path, role: role(),
+        },
+        SimulationPlan(15, ((), ("lose-files",)), topology=1),
         ("node stops",),
     ),
 }

@@ -145,9 +145,12 @@ class SimulatedNetwork:
         """Move all wall clocks forward together."""
         self._skipped = max(self._skipped, datetime.combine(day, at, TOKYO) - current_time())
 
-    def start(self, work: Coroutine) -> None:
-        """Run a task that the round waits for."""
-        self.work.append(self._tasks.create_task(work, name=work.__name__))
+    def start(self, work: Coroutine, name: str = "") -> None:
+        """Run a task that the round waits for, unless a finding has ended the run."""
+        if self.story.finding is not None:
+            work.close()
+        else:
+            self.work.append(self._tasks.create_task(work, name=name or work.__name__))
 
     async def send(self, message: ClientMessage) -> None:
         """Send as a client does: in order, and the same again until the member acknowledges it."""

@@ -2,9 +2,10 @@
 
 import asyncio
 import traceback
-from collections.abc import Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, contextmanager
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
@@ -99,12 +100,7 @@ async def _play(network: SimulatedNetwork) -> None:
     for number, faults in enumerate(network.plan.rounds):
         if number and NEED_OLD_DAYS & set(faults):
             await pass_week(network)
-        _add_trades(network, trades)
-        for trade in trades:
-            if trade.trade_date == network.trade_date:
-                network.start(trade.play())
-        for count, name in enumerate(faults):
-            network.start(_cause(network, name, f"fault {number}.{count}"))
+        _start_round(network, trades, number)
         await _check_round(network, trades)
     network.story.add("the faults have ended, and every fund gets a custodian")
     network.custody = {fund: custodian or "bank-a" for fund, custodian in network.custody.items()}
@@ -133,20 +129,26 @@ async def _set_up(network: SimulatedNetwork) -> None:
                 await take_backup(network, sp)
 
 
-def _add_trades(network: SimulatedNetwork, trades: list[SimulatedTrade]) -> None:
-    """Add a plain trade in each round, a random conversation in each week, and one trade in FIX and CSV."""
-    is_new_week = not trades or trades[-1].trade_date != network.trade_date
-    trades.append(ConversationTrade(network, len(trades), agrees_first=True, steps=0))
+def _start_round(network: SimulatedNetwork, trades: list[SimulatedTrade], number: int) -> None:
+    """Start the faults, the week's conversation, and a plain trade that begins with the last listed fault."""
+    is_new_week, delay = not trades or trades[-1].trade_date != network.trade_date, 0.0
+    for count, name in enumerate(network.plan.rounds[number]):
+        chance = network.plan.chance(f"fault {number}.{count}")
+        delay = chance.choice([0.5, 3, 8]) * chance.random()
+        network.start(_run_later(delay, partial(FAULTS[name], network, chance)), name)
+    trades.append(plain := ConversationTrade(network, len(trades), agrees_first=True, steps=0))
     if is_new_week:
-        trades.append(ConversationTrade(network, len(trades), agrees_first=trades[-1].chance.random() < 0.7))
-    if is_new_week and network.trade_date == DAY:
+        trades.append(ConversationTrade(network, len(trades), agrees_first=plain.chance.random() < 0.7))
+    if number == 0:
         trades.append(NativeTrade(network, len(trades)))
+    for trade in trades:
+        if trade.trade_date == network.trade_date:
+            network.start(_run_later(delay * (trade is plain), trade.play), trade.name)
 
 
-async def _cause(network: SimulatedNetwork, name: str, key: str) -> None:
-    chance = network.plan.chance(key)
-    await asyncio.sleep(chance.choice([0.5, 3, 8]) * chance.random())
-    await FAULTS[name](network, chance)
+async def _run_later(seconds: float, work: Callable[[], Coroutine]) -> None:
+    await asyncio.sleep(seconds)
+    await work()
 
 
 async def _check_round(network: SimulatedNetwork, trades: list[SimulatedTrade]) -> None:

@@ -12,6 +12,7 @@ from random import Random
 from crashes import CrashPoint
 from memory_ledger import LATE_SECONDS
 from network_setup import INVESTOR
+from scene import DAY
 from simulated_custodians import CUSTODIANS
 from simulated_host import SimulatedHost
 from simulated_network import FUNDS, OPENING, LinkFault, SimulatedNetwork, wait_for
@@ -254,7 +255,7 @@ async def lose_files(network: SimulatedNetwork, chance: Random) -> None:
     await _await_archiving(network)
     host = chance.choice([host for host in network.hosts if host.clients])
     async with network.locks[f"operator of {host.sp}"]:
-        if not any(host.home.glob("old-days/*")):
+        if not await wait_for(lambda: any(host.home.glob("old-days/*")), 10 * (network.trade_date > DAY)):
             return
         async with host.switched_off():  # a running node may have them open
             files = {path: path.read_bytes() for path in host.home.glob("old-days/*")}

@@ -1,15 +1,78 @@
 """Whatever fails together, each message is answered and each agreed fund is instructed once.
 
-`scripts/simulate` repeats a seed of these tests, and searches with others.
+`scripts/simulate` searches with other seeds.
 """
 
+import os
+import re
+import subprocess
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from types import SimpleNamespace
+
 import pytest
+import search_seeds
+from memory_ledger import Faults
+from reverted_fixes import REVERTED_FIXES
 from simulation import simulate
-from simulation_plan import draw_plan
+from simulation_faults import FAULTS
+from simulation_plan import SimulationPlan, draw_plan
+from simulation_story import LINES_MAX
 from store_invariants import KEEPING_ROWS
 
+SCRIPT = Path(__file__).parents[2] / "scripts" / "simulate"
+EVERY_FAULT = (
+    ("crash-on-send", "doubt", "clock-step", "reload", "backup"),
+    ("failback", "change-custodian", "custodian-away", "crash", "midnight"),
+    ("archive", "lose-files", "restore", "partition", "takeover"),
+)
 
-@pytest.mark.parametrize("seed", range(4))
-def test_crashes_lose_no_row(seed: int):
-    story = simulate(draw_plan(seed, KEEPING_ROWS))
+
+def test_every_fault_in_one_run():
+    story = simulate(SimulationPlan(1, EVERY_FAULT, "matching/6", topology=1, standby="sp2"))
     assert story.finding is None, story.format()
+    assert set(story.faults) == set(FAULTS)
+    assert story.traffic["instructions"] >= 10
+
+
+@pytest.mark.parametrize("topology", range(3))
+def test_crashes_on_a_faulty_ledger_lose_no_row(topology: int):
+    rounds, ledger = ((*KEEPING_ROWS, "crash", "crash"),), Faults(0.1, 0.1, 0.1, delay=0.2, late=0.1)
+    plan = SimulationPlan(topology, rounds, topology=topology, ledger_faults=ledger)
+    story = simulate(replace(plan, wait=(None, 2, 20)[topology], backup=topology == 1))
+    assert story.finding is None, story.format()
+
+
+@pytest.mark.parametrize("name", REVERTED_FIXES)
+def test_a_reverted_fix_is_found(name: str, monkeypatch: pytest.MonkeyPatch):
+    patches, plan, checks = REVERTED_FIXES[name]
+    for target, value in patches.items():
+        monkeypatch.setattr(target, value)
+    story = simulate(plan)
+    assert story.finding is not None, story.format()
+    assert story.finding.check in checks, story.format()
+    assert len(story.format().splitlines()) <= LINES_MAX + 2
+    if "restore" in name:  # a failure repeats, down to the time of each block
+        assert simulate(plan) == story
+
+
+def test_a_seed_repeats_in_another_process():
+    story = simulate(draw_plan(6, list(FAULTS), "matching/5"))
+    assert story.finding is None, story.format()
+    command = [SCRIPT, "6", "--matching", "matching/5", "--full"]
+    environment = {**os.environ, "PYTHONHASHSEED": "2"}
+    done = subprocess.run(command, capture_output=True, text=True, check=True, env=environment)
+    assert "publishes block" in done.stdout
+    assert story.format(is_full=True) in done.stdout
+
+
+def test_a_search_goes_on_after_a_finding(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture):
+    monkeypatch.setattr(search_seeds, "time", SimpleNamespace(monotonic=count().__next__))
+    monkeypatch.delattr("node.daemon.reload.SettingsReloader.reload")
+    assert search_seeds.search(["1", "2", "--faults", "reload"]) == 1
+    first, second, summary = capsys.readouterr().out.split("\n\n")
+    assert first.splitlines()[1:] != second.splitlines()[1:]
+    assert "seeds 1 to 2" in summary
+    assert re.search(r"(\d) faults: \1 reload", summary)
+    assert "node stops: seeds 1 2" in summary
