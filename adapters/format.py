@@ -186,6 +186,10 @@ class FormatSettings(BaseModel):
         """
         raise NotImplementedError
 
+    def written_charset(self, layout: Mapping[str, Any]) -> str:
+        """Return the character set of the messages that are written with a mapping's [layout]."""
+        return str(layout.get("encoding", "utf-8"))
+
     def codec_for_own_messages(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Return a codec that reads what the node has written, without the checks of a client's identity."""
         return self.codec(message, layout)

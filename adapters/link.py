@@ -52,6 +52,7 @@ class Delivery:
     answers: the origin of the arrival that it answers; empty where it answers none.
     may_be_known: the client may have an earlier copy. is_marked: the link says so, if it has a field for it.
     resumes: finish the attempt that raised DeliveryUnfinishedError, without sending another copy.
+    charsets: those in which the client's format writes, for a link that `sends_text`.
     """
 
     id: str
@@ -62,6 +63,7 @@ class Delivery:
     may_be_known: bool = False
     is_marked: bool = False
     resumes: bool = False
+    charsets: tuple[str, ...] = ("utf-8",)
 
 
 Receive = Callable[[Arrival], Awaitable[None]]
@@ -413,6 +415,11 @@ class LinkSettings(BaseModel):
     def takes(self, name: str) -> bool:  # noqa: ARG002 - most links have no file names
         """Return whether the link would pick up a file of this name."""
         return True
+
+    @property
+    def sends_text(self) -> bool:
+        """Whether the link decodes answers, and so needs `Delivery.charsets`."""
+        return False
 
     @property
     def joins_answers(self) -> bool:

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 _FINGERPRINT: Final = re.compile(r"(?:^|\s)(SHA256:[A-Za-z0-9+/]{43})=?(?:\s|$)")
 _PUBLIC_KEY: Final = re.compile(r"(?:^|\s)((?:ssh|ecdsa|sk)-\S+)\s+(AAAA[A-Za-z0-9+/]+=*)(?:\s|$)")
+_PRIVATE_KEY: Final = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]+-----", re.DOTALL)
 _KEY_REMEDY: Final = (
     'write a public key, "ssh-ed25519 AAAA…", or its fingerprint, "SHA256:…", '
     "as `ssh-keygen -l -f FILE` prints it"
@@ -43,10 +44,19 @@ PinnedKey = Annotated[str, AfterValidator(_fingerprint)]
 
 def load_ssh_key(source: Path) -> "SSHKey":
     """Read a private key from a file or a systemd credential. Raises SecretFileError."""
+    return load_ssh_keys(source)[0]
+
+
+def load_ssh_keys(source: Path) -> list["SSHKey"]:
+    """Read the first private key of each type from a file that may hold several. Raises SecretFileError."""
     import asyncssh  # noqa: PLC0415 - nodes without SFTP clients do not load it
 
+    raw, keys = read_secret(source) or b"", dict[str, "SSHKey"]()
     try:
-        return asyncssh.import_private_key((read_secret(source) or b"") + b"\n")
+        for block in _PRIVATE_KEY.findall(raw) or [raw]:
+            key = asyncssh.import_private_key(block + b"\n")
+            keys.setdefault(key.get_algorithm(), key)
+        return list(keys.values())
     except ValueError as error:
         raise SecretFileError(
             f"{source} is not an SSH private key without a passphrase: make one with "

@@ -13,6 +13,8 @@ from adapters.link import Arrival, LargeFile, OversizedInput, Receive, Rejection
 
 LARGE_BYTES: Final = 500_000
 """Files above this size are processed in sections."""
+EMPTY_SETTLE_SECONDS: Final = 600.0
+"""The time that an empty file without a trigger must stay empty: programs buffer their first kilobytes."""
 
 
 class FileNotStoredError(YakujoError):

@@ -17,7 +17,7 @@ DIGEST_MARK_LENGTH: Final = 16
 
 _ENDINGS_BYTES: Final = 40
 """Room in an answer's name for the endings of encryption, of an unfinished upload and of a trigger file."""
-_UNFINISHED: Final = (".tmp", ".part", ".filepart", ".writing")
+_UNFINISHED: Final = (".tmp", ".part", ".partial", ".filepart", ".writing")
 _NAME_IN_ORIGIN: Final = re.compile(r"(?:unread:)?(.+?):[0-9.]+:[0-9a-f]+(?: rows [0-9-]+)?$", re.DOTALL)
 _SAFE_ID: Final = re.compile(r"[A-Za-z0-9_-][A-Za-z0-9._~-]{0,199}")
 
@@ -31,9 +31,9 @@ def answer_name(delivery: Delivery, settings: FileTransferSettings) -> str:
         raise ValueError(f"the delivery id {delivery.id!r} cannot be a file name")
     own = _NAME_IN_ORIGIN.match(delivery.answers) if settings.answers_together else None
     if own is None or delivery.kind == COPY:
-        return settings.outgoing_name(f"{delivery.id}.{settings.extension}")
+        return settings.outgoing_name(f"{settings.answer_prefix}{delivery.id}.{settings.extension}")
     mark = hashlib.sha256(delivery.id.encode()).hexdigest()[:ANSWER_MARK_LENGTH]
-    name = f"{Path(settings.plain_name(own[1])).stem}.{settings.extension}"
+    name = f"{settings.answer_prefix}{Path(settings.plain_name(own[1])).stem}.{settings.extension}"
     return settings.outgoing_name(tag_file_name(name, mark, NAME_BYTES_MAX - _ENDINGS_BYTES))
 
 

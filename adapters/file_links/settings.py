@@ -8,11 +8,18 @@ from pydantic import AfterValidator, Field
 from typing_extensions import override
 
 from adapters.link import FileLinkSettings, SizeLimits
+from adapters.settings_text import pattern_validator
 
 SECTIONED_BYTES_MAX: Final = SizeLimits().in_sections
 _ENDING: Final = re.compile(r"[A-Za-z]{2,4}")
 _SEVERAL: Final = re.compile(r"\{.*,.*\}|[,;| ]\s*\*\.")
 """Matches other programs' syntax for multiple patterns: "*.{csv,txt}", "*.csv;*.txt"."""
+_Prefix = Annotated[
+    str,
+    pattern_validator(
+        r"([A-Za-z0-9][A-Za-z0-9._-]{0,23})?", 'write up to 24 letters, digits, dots, _ and -, such as "ACK_"'
+    ),
+]
 
 
 def _extension(text: str) -> str:
@@ -25,7 +32,7 @@ class FileTransferSettings(FileLinkSettings):
     """Base class for the settings of a link that picks up files by name and writes answers as files.
 
     pattern: which incoming names are taken, as in a shell, "*.csv", in capitals or not; also a list.
-    extension: of the files going out, without its dot.
+    extension: of the files going out, without its dot. answer_prefix: the start of their names.
     answers_together: the answers to a file go out in one file, named after it.
     answers_within_seconds: how long they wait for one another at most.
     bytes_max: a larger file is refused unread. The client's format may read less. Without the setting a file
@@ -36,6 +43,7 @@ class FileTransferSettings(FileLinkSettings):
 
     pattern: str | Annotated[tuple[str, ...], Field(min_length=1)]
     extension: Annotated[str, AfterValidator(_extension)]
+    answer_prefix: _Prefix = ""
     answers_together: bool = False
     answers_within_seconds: Annotated[float, Field(gt=0, le=3600)] = 10.0
     bytes_max: Annotated[int, Field(ge=1, le=100_000_000)] = SizeLimits().whole

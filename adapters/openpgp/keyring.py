@@ -4,6 +4,7 @@ Clients for which we use the same secret keys share one home folder and agent. E
 in a keyring file of their own, so that no client's key can vouch for another's file.
 """
 
+import asyncio
 import hashlib
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
@@ -11,18 +12,23 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from os.path import normpath
 from pathlib import Path
+from tempfile import SpooledTemporaryFile
 from typing import IO, Final, Self
 
 from adapters.clock import epoch_seconds
 from adapters.messages import CodedText
-from adapters.openpgp.gpg import GpgHome, OpenPgpUnusableError
+from adapters.openpgp.gpg import GpgHome, GpgResult, OpenPgpUnusableError
 from adapters.openpgp.keys import KeyFiles, KeyUse, OpenPgpKey, OwnKeyFile, parse_listing
+from adapters.openpgp.literal_data import restore_text
 from adapters.openpgp.settings import OpenPgpSettings
-from adapters.openpgp.verdict import OpenPgpRejection, judge_message, reject_as_too_large
+from adapters.openpgp.verdict import DAMAGED, OpenPgpRejection, judge_message, reject_as_too_large
 
 EXPIRY_DAYS: Final = 30
 _OWN_KEYRING: Final = ("--no-default-keyring", "--keyring", "own.kbx")
 _WRONG_PASSPHRASE: Final = (11, 177)  # gpg's error codes: bad, and none given
+_BINARY_DATA: Final = "62"  # the format in PLAINTEXT: "b" in hexadecimal
+_CLEARTEXT: Final = b"-----BEGIN PGP SIGNED"
+_SPOOLED_BYTES: Final = 1 << 20
 _SECRET_IMPORTED: Final = 16  # a flag of IMPORT_OK
 
 
@@ -104,20 +110,65 @@ class ClientKeyring:
     settings: OpenPgpSettings
     files: KeyFiles
 
-    async def decrypt(self, source: IO[bytes], plain: IO[bytes], bytes_max: int) -> OpenPgpRejection | None:
+    async def decrypt(
+        self, source: IO[bytes], plain: IO[bytes], bytes_max: int, folder: str | None = None
+    ) -> OpenPgpRejection | None:
         """Decrypt and verify a message into `plain`, whose content may be used only if None is returned.
 
-        Raises OpenPgpUnusableError if the fault may be ours.
+        folder: for large temporary files. Raises OpenPgpUnusableError if the fault may be ours.
         """
-        lenient = () if self.settings.require_integrity else ("--ignore-mdc-error",)
-        arguments = (*self._keyrings, *lenient, "--output", "-", "--decrypt")
-        result = await self.own.home.stream(arguments, source, plain, bytes_max)
+        start, head = source.tell(), source.read(len(_CLEARTEXT))
+        source.seek(start)
+        result = await self.own.home.stream(self._decrypting, source, plain, bytes_max)
         if result.is_over_limit:
             return reject_as_too_large(bytes_max)
         rejection = judge_message(result, self.settings, self.own.keys, self.keys)
         if rejection is not None:
             await self._rule_out_own_fault([line[0] for line in result.find("NO_SECKEY")])
+        elif result.find("PLAINTEXT")[0][0] != _BINARY_DATA and head != _CLEARTEXT:
+            source.seek(start)
+            unwrapping = self._unwrapping(result, head)
+            return await self._restore_text(unwrapping, source, plain, bytes_max, folder)
         return rejection
+
+    @property
+    def _decrypting(self) -> tuple[str, ...]:
+        lenient = () if self.settings.require_integrity else ("--ignore-mdc-error",)
+        return (*self._keyrings, *lenient, "--output", "-", "--decrypt")
+
+    def _unwrapping(self, result: GpgResult, head: bytes) -> tuple[str, ...]:
+        """Return the arguments with which gpg lays a message's packets bare; none if they are."""
+        if result.find("BEGIN_DECRYPTION"):
+            return ("--unwrap", *self._decrypting)
+        return ("--output", "-", "--dearmor") if head.startswith(b"-") else ()
+
+    async def _restore_text(
+        self,
+        unwrapping: tuple[str, ...],
+        source: IO[bytes],
+        plain: IO[bytes],
+        bytes_max: int,
+        folder: str | None,
+    ) -> OpenPgpRejection | None:
+        """Put back the carriage returns that gpg has removed from verified text."""
+        try:
+            with SpooledTemporaryFile(_SPOOLED_BYTES, dir=folder) as packets:
+                if unwrapping:
+                    result = await self.own.home.stream(
+                        unwrapping, source, packets, 2 * bytes_max + _SPOOLED_BYTES
+                    )
+                    if result.is_over_limit:
+                        return reject_as_too_large(bytes_max)
+                    packets.seek(0)
+                size = await asyncio.to_thread(
+                    restore_text, packets if unwrapping else source, plain, bytes_max
+                )
+        except OSError as error:
+            raise OpenPgpUnusableError(CodedText("openpgp_gpg_failed", reason=str(error))) from error
+        except ValueError:
+            await self._rule_out_own_fault([])
+            return OpenPgpRejection(DAMAGED.rule, CodedText("openpgp_text_mode"))
+        return reject_as_too_large(bytes_max) if size > bytes_max else None
 
     async def _rule_out_own_fault(self, missing_secrets: list[str]) -> None:
         """Check our side: to gpg, a lost agent or keyring looks like a file for or by somebody else."""

@@ -88,7 +88,11 @@ def _judge_encryption(
         return OpenPgpRejection(Rule.UNDECODABLE, CodedText(code, keys=named, ours=join_fingerprints(own)))
     # The arguments of DECRYPTION_INFO: the method of integrity protection, the cipher, and the AEAD mode.
     methods = [(line[0], *line[2:3]) for line in result.find("DECRYPTION_INFO")]
-    if settings.require_integrity and any(set(method) == {"0"} for method in methods):
+    # GnuPG 2.2 states neither for AEAD, and then reports how its check has ended.
+    is_checked = result.find("GOODMDC", "BADMDC") or any("aead" in line[0] for line in result.find("ERROR"))
+    if settings.require_integrity and not is_checked and any(set(method) == {"0"} for method in methods):
+        if not result.find("PLAINTEXT"):
+            return DAMAGED
         return OpenPgpRejection(Rule.UNSUPPORTED, CodedText("openpgp_no_integrity"))
     steps = ("BEGIN_DECRYPTION", "PLAINTEXT", "DECRYPTION_OKAY", "DECRYPTION_FAILED")
     return None if tuple(line[0] for line in result.status if line[0] in steps) == steps[:3] else DAMAGED
@@ -96,6 +100,9 @@ def _judge_encryption(
 
 def _judge_signatures(result: GpgResult, client: Sequence[OpenPgpKey]) -> OpenPgpRejection | None:
     """Check that every signature is good, and made by one of the client's keys."""
+    unfit = {one.id for key in client for one in key.subkeys if one.uses and "s" not in one.uses}
+    if misused := [line[0] for line in result.find("ERRSIG") if line[0] in unfit]:
+        return OpenPgpRejection(Rule.NOT_ALLOWED, CodedText("openpgp_not_for_signing", key=misused[0]))
     pinned = {key.fingerprint for key in client}
     # The tenth argument of VALIDSIG is the primary key, also where a subkey has signed.
     strangers = [line[9] for line in result.find("VALIDSIG") if line[9] not in pinned]

@@ -11,6 +11,7 @@ from fix_peers import free_port
 from rabbitmq import PASSWORD, USER, shared_broker
 
 TRANSFER, DISPOSITION, ANYTHING = b"\x00\x53\x14", b"\x00\x53\x15", b""  # descriptors of AMQP frames
+QUERY_ID = b"queue type"  # in the node's request after it connects, and in the reply; they are no trades
 HEARTBEAT = b"\x00\x00\x00\x08\x02\x00\x00\x00"  # an empty frame
 
 
@@ -144,7 +145,7 @@ class Relay:
     async def _pass(self, sender: str, reader: Any, writer: Any, back: Any) -> None:
         with suppress(OSError):
             while data := await reader.read(1 << 16):
-                if sender in self._stall_at and self._stall_at[sender] in data:
+                if sender in self._stall_at and self._stall_at[sender] in data and QUERY_ID not in data:
                     self.stalled.set()
                     await self._resumed.wait()
                 if writer.is_closing() or back.is_closing():

@@ -25,10 +25,11 @@ USER, PASSWORD = "yakujo", "a secret, 秘密"
 OTHER_HOST, ODD_QUEUES = "firm/one", ("約定 in/1", "約定 out%1")
 ANSWER_BYTES_MAX = 5_000_000
 SETTLING_SECONDS = 15
-STOCK = {"classic": 60, "quorum": 10, "full": 2}
+STOCK = {"classic": 60, "quorum": 10, "full": 2, "stream": 1}
 ARGUMENTS = {
     "classic": {},
     "quorum": {"x-queue-type": "quorum"},
+    "stream": {"x-queue-type": "stream"},
     "full": {"x-max-length": 2, "x-overflow": "reject-publish"},
 }
 CONFIGURATION = """

@@ -64,7 +64,11 @@ SPEAKERS = (
 # A library stays where its reason is: quickfix takes minutes to build, the others are edges.
 OWNERS = {
     **dict.fromkeys(("aiomqtt", "paho"), ("adapters/links/mqtt/*",)),
-    "proton": ("adapters/links/amqp/connection.py", "adapters/links/amqp/messages.py"),  # an extra
+    "proton": (  # an extra
+        "adapters/links/amqp/connection.py",
+        "adapters/links/amqp/messages.py",
+        "adapters/links/amqp/queue_type.py",
+    ),
     "quickfix": ("adapters/links/fix/engine.py", "node/trials/bench/*"),  # parses with it for comparison
     "lxml": (
         "adapters/xml_file.py",
@@ -103,7 +107,7 @@ FACADE = "canonical.contracts.facade"
 SYSTEM_CLOCK = re.compile(r"\b(time\.(time|monotonic)(_ns)?|datetime\.now|date\.today)\b")
 REAL_TIME = {  # who reads the system's clock instead of adapters/clock.py, and why
     "adapters/clock.py": "defines the clock",
-    "adapters/links/sftp_server/mailbox.py": "numbers files in the order of their arrival",
+    "adapters/links/sftp_server/inbox.py": "numbers files in the order of their arrival",
     "node/core/store/migrations.py": "reports progress from a thread",
     "node/reporting/trade_index/background_update.py": "its thread waits in real time",
     "node/trials/*": "measures and drives real processes",

@@ -54,6 +54,11 @@ class FixSettings(FormatSettings):
         return head + b"10=%03d\x01" % checksum(head)
 
     @override
+    def written_charset(self, layout: Mapping[str, Any]) -> str:
+        """Return the character set of Encoded text."""
+        return self.charset
+
+    @override
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Build the FIX codec. The message type must exist in the version, or be user-defined (U...).
 

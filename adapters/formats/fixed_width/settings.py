@@ -19,3 +19,8 @@ class FixedWidthSettings(FormatSettings):
     def codec(self, message: str, layout: Mapping[str, Any]) -> Format:
         """Build the codec for one file layout."""
         return SectionedFixedWidth(FixedWidthLayout.model_validate({"name": message, **layout}))
+
+    @override
+    def written_charset(self, layout: Mapping[str, Any]) -> str:
+        """Return the layout's encoding."""
+        return str(layout.get("encoding", FixedWidthLayout.model_fields["encoding"].default))

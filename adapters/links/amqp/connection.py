@@ -22,11 +22,13 @@ from adapters.links.amqp.credentials import AmqpCredentials
 from adapters.links.amqp.errors import AmqpError
 from adapters.links.amqp.messages import ENVELOPE_BYTES_MAX, read_message
 from adapters.links.amqp.origins import AmqpMessage
+from adapters.links.amqp.queue_type import QueueTypeQuery
 from adapters.links.amqp.settings import AmqpLinkSettings
 from adapters.messages import CodedText
 
 CONNECT_SECONDS: Final = 20
 SEND_SECONDS: Final = 30
+_QUERY_SECONDS: Final = 5
 _CLOSE_SECONDS: Final = 2
 _CREDIT_MAX: Final = 50  # messages that the broker may send ahead of our acknowledgements
 _BUFFERED_BYTES_MAX: Final = 100_000_000
@@ -70,6 +72,8 @@ class AmqpConnection(asyncio.Protocol):
         self._changed = asyncio.Event()
         self._failure = ""
         self._engine, self._connection = _start_engine(settings, password, container_id)
+        self._events = proton.Collector()
+        self._connection.collect(self._events)
         self._session = self._connection.session()
         self._session.open()
         source, target = map(settings.queue_address, (settings.in_queue, settings.out_queue))
@@ -91,6 +95,20 @@ class AmqpConnection(asyncio.Protocol):
         """Wait until the broker has attached both queues. It refuses one by attaching without an address."""
         receiver, sender = self._receiver, self._sender
         await self._wait_until(lambda: receiver.remote_source.address and sender.remote_target.address)
+
+    async def find_queue_fault(self) -> str:
+        """Return the fault if RabbitMQ says that in_queue is a stream; else empty."""
+        settings = self._settings
+        if settings.broker != "rabbitmq":
+            return ""
+        query = QueueTypeQuery(self._connection, settings.queue_address(settings.in_queue))
+        self._advance()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_QUERY_SECONDS):
+                await self._wait_until(query.has_ended)
+        is_stream = query.finish() == "stream"
+        self._advance()
+        return CodedText("amqp_queue_is_stream", queue=settings.in_queue) if is_stream else ""
 
     async def receive(self) -> list[AmqpMessage]:
         """Wait for messages, and return all that have arrived."""
@@ -156,6 +174,7 @@ class AmqpConnection(asyncio.Protocol):
         finally:
             self._fail(CodedText("amqp_hung_up"))
             self._engine.unbind()
+            self._events.release()
 
     @override
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -224,8 +243,9 @@ class AmqpConnection(asyncio.Protocol):
                 return CodedText("amqp_login_mechanism", mechanism=_login_mechanism(self._settings))
             return CodedText("amqp_login_refused")
         queues = ((self._receiver, self._settings.in_queue), (self._sender, self._settings.out_queue))
+        detached = self._find_detached()
         for link, queue in queues:
-            if link.state & proton.Endpoint.REMOTE_CLOSED or link.remote_condition:
+            if link.state & proton.Endpoint.REMOTE_CLOSED or link.remote_condition or link in detached:
                 reason = _describe(link.remote_condition) or "detached"
                 return CodedText("amqp_queue_unusable", queue=queue, reason=reason)
         for endpoint in (self._session, self._connection):
@@ -236,6 +256,15 @@ class AmqpConnection(asyncio.Protocol):
         if condition.name == "amqp:resource-limit-exceeded":
             return CodedText("amqp_silent", seconds=self._settings.idle_seconds)
         return CodedText("amqp_protocol_error", reason=condition.name)  # the description may quote a message
+
+    def _find_detached(self) -> list[Any]:
+        """Return the links that the broker has detached without closing them: only an event shows that."""
+        links = []
+        while (event := self._events.peek()) is not None:
+            if event.type == proton.Event.LINK_REMOTE_DETACH:
+                links.append(event.link)
+            self._events.pop()
+        return links
 
     def _fail(self, failure: str) -> None:
         """Record the first failure and drop the socket. The broker redelivers what is unacknowledged."""

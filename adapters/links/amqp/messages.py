@@ -6,6 +6,7 @@ from contextlib import suppress
 from itertools import islice
 from typing import Final
 
+import structlog
 from proton import Message, MessageException
 
 from adapters.bounded_problem import build_problem
@@ -36,6 +37,8 @@ _COMPRESSIONS: Final = (
     "lz4",
     "snappy",
 )
+
+_log = structlog.get_logger(__name__)
 
 
 class _UnusableBodyError(Exception):
@@ -132,12 +135,21 @@ def write_answer(delivery: Delivery, correlation_id: MessageId | None, settings:
     if delivery.is_marked:
         properties["possible_duplicate"] = "true"
     message = Message(delivery.raw, inferred=True, durable=True, id=delivery.id, properties=properties)
-    if settings.answer_body == "text":
-        with suppress(UnicodeDecodeError):  # an answer that is no text, such as a workbook, stays bytes
-            message.body, message.inferred = delivery.raw.decode(settings.charset), False
+    if settings.answer_body == "text" and (text := _decode_answer(delivery, settings)) is not None:
+        message.body, message.inferred = text, False
     if settings.broker == "ibm-mq" and not isinstance(correlation_id, str | bytes | None):
         correlation_id = str(correlation_id)  # IBM MQ rejects ids that are UUIDs or numbers
     message.correlation_id = correlation_id
     if settings.content_type:
         message.content_type = settings.content_type
     return bytes(message.encode())
+
+
+def _decode_answer(delivery: Delivery, settings: AmqpLinkSettings) -> str | None:
+    """Decode an answer by `charset` if that is set, else as its format wrote it; None if it is no text."""
+    stated = (settings.charset,) if "charset" in settings.model_fields_set else ()
+    for charset in (*stated, *delivery.charsets):
+        with suppress(UnicodeDecodeError):
+            return delivery.raw.decode(charset)
+    _log.warning("amqp_answer_not_text", client=delivery.client, delivery=delivery.id)
+    return None

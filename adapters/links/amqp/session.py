@@ -48,7 +48,7 @@ class AmqpSession:
         self._container_id = settings.container_id or "yakujo_" + re.sub(r"[^A-Za-z0-9]", "_", name)
         self._credentials = AmqpCredentials(None, None)
         self._connection: AmqpConnection | None = None
-        self._fault = ""
+        self._fault = self._queue_fault = ""
         self._sent_ids: deque[str] = deque(maxlen=_SENT_KEPT)
         self._received = self._sent = 0
 
@@ -59,6 +59,7 @@ class AmqpSession:
             started = loop.time()
             try:
                 async with self._connect(self._container_id) as connection:
+                    self._queue_fault = await connection.find_queue_fault()
                     await self._take_messages(connection, receive)
             except YakujoError as error:  # those of the store arrive in an ExceptionGroup
                 self._note_fault(self._connection_fault(error))
@@ -96,6 +97,8 @@ class AmqpSession:
         settings = self._settings
         try:  # under another container id, as some brokers would disconnect the running node
             async with self._connect(f"{self._container_id}_check") as connection:
+                if fault := await connection.find_queue_fault():
+                    return [LinkFinding("error", fault)]
                 broker = f"{connection.product or 'the AMQP broker'} at {settings.address}"
         except YakujoError as error:
             return [LinkFinding("error", self._connection_fault(error))]
@@ -109,7 +112,11 @@ class AmqpSession:
     def faults(self) -> dict[str, str]:
         """Return the current faults by subject."""
         subject = f"client {self._name}"
-        found = {subject: self._fault, f"certificate for {subject}": self._credentials.expiry_warning}
+        found = {
+            subject: self._fault,
+            f"queue of {subject}": self._queue_fault,
+            f"certificate for {subject}": self._credentials.expiry_warning,
+        }
         return {
             about: CodedText("amqp_client_fault", client=self._name, fault=text)
             for about, text in found.items()

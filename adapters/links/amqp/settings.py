@@ -37,7 +37,7 @@ class AmqpLinkSettings(LinkSettings):
     certificate_file, key_file: the node's own, if the broker asks for one.
     container_id: the name by which the broker knows the node; by default made from the client's name.
     answer_body: "bytes" is a data section (JMS BytesMessage), "text" a string (JMS TextMessage).
-    charset: that of the client's format. Text bodies are converted to and from it; bytes never are.
+    charset: text bodies are converted to and from it; bytes never are. Answers default to their format's.
     content_type: of the answers, such as "application/json".
     idle_seconds: a connection on which the broker is silent for this long counts as lost.
     """
@@ -101,6 +101,12 @@ class AmqpLinkSettings(LinkSettings):
     def queue_address(self, queue: str) -> str:
         """Return the AMQP address of a queue at this broker."""
         return f"/queues/{quote(queue, safe='')}" if self.broker == "rabbitmq" else queue
+
+    @property
+    @override
+    def sends_text(self) -> bool:
+        """Whether answers are strings."""
+        return self.answer_body == "text"
 
     @property
     @override

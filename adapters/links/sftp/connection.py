@@ -53,10 +53,11 @@ class SftpConnection:
 
     async def list_files(self, folder: str) -> dict[str, RemoteFile]:
         """List a folder by name, without its subfolders."""
+        count = 0
 
         async def collect() -> dict[str, RemoteFile]:
+            nonlocal count
             found: dict[str, RemoteFile] = {}
-            count = 0
             async for entry in self._sftp.scandir(os.fsencode(folder)):
                 if (count := count + 1) > LISTED_MAX:
                     raise RemoteFileError(f"it has more than {LISTED_MAX:,} entries")
@@ -65,12 +66,19 @@ class SftpConnection:
                     found[name] = _remote_file(entry.attrs)
             return found
 
-        return await self._request(collect())
+        return await self._request(collect(), lambda: count)
 
     async def stat(self, path: str) -> RemoteFile | None:
         """Return a file's size and time; None if it is missing or the server does not say."""
+        return await self._stat(self._sftp.stat(os.fsencode(path)))
+
+    async def stat_open(self, file: asyncssh.SFTPClientFile) -> RemoteFile | None:
+        """Return an open file's size and time; None if the server does not say."""
+        return await self._stat(file.stat())
+
+    async def _stat(self, request: Awaitable[asyncssh.SFTPAttrs]) -> RemoteFile | None:
         try:
-            return _remote_file(await self._request(self._sftp.stat(os.fsencode(path))))
+            return _remote_file(await self._request(request))
         except RemoteFileError:
             return None
 
@@ -88,18 +96,34 @@ class SftpConnection:
             return False
         return disk.blocks > 0 and disk.bavail == 0
 
-    async def download(self, path: str, target: BinaryIO, bytes_max: int) -> int:
-        """Copy a file into `target` and return its size; stop one byte after `bytes_max`."""
-        size = 0
-        async with self._open(path, "rb") as file:
-            while size <= bytes_max:
-                block: bytes = await self._request(
-                    file.read(min(self._step_bytes, bytes_max + 1 - size), size)
-                )
-                if not block:
+    async def open_download(self, path: str) -> asyncssh.SFTPClientFile:
+        """Open a file for reading. Some mailboxes remove it now, others at `close_download`."""
+        block, parallel = self._settings.block_bytes, self._settings.parallel_requests
+        opening = self._sftp.open(os.fsencode(path), "rb", block_size=block, max_requests=parallel)
+        return await self._request(opening)
+
+    async def download(self, file: asyncssh.SFTPClientFile, target: BinaryIO, listed_size: int | None) -> int:
+        """Copy an open file to its end and return its size; stop one byte after the client's size limit."""
+        size, limit = 0, self._settings.sectioned_bytes_max + 1
+        while size < limit:
+            end = min(listed_size, limit) if listed_size and size < listed_size else limit
+            is_at_end = 0 < size == listed_size
+            step = self._settings.block_bytes if is_at_end else self._step_bytes
+            try:
+                block: bytes = await self._request(file.read(min(step, end - size), size))
+            except RemoteFileError:
+                if is_at_end:  # some servers report an error instead of the end of the file
                     break
-                size += target.write(block)
+                raise
+            if not block:
+                break
+            size += target.write(block)
         return size
+
+    async def close_download(self, file: asyncssh.SFTPClientFile) -> None:
+        """Close a file that was read. A refusal does not change the bytes that came."""
+        with suppress(RemoteFileError):
+            await self._request(file.close())
 
     async def upload(self, path: str, raw: bytes, opened: Callable[[], None] = lambda: None) -> None:
         """Write a file, replacing any of that name, and have the server sync it if it can.
@@ -161,14 +185,22 @@ class SftpConnection:
             with suppress(RemoteFileError):
                 await self._request(file.close())
             raise
-        await self._request(file.close())
+        try:
+            await self._request(file.close())
+        except RemoteFileError as error:
+            if isinstance(error.__cause__, asyncssh.SFTPBadMessage):  # also raised for an unreadable reply
+                raise self._lost(str(error)) from error  # so the server may have the upload
+            raise
 
-    async def _request(self, request: Awaitable[_Reply]) -> _Reply:
-        """Await a request, and translate its errors."""
+    async def _request(self, request: Awaitable[_Reply], progress: Callable[[], int] = int) -> _Reply:
+        """Await a request, and translate its errors. progress: grows while a series of replies arrives."""
         # In a task of its own: asyncssh's cleanup after a cancellation waits for the server, which may hang.
         task = asyncio.ensure_future(request)
         try:
-            await asyncio.wait({task}, timeout=self._settings.timeout_seconds)
+            seen = None
+            while not task.done() and seen != progress():
+                seen = progress()
+                await asyncio.wait({task}, timeout=self._settings.timeout_seconds)
         finally:
             task.add_done_callback(lambda done: done.cancelled() or done.exception())
             if not task.done():
@@ -179,7 +211,7 @@ class SftpConnection:
             return task.result()
         except (asyncssh.SFTPNoSuchFile, asyncssh.SFTPNoSuchPath) as error:
             raise RemoteFileMissingError("no such file or folder") from error
-        except (asyncssh.SFTPConnectionLost, asyncssh.SFTPNoConnection, asyncssh.SFTPBadMessage) as error:
+        except (asyncssh.SFTPConnectionLost, asyncssh.SFTPNoConnection) as error:
             raise self._lost(error.reason) from error
         except asyncssh.SFTPError as error:
             raise RemoteFileError(sanitize_for_log(error.reason, 100)) from error

@@ -106,7 +106,7 @@ class SftpLink:
 
     def faults(self) -> dict[str, str]:
         """Return, by client, why its server cannot be used or its files are not taken."""
-        self._reported = self._find_refused()
+        self._reported = self._find_urgent()
         found = {name: join_faults(*peer.faults()) for name, peer in self._peers.items()}
         return {
             f"client {name}": CodedText("sftp_client_fault", client=name, fault=text)
@@ -115,11 +115,11 @@ class SftpLink:
         }
 
     def has_new_faults(self) -> bool:
-        """Return whether a login or a host key has been refused since `faults` was last called."""
-        return not self._find_refused() <= self._reported
+        """Return whether a client has come to need an operator since `faults` was last called."""
+        return not self._find_urgent() <= self._reported
 
-    def _find_refused(self) -> set[str]:
-        return {name for name, peer in self._peers.items() if peer.failure and peer.failure.needs_operator}
+    def _find_urgent(self) -> set[str]:
+        return {name for name, peer in self._peers.items() if peer.needs_operator}
 
     async def check_peer(self, client: str) -> Sequence[LinkFinding]:
         """Log in and look at the folders. Nothing is written, since the client's system might collect it."""
@@ -175,6 +175,7 @@ class _SftpPeer:
         """Keep a connection and poll over it until cancelled."""
         pause = RECONNECT_SECONDS_MIN
         while True:
+            await self._poller.store_downloads(intake, unbroken)
             try:
                 self._connection = connection = await _log_in(self.settings)
                 while True:
@@ -191,6 +192,11 @@ class _SftpPeer:
                 self._connection = None
             await asyncio.sleep(pause)
             pause *= 2
+
+    @property
+    def needs_operator(self) -> bool:
+        """Whether the login or the host key is refused, or a doubtful download is kept."""
+        return bool(self._poller.kept or (self.failure and self.failure.needs_operator))
 
     def _record_success(self) -> None:
         if self.failure is not None:

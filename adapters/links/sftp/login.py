@@ -2,7 +2,9 @@
 
 import asyncio
 import os
+import re
 import socket
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final
@@ -29,6 +31,7 @@ _NOTHING_IMPLICIT: Final[dict[str, Any]] = {
     "config": None,
     "known_hosts": ([], [], []),  # None would accept any key
     "x509_trusted_certs": None,
+    "client_keys": None,
     "agent_path": None,
     "gss_host": None,
 }
@@ -40,11 +43,11 @@ _resolvers: Final = ThreadPoolExecutor(max_workers=64, thread_name_prefix="sftp-
 
 async def log_in(settings: SftpLinkSettings) -> SftpConnection:
     """Open an SFTP session within the client's timeout. Raises SftpConnectionError."""
-    address = settings.address
+    address, login = settings.address, _LoginHandler(settings)
     try:
-        options = _build_options(settings)
+        login.load_credentials()
         async with asyncio.timeout(settings.timeout_seconds):
-            ssh = await _connect_pinned(settings, options)
+            ssh = await _connect_pinned(settings, login)
             try:
                 return SftpConnection(ssh, await ssh.start_sftp_client(), settings)
             except BaseException:
@@ -52,13 +55,13 @@ async def log_in(settings: SftpLinkSettings) -> SftpConnection:
                 raise
     except SecretFileError as error:
         raise SftpConnectionError(str(error), needs_operator=True) from error
-    except asyncssh.PermissionDenied as error:
-        reason = CodedText("sftp_login_refused", address=address, user=settings.user)
-        raise SftpConnectionError(reason, needs_operator=True) from error
     except asyncssh.KeyExchangeFailed as error:
         reason = CodedText("sftp_algorithms", address=address, reason=sanitize_for_log(error.reason, 60))
         raise SftpConnectionError(reason, needs_operator=True) from error
     except (OSError, asyncssh.Error, UnicodeError) as error:
+        if login.is_refusal(error):
+            reason = CodedText("sftp_login_refused", address=address, user=settings.user)
+            raise SftpConnectionError(reason, needs_operator=True) from error
         reason = CodedText("sftp_unreachable", address=address, reason=_describe(error, settings))
         raise SftpConnectionError(reason) from error
 
@@ -68,18 +71,15 @@ def _build_options(settings: SftpLinkSettings) -> dict[str, Any]:
         **_NOTHING_IMPLICIT,
         **(LEGACY_ALGORITHMS if settings.legacy_algorithms else {}),
         "username": settings.user,
-        "client_keys": [load_ssh_key(settings.key_file)] if settings.key_file else None,
-        "password": read_secret_text(settings.password_file) if settings.password_file else None,
+        "utf8_decode_errors": "replace",  # banners, prompts and errors come in any character set
         "keepalive_interval": KEEPALIVE_SECONDS,
         "login_timeout": 0,  # `log_in` has its own
     }
 
 
-async def _connect_pinned(
-    settings: SftpLinkSettings, options: dict[str, Any]
-) -> asyncssh.SSHClientConnection:
+async def _connect_pinned(settings: SftpLinkSettings, login: "_LoginHandler") -> asyncssh.SSHClientConnection:
     """Connect, asking for one type of host key after the other: a fingerprint does not reveal its type."""
-    offered: dict[str, str] = {}
+    offered = login.unknown_keys
     known = dict(_HOST_KEY_ALGORITHMS)
     if settings.legacy_algorithms:
         known["ssh-rsa"] += ("ssh-rsa",)
@@ -88,15 +88,15 @@ async def _connect_pinned(
         try:
             return await asyncssh.connect(
                 sock=await _open_socket(settings),
-                client_factory=partial(_HostKeyCheck, settings.host_keys, offered),
+                client_factory=lambda: login,
                 server_host_key_algs=untried,
-                **options,
+                **_build_options(settings),
             )
         except asyncssh.HostKeyNotVerifiable:
             if len(offered) == count:
                 break
-        except (asyncssh.KeyExchangeFailed, asyncssh.ConnectionLost, ConnectionResetError):
-            if not offered:
+        except (asyncssh.KeyExchangeFailed, asyncssh.ConnectionLost, ConnectionResetError) as error:
+            if not offered or login.is_refusal(error):
                 raise
             break  # the server has no other type of key
     keys = ", ".join(offered.values()) or "?"
@@ -104,20 +104,81 @@ async def _connect_pinned(
     raise SftpConnectionError(reason, needs_operator=True)
 
 
-class _HostKeyCheck(asyncssh.SSHClient):
-    """Accepts the pinned host keys. offered: receives the fingerprint of any other key, by its type."""
+class _LoginHandler(asyncssh.SSHClient):
+    """Accepts the pinned host keys, and presents each credential once.
 
-    def __init__(self, pinned: tuple[str, ...], offered: dict[str, str]) -> None:
-        self._pinned = pinned
-        self._offered = offered
+    unknown_keys: the fingerprint of each other key that the server has shown, by its type.
+    """
+
+    def __init__(self, settings: SftpLinkSettings) -> None:
+        self.unknown_keys: dict[str, str] = {}
+        self._settings = settings
+        self._key: asyncssh.SSHKey | None = None
+        self._password: str | None = None
+        self._unanswered: set[str] = set()
+        """The kinds of credentials that were presented, until the login succeeds."""
+        self._was_interactive = False
+
+    def load_credentials(self) -> None:
+        """Read the key and the password. Raises SecretFileError."""
+        settings = self._settings
+        self._key = load_ssh_key(settings.key_file) if settings.key_file else None
+        self._password = read_secret_text(settings.password_file) if settings.password_file else None
+
+    def is_refusal(self, error: Exception) -> bool:
+        """Return whether the server may have counted a failed login: some hang up, or delay their reply."""
+        if isinstance(error, TimeoutError):
+            return "password" in self._unanswered
+        return isinstance(error, asyncssh.PermissionDenied) or bool(self._unanswered)
 
     @override
     def validate_host_public_key(self, host: str, addr: str, port: int, key: asyncssh.SSHKey) -> bool:
         """Return whether the server's key is pinned."""
-        if key.get_fingerprint() in self._pinned:
+        if key.get_fingerprint() in self._settings.host_keys:
             return True
-        self._offered[key.get_algorithm()] = key.get_fingerprint()
+        self.unknown_keys[key.get_algorithm()] = key.get_fingerprint()
         return False
+
+    @override
+    def public_key_auth_requested(self) -> list[asyncssh.SSHKey]:
+        """Present the key."""
+        key, self._key = self._key, None
+        if key is None:
+            return []
+        self._unanswered.add("key")
+        return [key]
+
+    @override
+    def password_auth_requested(self) -> str | None:
+        """Present the password."""
+        password, self._password = self._password, None
+        if password is not None:
+            self._unanswered.add("password")
+        return password
+
+    @override
+    def kbdint_auth_requested(self) -> str | None:
+        """Try a keyboard-interactive login once, if there is a password."""
+        was_tried, self._was_interactive = self._was_interactive, True
+        return None if was_tried or self._password is None else ""
+
+    @override
+    def kbdint_challenge_received(
+        self, name: str, instructions: str, lang: str, prompts: Sequence[tuple[str, bool]]
+    ) -> list[str] | None:
+        """Answer a single prompt with the password, if its input is hidden or it asks for that by name."""
+        if not prompts:
+            return []
+        (text, is_shown), *others = prompts
+        if others or (is_shown and not re.search("password|passcode", text.lower())):
+            return None
+        password = self.password_auth_requested()
+        return None if password is None else [password]
+
+    @override
+    def auth_completed(self) -> None:
+        """Note that later errors are those of the connection."""
+        self._unanswered.clear()
 
 
 async def _open_socket(settings: SftpLinkSettings) -> socket.socket:

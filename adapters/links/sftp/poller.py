@@ -4,39 +4,51 @@ SFTP does not show whether a file is still being written. A file counts when it 
 trigger file is there if the client uses them, and its size and time have stayed the same for a while and
 during the download. It is deleted or moved only after the node has stored it; a crash in between submits the
 same origin again.
+
+Some mailboxes remove a file when it is read. So a file is stored before it is closed, and a doubtful download
+stays in the spool until the same file has been read again.
 """
 
 import asyncio
 import posixpath
-from collections.abc import Iterator
-from contextlib import suppress
+from collections import Counter
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
 from fnmatch import fnmatchcase
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import TYPE_CHECKING, BinaryIO, Final
+from typing import TYPE_CHECKING, Final
 
 import structlog
 
-from adapters.durable_files import make_folder
 from adapters.file_errors import describe_os_error
 from adapters.file_links.faults import describe_ignored, list_some
-from adapters.file_links.intake import FileIntake, FileNotStoredError, digest_file
+from adapters.file_links.intake import EMPTY_SETTLE_SECONDS, FileIntake, FileNotStoredError, digest_file
 from adapters.file_links.names import DIGEST_MARK_LENGTH, is_unfinished, legible_name, tag_file_name
 from adapters.file_links.triggers import accepted_triggers, is_trigger
-from adapters.links.sftp.remote import RemoteFile, RemoteFileError, RemoteFileMissingError
+from adapters.links.sftp.remote import (
+    RemoteFile,
+    RemoteFileError,
+    RemoteFileMissingError,
+    SftpConnectionError,
+)
 from adapters.links.sftp.settings import SftpLinkSettings
+from adapters.links.sftp.spool import Download, DownloadSpool, DownloadState
 from adapters.links.sftp.taken_files import TakenFile, load_taken, save_taken
 from adapters.messages import CodedText
 
 if TYPE_CHECKING:
+    from asyncssh import SFTPClientFile
+
     from adapters.links.sftp.connection import SftpConnection
 
-EMPTY_SETTLE_SECONDS: Final = 600.0
-"""The time that an empty file without a trigger must stay empty: programs buffer their first kilobytes."""
 WAITING_SECONDS_MAX: Final = 900.0
 """The time that a file may stay incomplete before it is reported."""
 RETRY_SECONDS: Final = 60.0
 """The pause before a file that could not be read or cleared away is tried again."""
+BREAKS_MAX: Final = 3
+"""The connections that may break over one file before the files behind it go first."""
 _FAULTS_SHOWN: Final = 3
 
 _log = structlog.get_logger(__name__)
@@ -49,6 +61,13 @@ class RemotePoller:
         self._client = client
         self._settings = settings
         self._record = record
+        self._spool = DownloadSpool(record.with_suffix(".downloads"))
+        self.kept: list[Download] = []
+        """The doubtful downloads that wait for a person."""
+        self._spool_fault = ""
+        self._server_keeps_files: bool | None = None
+        """Whether a file is still there after it was read; None until the first file shows it."""
+        self._breaks = Counter[str]()
         self.received = 0
         self._taken: dict[str, TakenFile] = {}
         self._saved: dict[str, TakenFile] | None = None
@@ -68,9 +87,7 @@ class RemotePoller:
         unbroken: held while a file is processed. Raises SftpConnectionError, and what `receive` raises.
         """
         settings = self._settings
-        if self._saved is None:
-            self._saved = await asyncio.to_thread(load_taken, self._record)
-            self._taken = dict(self._saved) if settings.after_receipt == "leave" else {}
+        await self._load()
         try:
             listed = await connection.list_files(settings.in_folder)
         except RemoteFileError as error:
@@ -78,6 +95,7 @@ class RemotePoller:
             return settings.poll_seconds
         self._folder_fault = ""
         files = self._select(listed)
+        await self.store_downloads(intake, unbroken, files)
         triggers = {name.lower(): name for name in listed if is_trigger(settings.trigger, name)}
         waits = {name: self._wait(name, file, listed, triggers) for name, file in files.items()}
         for name in sorted(name for name, wait in waits.items() if wait == 0):
@@ -86,11 +104,40 @@ class RemotePoller:
         await self._save()
         return min([settings.poll_seconds, *(wait for wait in waits.values() if wait)])
 
+    async def store_downloads(
+        self, intake: FileIntake, unbroken: asyncio.Lock, pending: Collection[str] | None = None
+    ) -> None:
+        """Store the whole downloads that a failure has left in the spool. pending: see its `settle`."""
+        await self._load()
+        try:
+            downloads = await asyncio.to_thread(self._spool.settle, pending)
+            known, self.kept = self.kept, [one for one in downloads if one.state is DownloadState.KEPT]
+            for one in downloads:
+                if one.state is DownloadState.WHOLE:
+                    async with unbroken:
+                        await self._store(intake, one)
+                elif one.state is DownloadState.KEPT and one not in known:
+                    _log.warning("sftp_download_kept", client=self._client, file=legible_name(one.name))
+        except (OSError, FileNotStoredError) as error:
+            self._spool_fault = CodedText(
+                "link_folder_unusable", client=self._client, reason=_describe(error)
+            )
+        else:
+            self._spool_fault = ""
+
+    async def _load(self) -> None:
+        if self._saved is None:
+            self._saved = await asyncio.to_thread(load_taken, self._record)
+            self._taken = dict(self._saved) if self._settings.after_receipt == "leave" else {}
+
     def faults(self) -> Iterator[str]:
         """Describe the files that are not being taken, and what to do."""
         folder = f"{self._settings.in_folder} on {self._settings.address}"
-        if self._folder_fault:
-            yield self._folder_fault
+        for one in self.kept[:_FAULTS_SHOWN]:
+            yield CodedText(
+                "sftp_download_kept", file=legible_name(one.name), folder=folder, copy=str(one.path)
+            )
+        yield from filter(None, (self._folder_fault, self._spool_fault))
         for name, (reason, _) in sorted(self._failed.items())[:_FAULTS_SHOWN]:
             yield CodedText("link_file_unusable", file=legible_name(name), folder=folder, reason=reason)
         if large := [name for name, taken in self._taken.items() if not taken.digest]:
@@ -110,6 +157,7 @@ class RemotePoller:
         files = {name: listed[name] for name in names if settings.takes(name)}
         self._ignored, self._unmatched = (names - files.keys()) & self._unmatched, names - files.keys()
         self._failed = {name: failure for name, failure in self._failed.items() if name in files}
+        self._breaks = Counter({name: count for name, count in self._breaks.items() if name in files})
         before = self._unchanged_since
         self._unchanged_since = {
             name: before[name] if name in before and before[name][0] == file else (file, now)
@@ -131,7 +179,11 @@ class RemotePoller:
         return self._settings.after_receipt == "leave" and file.time is not None  # else only content tells
 
     def _is_passed_over(self, name: str) -> bool:
-        if is_unfinished(name) or is_trigger(self._settings.trigger, name):
+        if (
+            is_unfinished(name)
+            or is_trigger(self._settings.trigger, name)
+            or self._settings.is_own_file(name)
+        ):
             return True
         return any(fnmatchcase(name.lower(), pattern.lower()) for pattern in self._settings.ignore)
 
@@ -173,17 +225,24 @@ class RemotePoller:
                     own -= self._triggers_of(other, triggers)
                 for trigger in own:
                     await connection.remove(self._path(trigger))
-        except (RemoteFileError, FileNotStoredError) as error:
-            if self._failed.get(name, ("",))[0] != str(error):
-                _log.warning(
-                    "sftp_file_held_up", client=self._client, file=legible_name(name), reason=str(error)
-                )
-            self._failed[name] = (str(error), asyncio.get_running_loop().time() + RETRY_SECONDS)
+        except (RemoteFileError, FileNotStoredError, OSError) as error:
+            self._postpone(name, _describe(error))
             return
+        except SftpConnectionError:
+            self._breaks[name] += 1
+            if self._breaks[name] >= BREAKS_MAX:
+                self._postpone(name, CodedText("sftp_file_breaks_connection"))
+            raise
+        del self._breaks[name]
         self._failed.pop(name, None)
         self._unchanged_since.pop(name, None)
         if is_finished:
             self._waiting_since.pop(name, None)
+
+    def _postpone(self, name: str, reason: str) -> None:
+        if self._failed.get(name, ("",))[0] != reason:
+            _log.warning("sftp_file_held_up", client=self._client, file=legible_name(name), reason=reason)
+        self._failed[name] = (reason, asyncio.get_running_loop().time() + RETRY_SECONDS)
 
     async def _store_and_clear(
         self, connection: "SftpConnection", intake: FileIntake, name: str, listed: RemoteFile
@@ -195,43 +254,107 @@ class RemotePoller:
         if (listed.size or 0) > size_max:
             return await self._reject(intake, name, listed, listed.size or 0)
         before = await connection.stat(path)
-        if before is not None and listed.size is not None and before.size not in {None, listed.size}:
+        differs = before is not None and listed.size is not None and before.size not in {None, listed.size}
+        if differs and await self._list_one(connection, name) != listed:
             return False
-        with self._spool() as copy:
-            try:
-                size = await self._download(connection, path, copy, listed.size or size_max)
-            except RemoteFileMissingError:
-                return False  # the client has removed it
-            # Some mailboxes hide a file once it is read, so a file that is missing now has not changed.
-            if (listed.size and size != listed.size) or await connection.stat(path) not in {None, before}:
+        fetch = partial(self._fetch, connection, intake, name, listed, before)
+        try:
+            if not (digest := await fetch()):
                 return False
-            if size > size_max:
-                return await self._reject(intake, name, listed, size)
-            digest = await digest_file(copy)
-            if self._is_new(name, listed, digest):
-                if not await intake.submit(name, (size, listed.time or 0), copy, digest):
-                    return await self._reject(intake, name, listed, size)
-                self.received += 1
-        self._taken[name] = TakenFile(listed, digest)
+        except RemoteFileMissingError:
+            return False  # the client has removed it
+        if not self._server_keeps_files:  # the next message may show under this name, with this size and time
+            shown = await (connection.stat(path) if before else self._list_one(connection, name))
+            is_same = shown == (before or listed)
+            with suppress(RemoteFileError):  # some mailboxes go on listing a file that cannot be read again
+                is_same = is_same and await fetch() == digest
+                self._server_keeps_files = is_same and self._server_keeps_files is None
+            if not is_same:
+                del self._taken[name]
+                return shown is None
         return await self._clear(connection, name, before)
 
-    def _spool(self) -> BinaryIO:
-        """Open a nameless file for a download. Raises FileNotStoredError."""
-        try:
-            make_folder(self._record.parent)
-            return TemporaryFile(dir=self._record.parent)
-        except OSError as error:
-            raise FileNotStoredError(describe_os_error(error)) from error
+    async def _list_one(self, connection: "SftpConnection", name: str) -> RemoteFile | None:
+        return (await connection.list_files(self._settings.in_folder)).get(name)
 
-    async def _download(self, connection: "SftpConnection", path: str, copy: BinaryIO, bytes_max: int) -> int:
+    async def _fetch(
+        self,
+        connection: "SftpConnection",
+        intake: FileIntake,
+        name: str,
+        listed: RemoteFile,
+        before: RemoteFile | None,
+    ) -> str:
+        """Download a file, store it and only then close it. Return its digest; empty if it is not stored."""
+        download = await asyncio.to_thread(self._spool.begin, name, listed)
         try:
-            size = await connection.download(path, copy, bytes_max)
-            copy.flush()
-        except OSError as error:
-            with suppress(OSError):  # closing flushes again
-                copy.close()
-            raise FileNotStoredError(f"no room for it on this node: {describe_os_error(error)}") from error
-        return size
+            file = await connection.open_download(self._path(name))
+        except RemoteFileError:
+            await asyncio.to_thread(download.discard)
+            raise
+        except SftpConnectionError:
+            await asyncio.to_thread(self._spool.keep_broken, download, DownloadState.PART)
+            raise
+        try:
+            is_whole = await self._read(connection, file, download, before)
+            digest = await self._store(intake, download) if is_whole else ""
+        except (RemoteFileError, FileNotStoredError):
+            await connection.close_download(file)
+            raise
+        except OSError:
+            connection.close()  # a close of the file would tell the mailbox that the node has it
+            raise
+        await connection.close_download(file)
+        return digest
+
+    async def _read(
+        self,
+        connection: "SftpConnection",
+        file: "SFTPClientFile",
+        download: Download,
+        before: RemoteFile | None,
+    ) -> bool:
+        """Copy an open file durably. Return whether it is whole: unchanged, and of the expected size."""
+        expected, size = download.listed.size if self._settings.check_size else None, None
+        try:
+            with download.path.open("wb") as copy:
+                size = await connection.download(file, copy, expected)
+            await asyncio.to_thread(download.save_as, DownloadState.PART)
+            is_unchanged = (
+                before is None
+                or await connection.stat(self._path(download.name)) in {None, before}
+                or await connection.stat_open(file) == before  # the name has passed to the next file
+            )
+        except (RemoteFileError, SftpConnectionError, OSError):
+            state = DownloadState.READ if download.size == (expected or size) else DownloadState.PART
+            await asyncio.to_thread(self._spool.keep_broken, download, state)
+            raise
+        is_confirmed = await asyncio.to_thread(self._spool.compare_with_earlier, download)
+        if is_unchanged and (
+            size == (expected or size) or (is_confirmed and size > 0) or await self._is_stored(download)
+        ):
+            await asyncio.to_thread(download.save_as, DownloadState.WHOLE)
+        return download.state is DownloadState.WHOLE
+
+    async def _is_stored(self, download: Download) -> bool:
+        with download.path.open("rb") as copy:
+            return self._taken.get(download.name) == TakenFile(download.listed, await digest_file(copy))
+
+    async def _store(self, intake: FileIntake, download: Download) -> str:
+        """Move a whole download to the node's store. Return its digest; empty if it is too large."""
+        name, listed, size = download.name, download.listed, download.size
+        with download.path.open("rb") as copy:
+            digest, fits = await digest_file(copy), size <= self._settings.sectioned_bytes_max
+            if fits and self._is_new(name, listed, digest):
+                with _ending_the_link():
+                    fits = await intake.submit(name, (size, listed.time or 0), copy, digest)
+                self.received += fits
+        if fits:
+            self._taken[name] = TakenFile(listed, digest)
+        else:
+            await self._reject(intake, name, listed, size)
+        await asyncio.to_thread(download.discard)
+        return self._taken[name].digest
 
     def _is_new(self, name: str, listed: RemoteFile, digest: str) -> bool:
         """Return whether a file has yet to be stored. One that is left, and was only touched, has not."""
@@ -242,7 +365,8 @@ class RemotePoller:
 
     async def _reject(self, intake: FileIntake, name: str, listed: RemoteFile, size: int) -> bool:
         """Answer a file as too large. It stays on the server, since the node has no copy."""
-        await intake.reject(name, size, listed.time or 0, kept_as="")
+        with _ending_the_link():
+            await intake.reject(name, size, listed.time or 0, kept_as="")
         self._taken[name] = TakenFile(listed, "")
         return False
 
@@ -275,8 +399,12 @@ class RemotePoller:
         await connection.replace(path, target)
         if await connection.stat(target) in {None, read}:
             return True
-        with self._spool() as copy:  # some servers give a moved file a new time
-            await self._download(connection, target, copy, self._settings.sectioned_bytes_max)
+        with TemporaryFile(dir=self._spool.folder) as copy:  # some servers give a moved file a new time
+            file = await connection.open_download(target)
+            try:
+                await connection.download(file, copy, read.size if read else None)
+            finally:
+                await connection.close_download(file)
             if await digest_file(copy) == digest:
                 return True
         await connection.rename(target, path)
@@ -295,6 +423,19 @@ class RemotePoller:
 
     def _path(self, name: str) -> str:
         return posixpath.join(self._settings.in_folder, name)
+
+
+@contextmanager
+def _ending_the_link() -> Iterator[None]:
+    """Carry an OSError of the node's store past the handlers for those of the spool."""
+    try:
+        yield
+    except OSError as error:
+        raise ExceptionGroup("the store has failed", [error]) from None
+
+
+def _describe(error: Exception) -> str:
+    return describe_os_error(error) if isinstance(error, OSError) else str(error)
 
 
 def describe_folder_fault(settings: SftpLinkSettings, setting: str, error: RemoteFileError) -> str:

@@ -9,7 +9,7 @@ from pydantic import Field, model_validator
 from typing_extensions import override
 
 from adapters.file_links.settings import FileTransferSettings
-from adapters.file_links.triggers import TriggerTemplate
+from adapters.file_links.triggers import TriggerTemplate, is_trigger
 from adapters.link import ReplicatedFiles
 from adapters.settings_text import HOST, pattern_validator
 from adapters.ssh_keys import PinnedKey
@@ -34,6 +34,7 @@ class SftpLinkSettings(FileTransferSettings):
     ignore: patterns of files in in_folder that are meant for others, and raise no alarm.
     after_receipt: what happens to a file once it is stored. "move" needs archive_folder.
     settle_seconds: how long a file must keep its size and time before it is taken.
+    check_size: false for a server that lists another size than it sends.
     trigger, out_trigger: the template of the trigger files that the client, and the node, write.
     temporary_suffix: the ending under which an answer is uploaded; empty to write its final name at once.
     timeout_seconds: for the login and for each request.
@@ -57,6 +58,7 @@ class SftpLinkSettings(FileTransferSettings):
     after_receipt: Literal["delete", "move", "leave"]
     poll_seconds: Annotated[float, Field(gt=0, le=3600)] = 10.0
     settle_seconds: Annotated[float, Field(ge=0, le=3600)] | None = None
+    check_size: bool = True
     trigger: TriggerTemplate | None = None
     out_trigger: TriggerTemplate | None = None
     temporary_suffix: _Suffix = ".part"
@@ -71,10 +73,35 @@ class SftpLinkSettings(FileTransferSettings):
             raise ValueError("give key_file or password_file, with which the node logs in")
         if (self.after_receipt == "move") != (self.archive_folder is not None):
             raise ValueError('archive_folder and after_receipt = "move" are given together or not at all')
-        others = {posixpath.normpath(one) for name, one in self.remote_folders.items() if name != "in_folder"}
-        if posixpath.normpath(self.in_folder) in others:
-            raise ValueError("in_folder must be a folder of its own, or the node would read its own files")
+        if self._is_in_folder(self.archive_folder):
+            raise ValueError("archive_folder must be a folder of its own, or the node would read files again")
+        if self._shares_in_folder and not all(map(self._differs_from_answers, self.patterns)):
+            raise ValueError(
+                "in_folder must be a folder of its own, or the node would read its own files; "
+                'or set an answer_prefix, such as "ACK_", with which no file of the client begins'
+            )
         return self
+
+    def _is_in_folder(self, folder: str | None) -> bool:
+        return folder is not None and posixpath.normpath(folder) == posixpath.normpath(self.in_folder)
+
+    @property
+    def _shares_in_folder(self) -> bool:
+        return self._is_in_folder(self.out_folder) or self._is_in_folder(self.error_folder)
+
+    def _differs_from_answers(self, pattern: str) -> bool:
+        """Return whether the prefix, or else the extension, tells answers from the files of a pattern."""
+        ending = self.plain_name(pattern).rpartition(".")[2]
+        return not self.is_own_file(pattern) and (bool(self.answer_prefix) or ending.isalnum())
+
+    def is_own_file(self, name: str) -> bool:
+        """Return whether a name in in_folder is that of an answer, or of an answer's trigger."""
+        if not self._shares_in_folder:
+            return False
+        if self.answer_prefix:
+            return name.lower().startswith(self.answer_prefix.lower())
+        plain = self.plain_name(name.removesuffix(self.temporary_suffix))
+        return plain.lower().endswith(f".{self.extension.lower()}") or is_trigger(self.out_trigger, name)
 
     @property
     def remote_folders(self) -> dict[str, str]:

@@ -15,14 +15,13 @@ from asyncssh import SFTPAttrs, SFTPName
 from asyncssh.constants import FXF_APPEND, FXF_CREAT, FXF_EXCL, FXF_TRUNC, FXF_WRITE
 from typing_extensions import override
 
-from adapters.clock import epoch_seconds, monotonic
-from adapters.links.sftp_server.mailbox import SftpMailbox, list_files
+from adapters.clock import epoch_seconds
+from adapters.links.sftp_server.inbox import FileEntry, describe_upload, find_file, list_entries
+from adapters.links.sftp_server.mailbox import SftpMailbox
 from adapters.links.sftp_server.settings import IN, VISIBLE_FOLDERS
-from adapters.links.sftp_server.upload import StagedUpload
+from adapters.links.sftp_server.upload import OpenMode, StagedUpload
 
 OPEN_DOWNLOADS_MAX: Final = 64
-REMEMBERED_SECONDS: Final = 60.0
-"""How long a session can still stat or rename a file that the node has taken: clients verify uploads so."""
 _UPLOAD_ONLY_TO_IN: Final = "files can be written only in /in"
 
 
@@ -37,8 +36,6 @@ class ClientFileView(asyncssh.SFTPServer):
         self.mailbox = mailbox
         self.is_in_request = False
         self._downloads = 0
-        self._uploaded: dict[str, tuple[float, SFTPAttrs]] = {}
-        """The time and attributes of the session's recent uploads, by name, oldest first."""
 
     @override
     def map_path(self, path: bytes) -> bytes:
@@ -60,8 +57,11 @@ class ClientFileView(asyncssh.SFTPServer):
             for one in VISIBLE_FOLDERS:
                 yield SFTPName(one.encode(), b"", attrs=_folder_attributes())
             return
-        files = await asyncio.to_thread(list_files, self.mailbox.settings.folder / folder)
-        for one in sorted(files, key=lambda one: (files[one].st_mtime_ns, one)):
+        if folder == IN:
+            files = await self.mailbox.list_inbox()
+        else:
+            files = await asyncio.to_thread(list_entries, self.mailbox.settings.folder / folder)
+        for one in sorted(files, key=lambda one: (files[one].modified, one)):
             if folder == IN or not one.startswith("."):
                 yield SFTPName(os.fsencode(one), b"", attrs=_file_attributes(files[one]))
 
@@ -77,13 +77,14 @@ class ClientFileView(asyncssh.SFTPServer):
 
     @override
     async def stat(self, path: bytes) -> SFTPAttrs:
-        """Return the attributes of a folder, a file, or an upload that the node has just taken."""
+        """Return the attributes of a folder or a file."""
         folder, name = _split(path)
         if not name:
             return _folder_attributes()
-        if (found := await self._find(folder, name)) is None:
+        found = await (self.mailbox.find(name) if folder == IN else self._on_disk(folder, name))
+        if found is None:
             raise asyncssh.SFTPNoSuchFile("no such file")
-        return found
+        return _file_attributes(found)
 
     @override
     async def lstat(self, path: bytes) -> SFTPAttrs:
@@ -94,9 +95,10 @@ class ClientFileView(asyncssh.SFTPServer):
     def fstat(self, file_obj: object) -> SFTPAttrs:
         """Return the attributes of an open file."""
         if isinstance(file_obj, StagedUpload):
-            return _attributes(stat.S_IFREG | 0o640, file_obj.size, epoch_seconds())
+            return _file_attributes(describe_upload(file_obj))
         assert isinstance(file_obj, FileIO), "`open` returns one of the two"
-        return _file_attributes(os.fstat(file_obj.fileno()))
+        found = os.fstat(file_obj.fileno())
+        return _file_attributes(FileEntry(found.st_size, found.st_mtime_ns))
 
     @override
     async def setstat(self, path: bytes, attrs: SFTPAttrs) -> None:
@@ -113,22 +115,20 @@ class ClientFileView(asyncssh.SFTPServer):
 
     @override
     async def open(self, path: bytes, pflags: int, attrs: SFTPAttrs) -> object:
-        """Open a file for reading, or begin an upload. An upload always starts from an empty file."""
+        """Open a file for reading, or begin an upload."""
         folder, name = _split(path)
         if not pflags & (FXF_WRITE | FXF_APPEND):
             return await self._open_download(folder, name)
         if folder != IN or not name:
             raise asyncssh.SFTPPermissionDenied(_UPLOAD_ONLY_TO_IN)
-        if pflags & FXF_EXCL and await self._on_disk(folder, name):
-            raise asyncssh.SFTPFileAlreadyExists("the file exists")
-        appends = bool(pflags & FXF_APPEND)
-        if not pflags & FXF_TRUNC and (appends or not pflags & FXF_CREAT):
-            earlier = await self._find(folder, name)
-            if (earlier is not None and earlier.size) or not pflags & FXF_CREAT:
-                raise asyncssh.SFTPPermissionDenied("an upload cannot be resumed: send the whole file again")
-        # If this upload breaks, a later trigger or rename must not release the file that it was to replace.
-        await asyncio.to_thread(self._local(folder, name).unlink, missing_ok=True)
-        return await self.mailbox.begin_upload(name, attrs.size, appends=appends)
+        mode = OpenMode(
+            creates=bool(pflags & FXF_CREAT),
+            truncates=bool(pflags & FXF_TRUNC),
+            appends=bool(pflags & FXF_APPEND),
+            is_exclusive=bool(pflags & FXF_EXCL),
+            size=attrs.size,
+        )
+        return await self.mailbox.begin_upload(name, mode)
 
     async def _open_download(self, folder: str, name: str) -> FileIO:
         if self._downloads >= OPEN_DOWNLOADS_MAX:
@@ -166,9 +166,7 @@ class ClientFileView(asyncssh.SFTPServer):
             self._downloads -= 1
             file_obj.close()
         elif self.is_in_request:
-            upload = _as_upload(file_obj)
-            await self.mailbox.finish_upload(upload)
-            self._remember(upload.name, self.fstat(upload))
+            await self.mailbox.finish_upload(_as_upload(file_obj))
         else:
             self.mailbox.abandon_upload(_as_upload(file_obj))
 
@@ -178,12 +176,7 @@ class ClientFileView(asyncssh.SFTPServer):
         (folder, name), (new_folder, new_name) = _split(oldpath), _split(newpath)
         if (folder, new_folder) != (IN, IN) or not name or not new_name:
             raise asyncssh.SFTPPermissionDenied("files can be renamed only within /in")
-        if (found := await self._on_disk(folder, name)) is not None:
-            await self.mailbox.rename(name, new_name)
-        elif (found := self._recall(name)) is None:
-            raise asyncssh.SFTPNoSuchFile("no such file")
-        self._uploaded.pop(name, None)
-        self._remember(new_name, found)
+        await self.mailbox.rename(name, new_name)
 
     @override
     async def posix_rename(self, oldpath: bytes, newpath: bytes) -> None:
@@ -192,41 +185,22 @@ class ClientFileView(asyncssh.SFTPServer):
 
     @override
     async def remove(self, path: bytes) -> None:
-        """Delete an answer, or an upload that still waits."""
+        """Delete an answer, or free a name in /in."""
         folder, name = _split(path)
-        if not name or await self._on_disk(folder, name) is None:
-            is_taken = folder == IN and self._recall(name) is not None
-            raise asyncssh.SFTPNoSuchFile(
-                "the file has been received already" if is_taken else "no such file"
-            )
-        await asyncio.to_thread(self._local(folder, name).unlink)
-        if folder == IN:
-            self._uploaded.pop(name, None)
+        if folder == IN and name:
+            await self.mailbox.remove(name)
+        elif await self._on_disk(folder, name):
+            await asyncio.to_thread(self._local(folder, name).unlink)
+        else:
+            raise asyncssh.SFTPNoSuchFile("no such file")
 
-    async def _find(self, folder: str, name: str) -> SFTPAttrs | None:
-        return await self._on_disk(folder, name) or (self._recall(name) if folder == IN else None)
-
-    async def _on_disk(self, folder: str, name: str) -> SFTPAttrs | None:
-        """Return the attributes of a regular file that the client may see."""
-        try:
-            found = await asyncio.to_thread(self._local(folder, name).lstat)
-        except FileNotFoundError:
-            return None
-        is_visible = stat.S_ISREG(found.st_mode) and (folder == IN or not name.startswith("."))
-        return _file_attributes(found) if is_visible else None
+    async def _on_disk(self, folder: str, name: str) -> FileEntry | None:
+        """Return the entry of a regular file that the client may see."""
+        is_visible = folder == IN or not name.startswith(".")
+        return await asyncio.to_thread(find_file, self._local(folder, name)) if is_visible else None
 
     def _local(self, folder: str, name: str) -> Path:
         return self.mailbox.settings.folder / folder / name
-
-    def _remember(self, name: str, attributes: SFTPAttrs) -> None:
-        self._uploaded.pop(name, None)
-        while self._uploaded and self._recall(oldest := next(iter(self._uploaded))) is None:
-            del self._uploaded[oldest]
-        self._uploaded[name] = (monotonic(), attributes)
-
-    def _recall(self, name: str) -> SFTPAttrs | None:
-        found = self._uploaded.get(name)
-        return found[1] if found and monotonic() - found[0] < REMEMBERED_SECONDS else None
 
 
 def _normalize(path: bytes) -> bytes:
@@ -236,6 +210,8 @@ def _normalize(path: bytes) -> bytes:
 def _split(path: bytes) -> tuple[str, str]:
     """Return the folder and the file name of a client's path; either may be empty."""
     folder, _, name = os.fsdecode(_normalize(path))[1:].partition("/")
+    if folder not in {"", *VISIBLE_FOLDERS} and not name:  # many programs upload to their login folder
+        folder, name = IN, folder
     if folder not in {"", *VISIBLE_FOLDERS} or "/" in name:
         raise asyncssh.SFTPNoSuchFile("no such file: there are only files in /in, /out and /error")
     if re.search(r"[\x00-\x1f]", name):
@@ -253,8 +229,8 @@ def _folder_attributes() -> SFTPAttrs:
     return _attributes(stat.S_IFDIR | 0o750, 0, epoch_seconds())
 
 
-def _file_attributes(found: os.stat_result) -> SFTPAttrs:
-    return _attributes(stat.S_IFREG | 0o640, found.st_size, found.st_mtime)
+def _file_attributes(found: FileEntry) -> SFTPAttrs:
+    return _attributes(stat.S_IFREG | 0o640, found.size, found.modified // 10**9)
 
 
 def _attributes(mode: int, size: int, changed: float) -> SFTPAttrs:

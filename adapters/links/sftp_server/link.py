@@ -23,7 +23,7 @@ from adapters.links.sftp_server.mailbox import SftpMailbox
 from adapters.links.sftp_server.settings import SftpServerSettings
 from adapters.messages import CodedText
 from adapters.secret_files import SecretFileError, read_secret
-from adapters.ssh_keys import load_ssh_key
+from adapters.ssh_keys import load_ssh_keys
 
 LISTEN_AGAIN_SECONDS: Final = 2.0
 
@@ -215,7 +215,7 @@ def _find_conflicts(clients: Mapping[str, SftpServerSettings]) -> Iterator[str]:
 
 
 def _find_secret_problems(settings: SftpServerSettings) -> Iterator[str]:
-    for read in (lambda: load_ssh_key(settings.host_key_file), lambda: read_secret(settings.password_file)):
+    for read in (lambda: load_ssh_keys(settings.host_key_file), lambda: read_secret(settings.password_file)):
         try:
             read()
         except SecretFileError as error:
@@ -223,4 +223,5 @@ def _find_secret_problems(settings: SftpServerSettings) -> Iterator[str]:
 
 
 def _port_identity(settings: SftpServerSettings) -> tuple[str, bool]:
-    return load_ssh_key(settings.host_key_file).get_fingerprint(), settings.legacy_algorithms
+    keys = load_ssh_keys(settings.host_key_file)
+    return " or ".join(key.get_fingerprint() for key in keys), settings.legacy_algorithms

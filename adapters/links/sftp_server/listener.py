@@ -12,7 +12,7 @@ from adapters.links.sftp_server.session import SftpOnlySession
 from adapters.links.sftp_server.settings import SftpServerSettings
 from adapters.messages import CodedText
 from adapters.rejected_logons import LogonRejectedError, sanitize_for_log
-from adapters.ssh_keys import LEGACY_ALGORITHMS, load_ssh_key
+from adapters.ssh_keys import LEGACY_ALGORITHMS, load_ssh_keys
 
 LOGIN_SECONDS_MAX: Final = 60.0
 KEEPALIVE_SECONDS: Final = 60.0
@@ -34,12 +34,15 @@ _FIXED_OPTIONS: Final[dict[str, Any]] = {
 
 async def listen(settings: SftpServerSettings, admission: SftpAdmission) -> asyncssh.SSHAcceptor:
     """Listen on the port of a client, for all who share it. Raises OSError or SecretFileError."""
+    keys = load_ssh_keys(settings.host_key_file)
+    with_sha1 = [name.decode() for key in keys for name in key.sig_algorithms]
     return await asyncssh.listen(
         settings.host.strip("[]"),
         settings.port,
         reuse_address=True,
         server_factory=partial(_LoginHandler, settings.address, admission),
-        server_host_keys=[load_ssh_key(settings.host_key_file)],
+        server_host_keys=keys,
+        server_host_key_algs=with_sha1 if settings.legacy_algorithms else (),
         login_timeout=LOGIN_SECONDS_MAX,
         **_FIXED_OPTIONS,
         **(LEGACY_ALGORITHMS if settings.legacy_algorithms else {}),

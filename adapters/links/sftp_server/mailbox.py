@@ -1,7 +1,7 @@
 """One client's folders behind the node's SFTP server.
 
     uploading   open uploads; emptied at each start
-    in          closed uploads that wait: for their final name, or for their trigger
+    in          closed uploads that wait: for their final name, their trigger or any content
     received    complete files, numbered in order of completion, until the node has stored them
     archive     stored files, each name marked with its digest
     out, error  answers, until the client deletes them
@@ -13,13 +13,11 @@ A file is synced in `in` or `received` before the client's close or rename is ac
 import asyncio
 import errno
 import os
-import re
-import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from os.path import normpath
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeVar
 
 import structlog
 
@@ -41,8 +39,9 @@ from adapters.file_links.names import (
     legible_name,
     tag_file_name,
 )
-from adapters.file_links.triggers import accepted_triggers, is_trigger, trigger_name
+from adapters.file_links.triggers import is_trigger, trigger_name
 from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError, DeliveryUnfinishedError
+from adapters.links.sftp_server.inbox import FileEntry, InboxTable, list_files
 from adapters.links.sftp_server.settings import (
     ARCHIVE,
     ERROR,
@@ -52,7 +51,7 @@ from adapters.links.sftp_server.settings import (
     UPLOADING,
     SftpServerSettings,
 )
-from adapters.links.sftp_server.upload import StagedUpload
+from adapters.links.sftp_server.upload import OpenMode, StagedUpload
 from adapters.messages import CodedText
 
 UPLOAD_NAME_BYTES_MAX: Final = 230
@@ -65,8 +64,8 @@ IGNORED_SECONDS: Final = 60.0
 WAITING_SECONDS_MAX: Final = 900.0
 """The time after which a file without its final name or trigger is reported."""
 SCAN_SECONDS: Final = 15.0
-_QUEUED: Final = re.compile(r"([0-9]{20})\.(.+)", re.DOTALL)
 
+_Result = TypeVar("_Result")
 _log = structlog.get_logger(__name__)
 
 
@@ -84,9 +83,8 @@ class SftpMailbox:
         self._folder = settings.folder
         self._lock = asyncio.Lock()
         self._has_news = asyncio.Event()
-        self._uploads: set[StagedUpload] = set()
+        self._inbox = InboxTable(settings)
         self._waiting_bytes = 0
-        self._last_number = 0
         self._ages: dict[str, float] = {}
         """The seconds for which each file in `in` has been waiting."""
         self._faults: dict[str, str] = {}
@@ -108,7 +106,7 @@ class SftpMailbox:
             if not self.is_ready:
                 await asyncio.to_thread(self._prepare)
                 self.is_ready = True
-            self._ages, queued = await asyncio.to_thread(lambda: (self._read_ages(), self._read_queue()))
+            self._ages, queued = await self._use_inbox(lambda inbox: (inbox.expire(), inbox.read_queue()))
         except OSError as error:
             reason = describe_os_error(error)
             self._note("folder", CodedText("link_folder_unusable", client=self.client, reason=reason))
@@ -125,17 +123,18 @@ class SftpMailbox:
             fragment.unlink()
         for name in (OUT, ERROR):
             remove_temporary(self._folder / name)
-        self._last_number = max((number for number, _, _ in self._read_queue()), default=0)
-        for name in sorted(list_files(self._folder / IN)):  # the pattern may have been corrected
-            if self.settings.trigger is None and self._is_data(name):
-                self._enqueue(self._folder / IN / name, name)
+        self._inbox.recover()
 
-    def _read_ages(self) -> dict[str, float]:
-        return {name: time.time() - file.st_ctime for name, file in list_files(self._folder / IN).items()}
+    async def _use_inbox(self, request: Callable[[InboxTable], _Result]) -> _Result:
+        async with self._lock:
+            return await asyncio.to_thread(request, self._inbox)
 
-    def _read_queue(self) -> list[tuple[int, str, Path]]:
-        found = ((_QUEUED.fullmatch(path.name), path) for path in (self._folder / RECEIVED).iterdir())
-        return sorted((int(match[1]), match[2], path) for match, path in found if match)
+    async def _change_inbox(self, request: Callable[[InboxTable], None]) -> None:
+        """Change the table, and wait until the change would survive this host."""
+        await self._use_inbox(request)
+        self._has_news.set()
+        if self.replicate is not None:
+            await self.replicate(self.client)
 
     async def _submit(self, intake: FileIntake, number: int, name: str, path: Path) -> None:
         """Store one file and move it to the archive; or reject it as too large and move it to `error`."""
@@ -159,27 +158,34 @@ class SftpMailbox:
         self.received += 1
         return None
 
-    async def begin_upload(self, name: str, announced_size: int | None, *, appends: bool) -> StagedUpload:
-        """Open a new upload, if the name and the client's quota allow it."""
+    async def find(self, name: str) -> FileEntry | None:
+        """Look a name up in /in."""
+        return await self._use_inbox(lambda inbox: inbox.find(name))
+
+    async def list_inbox(self) -> dict[str, FileEntry]:
+        """List /in."""
+        return await self._use_inbox(InboxTable.list_entries)
+
+    async def begin_upload(self, name: str, mode: OpenMode) -> StagedUpload:
+        """Open an upload, if the name and the client's quota allow it."""
         _check_name(name)
-        async with self._lock:
-            waiting = await asyncio.to_thread(
-                lambda: [
-                    one.st_size for box in (IN, RECEIVED) for one in list_files(self._folder / box).values()
-                ]
-            )
-            if len(self._uploads) >= OPEN_UPLOADS_MAX:
+
+        def begin(inbox: InboxTable) -> StagedUpload:
+            inbox.expire()
+            sizes = [one.st_size for box in (IN, RECEIVED) for one in list_files(self._folder / box).values()]
+            if len(inbox.uploads) >= OPEN_UPLOADS_MAX:
                 raise OSError(errno.EMFILE, f"{OPEN_UPLOADS_MAX} uploads are open already")
-            if len(waiting) >= WAITING_FILES_MAX and not is_trigger(self.settings.trigger, name):
+            if len(sizes) >= WAITING_FILES_MAX * (2 if is_trigger(self.settings.trigger, name) else 1):
                 raise OSError(errno.EDQUOT, f"{WAITING_FILES_MAX} files wait in /in already")
-            self._waiting_bytes = sum(waiting)
-            upload = StagedUpload(self._folder / UPLOADING, name, announced_size, appends=appends)
-            self._uploads.add(upload)
-            return upload
+            self._waiting_bytes = sum(sizes)
+            return inbox.open(name, mode)
+
+        return await self._use_inbox(begin)
 
     async def write(self, upload: StagedUpload, offset: int, block: bytes) -> None:
         """Write a block. After a failure the upload can only be discarded."""
-        offset = upload.size if upload.appends else offset
+        if upload.appends:  # a higher offset resumes a discarded upload, and must leave a gap
+            offset = max(offset, upload.size)
         try:
             self._check_room(upload, offset + len(block))
             await asyncio.to_thread(upload.write, offset, block)
@@ -193,23 +199,21 @@ class SftpMailbox:
         size_max = self.settings.sectioned_bytes_max
         if end > size_max:
             raise OSError(errno.EFBIG, f"a file may have {size_max} bytes: split it")
-        others = self._waiting_bytes + sum(one.size for one in self._uploads if one is not upload)
+        others = self._waiting_bytes + sum(
+            one.size for one in tuple(self._inbox.uploads) if one is not upload
+        )
         if others + end > max(WAITING_BYTES_MIN, 2 * size_max):
             raise OSError(errno.EDQUOT, "the files that wait in /in take too much room")
 
     async def finish_upload(self, upload: StagedUpload) -> None:
         """Keep an upload that the client has closed, if it is complete."""
         try:
-            upload.check_complete()
-            await self._place(upload.path, upload.name)
+            await self._change_inbox(lambda inbox: inbox.close(upload))
             self._waiting_bytes += upload.size
         except OSError as error:
             if not upload.has_failed:
                 self._note_upload(upload.name, error)
             raise
-        finally:
-            self._uploads.discard(upload)
-            upload.discard()
         self._faults.pop("upload", None)
 
     def abandon_upload(self, upload: StagedUpload) -> None:
@@ -217,42 +221,18 @@ class SftpMailbox:
         _log.warning(
             "sftp_upload_broken", client=self.client, file=legible_name(upload.name), size=upload.size
         )
-        self._uploads.discard(upload)
+        self._inbox.uploads.remove(upload)
         with suppress(OSError):  # the next start removes it
             upload.discard()
 
     async def rename(self, name: str, new_name: str) -> None:
         """Rename a file in `in`; it is complete if that gives it its final name."""
         _check_name(new_name)
-        await self._place(self._folder / IN / name, new_name)
+        await self._change_inbox(lambda inbox: inbox.rename(name, new_name))
 
-    async def _place(self, file: Path, name: str) -> None:
-        async with self._lock:
-            await asyncio.to_thread(self._move_in, file, name)
-        self._has_news.set()
-        if self.replicate is not None:
-            await self.replicate(self.client)
-
-    def _move_in(self, file: Path, name: str) -> None:
-        """Give a closed file its name: queue it, let it wait in `in`, or let it trigger those that wait."""
-        template, inbox = self.settings.trigger, self._folder / IN
-        if template is None and self._is_data(name):
-            self._enqueue(file, name)
-        elif template is not None and is_trigger(template, name):
-            file.lstat()  # raises if the client renames a file that does not exist
-            for waiting in sorted(filter(self._is_data, list_files(inbox))):
-                if name.lower() in accepted_triggers(template, waiting, self.settings):
-                    self._enqueue(inbox / waiting, waiting)
-            file.unlink()  # a trigger that stayed would release the next file of that name too early
-        else:
-            replace_durably(file, inbox / name)
-
-    def _is_data(self, name: str) -> bool:
-        return not is_unfinished(name) and self.settings.takes(name)
-
-    def _enqueue(self, file: Path, name: str) -> None:
-        self._last_number = max(self._last_number + 1, time.time_ns())
-        replace_durably(file, self._folder / RECEIVED / f"{self._last_number:020}.{name}")
+    async def remove(self, name: str) -> None:
+        """Free a name in /in."""
+        await self._change_inbox(lambda inbox: inbox.remove(name))
 
     async def send(self, delivery: Delivery) -> None:
         """Write an answer and its trigger durably. Raises ClientUnreachableError."""
@@ -313,17 +293,6 @@ class SftpMailbox:
         if self._faults.get(subject) != fault:
             _log.warning("sftp_files_held_up", client=self.client, reason=fault)
         self._faults[subject] = fault
-
-
-def list_files(folder: Path) -> dict[str, os.stat_result]:
-    """List a folder's regular files by name. Links are not followed."""
-    found = {}
-    with os.scandir(folder) as entries:
-        for entry in entries:
-            with suppress(FileNotFoundError):
-                if entry.is_file(follow_symlinks=False):
-                    found[entry.name] = entry.stat(follow_symlinks=False)
-    return found
 
 
 def _check_name(name: str) -> None:

@@ -28,6 +28,7 @@ class SftpServerSettings(FileTransferSettings):
 
     host, port: where the node listens. Clients may share a port; they then share host_key_file and
         legacy_algorithms.
+    host_key_file: the node's private key; or several of different types, one after the other.
     client_keys, password_file: how the client logs in. Either is enough if both are given.
     allowed_addresses: the networks that the client connects from, such as "192.0.2.0/28"; empty for any.
     folder: holds the client's folders on this machine.

@@ -4,8 +4,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from adapters.catalog import LINKS
+from adapters.charsets import find_codec
 from adapters.link import LargeFile, Link, OversizedInput, RejectionHandler
 from node.consortium.setup.settings import NodeSettings, SettingsError
+from node.pipeline.clients.client import Client
 
 
 def build_links(settings: NodeSettings, refusals: RejectionHandler) -> dict[str, Link]:
@@ -31,6 +33,17 @@ def list_state_files(settings: NodeSettings) -> Iterator[Path]:
         folder = settings.data_folder / kind
         found = {path for pattern in row.settings.state_files for path in folder.glob(pattern)}
         yield from sorted(filter(Path.is_file, found))
+
+
+def list_written_charsets(client: Client) -> tuple[str, ...]:
+    """List the character sets of a client's answers and copies, the strictest first. Most have one."""
+    settings = client.settings
+    if settings.format.unmapped:
+        return ("utf-8",)
+    names = {name for mapping in client.reads.values() for name in (*mapping.answer, *mapping.refusal)}
+    names |= {*settings.copies.values(), *settings.staff.values(), *settings.instructions, settings.result}
+    written = {client.format.written_charset(client.mapping(name).layout) for name in names if name}
+    return tuple(sorted(filter(None, map(find_codec, written)), reverse=True))  # UTF-8, EUC-JP, CP932
 
 
 class NullRejectionHandler:

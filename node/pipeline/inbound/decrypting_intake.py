@@ -1,4 +1,4 @@
-"""The step between the links and the intake: decrypt and verify files that clients protect with OpenPGP.
+"""The step between the links and the intake: decrypt and verify OpenPGP files, and unpack zip files.
 
 The intake stores the plaintext, so a file that is sent again is recognised although its ciphertext differs.
 A rejected file is stored as it came. While OpenPGP does not work on our side, the call from the link does not
@@ -9,15 +9,19 @@ import asyncio
 import io
 import os
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from pathlib import Path
 from tempfile import SpooledTemporaryFile
 from typing import BinaryIO, cast
 
+import structlog
+
 from adapters.bounded_problem import build_problem
 from adapters.file_links.intake import LARGE_BYTES, digest_file
-from adapters.link import Arrival, FileLinkSettings, LargeFile, OversizedInput
+from adapters.file_links.zip_file import ZipRejectedError, is_zip, unpack_single_file
+from adapters.link import Arrival, FileLinkSettings, LargeFile, OversizedInput, SizeLimits
+from adapters.messages import CodedText
 from adapters.openpgp.file_form import FileForm, detect_form
 from adapters.openpgp.gpg import OpenPgpUnusableError
 from adapters.openpgp.keyring import ClientKeyring
@@ -28,11 +32,13 @@ from adapters.openpgp.verdict import (
     judge_plain_file,
     reject_as_too_large,
 )
+from canonical.problems import Rule
 from node.pipeline.clients import keyrings
 from node.pipeline.clients.client import Client
 from node.pipeline.inbound.intake import MessageIntake
 
 _Decrypted = tuple[BinaryIO, OpenPgpRejection | None]
+_log = structlog.get_logger(__name__)
 
 
 class DecryptingIntake:
@@ -90,7 +96,7 @@ class DecryptingIntake:
         if form is FileForm.PLAIN:
             rejection = judge_plain_file(link.openpgp) if link.openpgp is not None else None
             if rejection is None:
-                return False
+                return await self._take_zip(incoming, incoming.file, link.size_limits)
         elif link.openpgp is None:
             rejection = NOT_AGREED
         elif form is FileForm.OPEN_ARMOR:
@@ -99,7 +105,8 @@ class DecryptingIntake:
             plain, rejection = await self._decrypt(incoming, link.size_limits.in_sections)
             with plain:
                 incoming.check()
-                rejection = rejection or await self._store(incoming, plain, link.size_limits.whole)
+                if rejection is None and not await self._take_zip(incoming, plain, link.size_limits):
+                    rejection = await self._store(incoming, plain, link.size_limits.whole)
         if rejection is not None:
             await self._reject(incoming, rejection, link.size_limits.whole)
         return True
@@ -112,13 +119,48 @@ class DecryptingIntake:
             incoming.file.seek(start)
             plain = cast("BinaryIO", SpooledTemporaryFile(LARGE_BYTES, dir=str(self._folder)))  # noqa: SIM115 - it is returned
             try:
-                return plain, await keyring.decrypt(incoming.file, plain, bytes_max)
+                return plain, await keyring.decrypt(incoming.file, plain, bytes_max, str(self._folder))
             except BaseException:
                 with suppress(OSError):  # a full disk fails the close too
                     plain.close()
                 raise
 
         return await self.keyrings.use(incoming.client, "receiving", decrypt)
+
+    async def _take_zip(self, incoming: LargeFile, packed: BinaryIO, limits: SizeLimits) -> bool:
+        """Store the only file in a zip file, or its rejection. Return False for any other file."""
+        try:
+            if (
+                not is_zip(packed)
+                or (plain := await self._unpack(incoming, packed, limits.in_sections)) is None
+            ):
+                packed.seek(0)
+                return False
+        except ZipRejectedError as error:
+            await self._reject(incoming, error, limits.whole)
+            return True
+        with plain:
+            incoming.check()
+            if await self._store(incoming, plain, limits.whole) is not None:
+                text = CodedText("link_zip_too_large", bytes_max=limits.whole)
+                await self._reject(incoming, ZipRejectedError(Rule.TOO_LARGE, text), limits.whole)
+        return True
+
+    async def _unpack(self, incoming: LargeFile, packed: BinaryIO, bytes_max: int) -> BinaryIO | None:
+        """Return the only file in a zip file, waiting while the disk has no room. Raises ZipRejectedError."""
+        while True:
+            try:
+                with ExitStack() as undo:
+                    spooled = undo.enter_context(SpooledTemporaryFile(LARGE_BYTES, dir=str(self._folder)))
+                    plain = cast("BinaryIO", spooled)
+                    if not await asyncio.to_thread(unpack_single_file, packed, plain, bytes_max):
+                        return None
+                    undo.pop_all()
+                    return plain
+            except OSError as error:
+                _log.warning("zip_not_unpacked", client=incoming.client, reason=error.strerror)
+            await asyncio.sleep(keyrings.RETRY_SECONDS)
+            incoming.check()
 
     async def _store(self, incoming: LargeFile, plain: BinaryIO, bytes_max: int) -> OpenPgpRejection | None:
         """Store verified plaintext under the origin of its file, unless it is too large."""
@@ -134,7 +176,9 @@ class DecryptingIntake:
         await self._intake.receive(Arrival(incoming.client, incoming.origin, raw, name=incoming.name))
         return None
 
-    async def _reject(self, incoming: LargeFile, rejection: OpenPgpRejection, bytes_max: int) -> None:
+    async def _reject(
+        self, incoming: LargeFile, rejection: OpenPgpRejection | ZipRejectedError, bytes_max: int
+    ) -> None:
         """Answer with the cause, and store the file unless it is larger than any that is stored whole."""
         raw = f"{incoming.origin}\n".encode()
         if incoming.file.seek(0, os.SEEK_END) <= bytes_max:

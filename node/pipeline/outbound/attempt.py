@@ -22,6 +22,7 @@ from node.core.store import attempt_table, delivery_table, instruction_table, sw
 from node.core.store.attempt_table import AttemptState, QueuedDelivery
 from node.core.store.store import read_setting
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.links import list_written_charsets
 from node.pipeline.outbound.answer_files import OutgoingBundle
 
 INSTRUCTION_COPIES_MAX: Final = 3
@@ -102,7 +103,10 @@ class SendAttempt:
             raw = frame_messages(split_outgoing(raw), format_.interface, self._swift_repeated)
         elif self.copies:
             raw = format_.mark_duplicates(raw)
-        return replace(self.delivery, raw=raw, may_be_known=bool(self.copies), is_marked=bool(self.copies))
+        delivery = self.delivery
+        if self.client.settings.link.sends_text:
+            delivery = replace(delivery, charsets=list_written_charsets(self.client))
+        return replace(delivery, raw=raw, may_be_known=bool(self.copies), is_marked=bool(self.copies))
 
 
 @dataclass(frozen=True, slots=True)

@@ -419,3 +419,11 @@ async def test_a_broker_that_is_away_for_ten_minutes(
             assert node.fault == ""
     assert [arrival.raw for arrival in node.arrivals] == [b"order"]
     assert [answer.id for answer in take(link)] == ["before", "meanwhile"]
+
+
+@pytest.mark.process
+async def test_a_stream_fails_the_check_and_raises_an_alarm(broker: RabbitMq, tmp_path: Path):
+    async with running(tmp_path, a=broker.link("stream")) as node:
+        [finding] = await node.link.check_peer("a")
+        assert (finding.verdict, "stream0.in is a stream" in finding.text) == ("error", True)
+        await until(lambda: "is a stream" in node.fault)

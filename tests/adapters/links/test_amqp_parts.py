@@ -1,5 +1,6 @@
 """The parts of the AMQP link that need no broker: settings, and messages that RabbitMQ would not pass on."""
 
+import asyncio
 import subprocess
 import sys
 from importlib import import_module
@@ -14,6 +15,8 @@ from hypothesis import strategies as st
 from pydantic import ValidationError
 
 from adapters.link import Delivery
+from adapters.links.amqp.credentials import AmqpCredentials
+from adapters.links.amqp.errors import AmqpError
 from adapters.links.amqp.link import build_amqp_link
 from adapters.links.amqp.origins import AmqpMessage, AmqpOrigins
 from adapters.links.amqp.settings import AmqpLinkSettings
@@ -131,3 +134,51 @@ def test_a_record_that_a_power_cut_has_emptied_is_no_obstacle(tmp_path: Path):
     file.write_bytes(bytes(20))
     origins.begin_connection()
     assert origins.assign([message]) != first
+
+
+@pytest.mark.parametrize("charset", ["cp932", "euc_jp", "utf-8-sig"])
+def test_a_text_answer_is_decoded_as_its_format_wrote_it(messages: Any, charset: str):
+    delivery = Delivery("r1", "a", "result", "受付".encode(charset), charsets=(charset,))
+    answer = messages.Message()
+    answer.decode(messages.write_answer(delivery, None, settings(answer_body="text")))
+    assert answer.body == "受付"
+
+
+async def test_a_detach_without_an_error_ends_the_connection():
+    proton = pytest.importorskip("proton", reason="the AMQP link needs python-qpid-proton")
+
+    async def detach_at_first_credit(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        engine, peer, events = (
+            proton.Transport(proton.Transport.SERVER),
+            proton.Connection(),
+            proton.Collector(),
+        )
+        peer.collect(events)
+        engine.bind(peer)
+        while data := await reader.read(4096):
+            engine.push(data)
+            while event := events.peek():
+                if event.type == event.LINK_REMOTE_OPEN:
+                    event.link.source.address = event.link.target.address = "queue"
+                if event.type in (
+                    event.CONNECTION_REMOTE_OPEN,
+                    event.SESSION_REMOTE_OPEN,
+                    event.LINK_REMOTE_OPEN,
+                ):
+                    event.context.open()
+                elif event.type == event.LINK_FLOW:
+                    event.link.detach()
+                events.pop()
+            while (pending := engine.pending()) > 0:
+                writer.write(engine.peek(pending))
+                engine.pop(pending)
+        writer.close()
+        has_ended.set()
+
+    has_ended, connect = asyncio.Event(), import_module("adapters.links.amqp.connection").connect
+    async with await asyncio.start_server(detach_at_first_credit, "127.0.0.1") as server:
+        link = settings(host="127.0.0.1", port=server.sockets[0].getsockname()[1], tls=False)
+        async with connect(link, AmqpCredentials(None, None), "node") as connection:
+            with pytest.raises(AmqpError, match=r"IN cannot be used \(detached"):
+                await connection.receive()
+        await has_ended.wait()

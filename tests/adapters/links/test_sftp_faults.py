@@ -38,9 +38,9 @@ class Crash:
         self.strike = lambda: None
         request = SftpConnection._request
 
-        async def counted(connection: SftpConnection, awaitable: Awaitable) -> object:
+        async def counted(connection: SftpConnection, awaitable: Awaitable, *more: object) -> object:
             self._step()
-            reply = await request(connection, awaitable)
+            reply = await request(connection, awaitable, *more)
             self._step()
             return reply
 

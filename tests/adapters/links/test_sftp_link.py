@@ -114,7 +114,8 @@ async def test_a_growing_file_waits_until_it_has_settled(
 
 
 @pytest.mark.parametrize(
-    ("step", "after"), [("download", "delete"), ("stored", "delete"), ("replace", "move")]
+    ("step", "after"),
+    [("open_download", "delete"), ("download", "delete"), ("stored", "delete"), ("replace", "move")],
 )
 async def test_a_file_that_is_replaced_meanwhile_is_not_lost(
     server: Sshd, monkeypatch: pytest.MonkeyPatch, step: str, after: str
@@ -136,7 +137,7 @@ async def test_a_file_that_is_replaced_meanwhile_is_not_lost(
     link = link_to(server, node, after_receipt=after, archive_folder="archive" if after == "move" else None)
     async with running(link, replacing(node.receive) if step == "stored" else node.receive):
         await until(lambda: b"new" in node.contents and not server.names("in"))
-    assert node.contents == ([b"new"] if step == "download" else [b"old", b"new"])
+    assert node.contents == ([b"new"] if step == "open_download" else [b"old", b"new"])
 
 
 @pytest.mark.parametrize(("template", "trigger"), [("{name}.done", "a.csv.done"), ("{stem}.ok", "A.OK")])
@@ -298,3 +299,22 @@ def test_a_node_without_sftp_clients_does_not_load_the_library():
         "sys.exit('asyncssh' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("change", "answer"),
+    [({"answer_prefix": "ACK_", "pattern": "*"}, "ACK_r1.csv"), ({"extension": "ack"}, "r1.ack")],
+)
+async def test_one_folder_serves_both_directions(
+    server: Sshd, polled: Polled, change: dict[str, str], answer: str
+):
+    node = RecordingNode()
+    server.put("a.csv", b"rows")
+    server.put("b.csv.4f1c.partial", b"ro")
+    async with running(
+        link := link_to(server, node, out_folder="in", out_trigger="{name}.ok", **change), node.receive
+    ):
+        await deliver(link, "r1", b"matched")
+        await polled()
+    assert (node.contents, link.faults()) == ([b"rows"], {})
+    assert set(server.names("in")) == {answer, f"{answer}.ok", "b.csv.4f1c.partial"}

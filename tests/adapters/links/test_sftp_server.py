@@ -18,7 +18,7 @@ from sftp_server_client import Client
 from sftp_server_scene import is_idle, logged_in, serving, upload
 
 from adapters import durable_files
-from adapters.links.sftp_server import mailbox
+from adapters.links.sftp_server import inbox, mailbox
 
 
 @pytest.fixture
@@ -72,8 +72,9 @@ async def test_paramiko_verifies_and_renames_a_file_that_the_node_has_taken(clie
             sftp.chmod("/in/a.csv", 0o777)
             sftp.rename("/in/a.csv", "/in/b.csv")
             assert (sftp.stat("/in/b.csv").st_size, sftp.listdir("/in")) == (6, [])
-            with pytest.raises(OSError, match="has been received already"):
-                sftp.remove("/in/b.csv")
+            sftp.remove("/in/b.csv")
+            with pytest.raises(FileNotFoundError):
+                sftp.stat("/in/b.csv")
 
     async with serving(node, client):
         await asyncio.to_thread(work)
@@ -268,3 +269,69 @@ async def test_a_bug_in_a_request_raises_an_alarm(client: Client, monkeypatch: p
         with pytest.raises(asyncssh.SFTPFailure, match="internal error"):
             await upload(sftp, "a.csv", b"rows")
     assert "internal error (KeyError)" in link.faults()["client fund"]
+
+
+async def test_all_connections_see_the_same_names(client: Client):
+    node = RecordingNode()
+    async with serving(node, client), logged_in(client) as first, logged_in(client) as second:
+        async with first.open("a.tmp", "wb") as file:  # in the login folder
+            await file.write(b"one")
+            assert (await second.getsize("in/a.tmp"), await second.listdir("in")) == (3, ["a.tmp"])
+            with pytest.raises(asyncssh.SFTPError, match="cannot be resumed"):
+                await second.open("in/a.tmp", "ab")
+            await second.rename("in/a.tmp", "in/a.csv")
+        assert await second.getsize("in/a.csv") == 3
+        await upload(second, "a.csv.filepart", b"two")
+        await second.remove("in/a.csv")
+        assert not await first.exists("in/a.csv")
+        await second.rename("in/a.csv.filepart", "in/a.csv")
+        async with first.open("in/b.csv", "wb") as file:
+            await file.write(b"withdrawn")
+            await second.remove("in/b.csv")
+        await until(lambda: is_idle(client))
+    assert (node.contents, names(client.files / "in")) == ([b"one", b"two"], [])
+
+
+async def test_a_waiting_file_can_be_reopened_but_not_half_overwritten(client: Client):
+    node, touch = RecordingNode(), asyncssh.FXF_WRITE | asyncssh.FXF_CREAT
+    async with serving(node, client), logged_in(client) as sftp:
+        for name, chunk in (("a.csv", b""), ("a.csv", b"rows"), ("b.tmp", b"first"), ("b.tmp", b"last")):
+            async with sftp.open(f"in/{name}", "ab") as file:
+                await file.write(chunk)
+        for name in ("a.csv", "b.tmp"):
+            await (await sftp.open(f"in/{name}", touch)).close()
+        for name, flags, offset in (("b.tmp", touch, 0), ("c.csv", touch | asyncssh.FXF_APPEND, 5)):
+            file = await sftp.open(f"in/{name}", flags)
+            await file.write("short", offset)
+            with pytest.raises(asyncssh.SFTPError, match="incomplete"):
+                await file.close()
+        await sftp.rename("in/b.tmp", "in/b.csv")
+        await until(lambda: is_idle(client))
+    assert (node.contents, names(client.files / "in")) == ([b"rows", b"firstlast"], [])
+
+
+async def test_a_file_that_stays_empty_is_taken(client: Client, monkeypatch: pytest.MonkeyPatch):
+    node = RecordingNode()
+    monkeypatch.setattr(inbox, "EMPTY_SETTLE_SECONDS", -1)
+    async with serving(node, client), logged_in(client) as sftp:
+        await upload(sftp, "a.csv", b"")
+        await until(lambda: node.contents == [b""])
+
+
+async def test_an_early_trigger_waits_for_a_while(client: Client, monkeypatch: pytest.MonkeyPatch):
+    node, settings = RecordingNode(), {"trigger": "{stem}.done", "pattern": "*"}
+    async with serving(node, client, **settings), logged_in(client) as sftp:
+        await upload(sftp, "a.done", b"")
+    async with serving(node, client, **settings), logged_in(client) as sftp:
+        for name in ("a.txt", "b.csv", "b.done", "b.txt", "late.done"):
+            await upload(sftp, name, name.encode())
+        monkeypatch.setattr(inbox, "EARLY_TRIGGER_SECONDS", -1)
+        async with sftp.open("in/slow.txt", "wb") as file:
+            await upload(sftp, "slow.done", b"")
+            await upload(sftp, "late.txt", b"late")
+            await file.write(b"slow")
+        await until(lambda: is_idle(client))
+    assert (node.contents, names(client.files / "in")) == (
+        [b"a.txt", b"b.csv", b"b.txt", b"slow"],
+        ["late.txt"],
+    )

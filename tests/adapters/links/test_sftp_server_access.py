@@ -219,3 +219,17 @@ def test_clients_that_conflict_are_refused(
     )
     with pytest.raises(ValueError, match=message):
         build_sftp_server_link(settings_of(client) | other, Path(), RecordingNode())
+
+
+@pytest.mark.parametrize("is_legacy", [False, True])
+async def test_each_of_several_host_keys_is_offered(client: Client, *, is_legacy: bool):
+    kinds, accepted = ["ssh-ed25519", "ecdsa-sha2-nistp256", "ssh-rsa"], []
+    lines = [f"[127.0.0.1]:{client.port} {make_key(client.folder / kind, kind)}\n" for kind in kinds]
+    (client.folder / "known_hosts").write_text("".join(lines))
+    client.host_key_file.write_bytes(b"".join((client.folder / kind).read_bytes() for kind in kinds))
+    async with serving(RecordingNode(), client, legacy_algorithms=is_legacy):
+        for kind in kinds:
+            command = client.openssh("sftp", f"-oHostKeyAlgorithms={kind}", "-b", "-", "node")
+            done = await asyncio.to_thread(subprocess.run, command, input=b"ls", capture_output=True)
+            accepted.append(done.returncode == 0)
+    assert accepted == [True, True, is_legacy]

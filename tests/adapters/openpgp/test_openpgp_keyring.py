@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from cryptography.hazmat.primitives.ciphers.aead import AESOCB3
 from openpgp_peer import DAY_SECONDS, PASSPHRASE, GpgPeer, gpg_peer, needs_gpg, processes_using
 from pydantic import ValidationError
 from running_node import until
@@ -324,3 +325,51 @@ def test_japanese_text_is_not_taken_for_a_packet():
 def test_settings_that_cannot_work_are_refused(given: dict[str, Any], cause: str):
     with pytest.raises(ValidationError, match=cause):
         OpenPgpSettings.model_validate(given)
+
+
+async def test_text_mode_gives_the_signed_bytes(peer: GpgPeer, tmp_path: Path):
+    text, sign = NOISE.hex("\n", 40).replace("\n", "\r\n").encode(), ("-u", peer.client, "--sign")
+    binary = peer.run(*sign, "-z0", "--set-filename", "book.xlsx", given=NOISE).stdout
+    marked = binary.replace(b"b\x09book.xlsx", b"t\x09book.xlsx")  # the mark is not signed
+    async with loaded(peer.write_keys(tmp_path), require_encryption=False) as keyring:
+        for algorithm in ("none", "zip", "zlib", "bzip2"):
+            assert await read(keyring, peer.protect(text, "--textmode", "--compress-algo", algorithm)) == text
+        assert await read(keyring, peer.run(*sign, "--textmode", "--armor", given=PLAIN).stdout) == PLAIN
+        assert (
+            await read(keyring, peer.run("-u", peer.client, "--clearsign", given=PLAIN[:19]).stdout)
+            == PLAIN[:19]
+        )
+        assert (marked != binary, await read(keyring, marked)) == (True, NOISE)
+        assert await read(keyring, marked, len(NOISE) - 1) == "openpgp_too_large"
+
+
+def encrypt_with_ocb(peer: GpgPeer, packets: bytes) -> bytes:
+    """Reuse the session key of a message from gpg, whose version 2.2 cannot write an OCB packet."""
+    usual = peer.protect(b"", "--cipher-algo", "AES256")
+    status = peer.run("--show-session-key", "--decrypt", given=usual).stderr.decode()
+    key = bytes.fromhex(status.partition("SESSION_KEY ")[2].split()[0].partition(":")[2])
+    header, body = bytes.fromhex("d401090210"), bytes(15)  # version 1, AES-256, OCB, chunk size; a zero IV
+    for index, (chunk, total) in enumerate([(packets, b""), (b"", len(packets).to_bytes(8))]):
+        body += AESOCB3(key).encrypt(index.to_bytes(15), chunk, header + index.to_bytes(8) + total)
+    return usual[: 2 + usual[1]] + header[:1] + b"\xff" + (4 + len(body)).to_bytes(4) + header[1:] + body
+
+
+async def test_ocb_counts_as_integrity_protection(peer: GpgPeer, tmp_path: Path):
+    message = encrypt_with_ocb(peer, peer.run("-u", peer.client, "--sign", given=PLAIN).stdout)
+    async with loaded(peer.write_keys(tmp_path)) as keyring:
+        assert await read(keyring, message) == PLAIN
+        assert await read(keyring, message[:-16] + bytes(16)) == "openpgp_damaged"
+        assert await read(keyring, message[:-40]) == "openpgp_damaged"
+        assert (
+            await read(keyring, peer.protect(PLAIN, "--rfc2440", "--cipher-algo", "AES256"))
+            == "openpgp_no_integrity"
+        )
+
+
+async def test_a_signature_by_an_encryption_subkey_is_named(peer: GpgPeer, tmp_path: Path):
+    key = peer.new_key("library", uses=())
+    peer.run("--quick-add-key", key, "rsa2048", "sign,encr", days_ago=2, passphrase="")
+    message = peer.protect(PLAIN, by=key)
+    peer.run("--expert", "--command-fd", "0", "--edit-key", key, given=b"key 1\nchange-usage\ns\nq\nsave\n")
+    async with loaded(peer.write_keys(tmp_path, client=peer.public(key))) as keyring:
+        assert await read(keyring, message) == "openpgp_not_for_signing"

@@ -1,11 +1,13 @@
 """A node with the real folder link and the real gpg serves the example client that uses OpenPGP."""
 
 import asyncio
+import io
 import json
 import os
 import shutil
 import sqlite3
 import subprocess
+import zipfile
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing, suppress
 from pathlib import Path
@@ -330,3 +332,29 @@ async def test_the_manual_sets_up_a_client_with_an_sftp_server(
         await until(lambda: list(server.home.glob("out/*.csv.pgp")))
         plain, signers, recipients = peer.open(next(server.home.glob("out/*.csv.pgp")).read_bytes())
     assert (REFERENCE in plain, signers, recipients, node.trades()) == (True, [ours], 1, 1)
+
+
+def zipped(files: dict[str, bytes], method: int = zipfile.ZIP_DEFLATED) -> bytes:
+    with zipfile.ZipFile(packed := io.BytesIO(), "w", method) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return packed.getvalue()
+
+
+async def test_a_zip_of_one_file_is_unpacked_within_the_limit(node: OpenPgpNode, peer: GpgPeer):
+    node.edit('kind = "folder"', 'kind = "folder"\nbytes_max = 10_000')
+    node.edit("[link.openpgp]\n", "[link.openpgp]\nrequire_signature = false\nrequire_encryption = false\n")
+    rejected = {
+        "more than 10000 bytes": zipped({"a.csv": bytes(10_001)}),
+        "Deflate": zipped({"a.csv": SAMPLE}, zipfile.ZIP_BZIP2),
+        "zip file is damaged": zipped({"a.csv": SAMPLE}, zipfile.ZIP_STORED).replace(b"7203", b"7204"),
+        "send each of them": zipped({"a.csv": SAMPLE, "b.csv": SAMPLE}),
+    }
+    async with node.running():
+        node.drop("a.csv.pgp", peer.protect(zipped({"a.csv": SAMPLE})))
+        node.drop("b.csv", zipped({"day/": b"", "day/b.csv": many_trades(2), "__MACOSX/._b.csv": b"-"}))
+        for number, content in enumerate(rejected.values()):
+            node.drop(f"{number}.csv", content)
+        await until(lambda: node.trades() == 3 and len(node.files("error")) == len(rejected))
+    answers = "".join(node.answers("error"))
+    assert [cause for cause in rejected if cause not in answers] == []
