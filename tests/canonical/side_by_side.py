@@ -3,6 +3,7 @@
 Half are drawn message by message. The others are the golden scenarios with steps moved, dropped and repeated.
 """
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -17,8 +18,10 @@ from canonical.agreed.builder import build_agreed
 from canonical.agreed.record import AgreedTrade
 from canonical.agreed.revisions import is_locked
 from canonical.calendar import Calendar
+from canonical.contracts.matching.v6.side import History
+from canonical.contracts.matching.v6.statement import Reason, list_funds
 from canonical.contracts.state import Entry
-from canonical.message import Cancellation, Confirmation, ExecutionNotice, Kind, Message
+from canonical.message import Affirmation, Cancellation, Confirmation, ExecutionNotice, Kind, Message
 from canonical.result import AnyOutcome, Difference, Rejection, Result, TradeStatus
 from canonical.rules import Rules
 from canonical.rules.reading import ESSENTIAL
@@ -175,11 +178,12 @@ def play_scenario(chance: Random) -> tuple[Pair, bool]:
 
 
 def list_changed_fields(pair: Pair) -> set[str]:
-    return {one.field for one in set(list_differences(pair.old)) ^ set(list_differences(pair.new))}
+    old, new = (Counter(list_differences(one)) for one in (pair.old, pair.new))
+    return {one.field for one in (old - new) + (new - old)}
 
 
 def has_several_prices(pair: Pair) -> bool:
-    parts = {(fund.account, fund.price) for one in pair.messages for fund in getattr(one, "funds", ())}
+    parts = {(fund.account, fund.price) for one in pair.messages for fund in list_funds(one) if fund.price}
     return len(parts) > len({account for account, _ in parts})
 
 
@@ -196,10 +200,31 @@ def cancels_after_adoption(pair: Pair) -> bool:
 
 
 def amends_one_message(pair: Pair) -> bool:
+    if has_adjustment(pair, Reason.AMENDED) and "settlement_date" in list_changed_fields(pair):
+        return True
     if pair.request is None or pair.statuses[1] != "MAGR" or len(pair.request.messages) > 1:
         return False
     [amended] = pair.request.messages
     return isinstance(amended, ExecutionNotice) or (isinstance(amended, Confirmation) and not amended.block)
+
+
+def has_adjustment(pair: Pair, reason: Reason) -> bool:
+    kept = (each for one in pair.six.state.values() if isinstance(one, History) for each in one.statements)
+    return any(adjustment.reason is reason for one in kept for adjustment in one.adjustments)
+
+
+def affirms_one_fund(pair: Pair) -> bool:
+    singles = {one.reference for one in pair.messages if isinstance(one, Confirmation) and not one.block}
+    is_affirmed = any(isinstance(one, Affirmation) and one.answers in singles for one in pair.messages)
+    return is_affirmed and not list_changed_fields(pair).isdisjoint(("settlement_date", "quantity", "price"))
+
+
+def affirms_several_prices(pair: Pair) -> bool:
+    return (
+        has_several_prices(pair)
+        and has_adjustment(pair, Reason.AFFIRMED)
+        and list_changed_fields(pair) <= set(AMOUNTS)
+    )
 
 
 def differs_only_in_foreign_tax(pair: Pair) -> bool:
@@ -233,14 +258,8 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         and p.statuses[1] in (p.statuses[0], "receipt")
         and not any(getattr(one, "agreed", None) for one in p.new)
     ),
-    "affirmation of one fund": lambda p: (
-        has_sent(p, Kind.AFFIRMATION) and "settlement_date" in list_changed_fields(p)
-    ),
-    "affirmation at several prices": lambda p: (
-        has_sent(p, Kind.AFFIRMATION)
-        and has_several_prices(p)
-        and (p.last.kind is Kind.AFFIRMATION or set() < list_changed_fields(p) <= set(AMOUNTS))
-    ),
+    "affirmation of one fund": affirms_one_fund,
+    "affirmation at several prices": affirms_several_prices,
     "withheld amounts": lambda p: p.is_rejected("these figures wait") and p.statuses[0] != "rejection",
     "essential fields": compares_waived_field,
     "currencies": differs_only_in_foreign_tax,

@@ -123,7 +123,7 @@ def test_a_correction_is_heard_at_once():
 
 def test_nobody_affirms_what_it_has_not_seen():
     market = Market()
-    market.say(Role.BROKER, {"confirmation": "B1", "funds": FUNDS, **ORDER})
+    market.say(Role.BROKER, {"confirmation": "B1", "funds": ["F1 20000 tax=1", "F2 10000"], **ORDER})
     for answered in ("B1", "B1/2"):
         [refused] = market.say(
             Role.INVESTOR, {"affirmation": f"{answered}?", "answers": answered, "affirmed": True}

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "68d17759916052149b68d1b9276e4fdaed1cce459a09001195fb1883557c6d04"
+JUDGED = "6c050615b228025e3440d432cc467c133c956d735e41919c63a29738b48a298e"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -38,9 +38,9 @@ from canonical.trade import ExchangeRate, FundFigures, SettlementAmount
 _DEFAULT_CYCLE: Final = Rules().settlement
 
 
-def calculate_trade(trade: Trade) -> Calculation | tuple[Problem, ...]:
+def calculate_trade(trade: Trade, *, is_requested: bool = False) -> Calculation | tuple[Problem, ...]:
     """Calculate a trade's amounts, or return the problems that prevent it."""
-    if (deal := _build_deal(trade)) is None:
+    if (deal := _build_deal(trade, is_requested=is_requested)) is None:
         text = "the block, or some of its funds, are not known yet: state them, then ask again"
         return (Problem(field="funds", rule=Rule.REQUIRED, text=text),)
     found = calculate(deal, trade.rules, REMAINDER, find_calendar(trade), trade.context.entry.calendars)
@@ -55,7 +55,7 @@ def calculate_trade(trade: Trade) -> Calculation | tuple[Problem, ...]:
 
 def require_calculation(trade: Trade) -> Calculation:
     """Calculate a trade on request. Raises RejectedError."""
-    found = calculate_trade(trade)
+    found = calculate_trade(trade, is_requested=True)
     if not isinstance(found, Calculation):
         raise RejectedError(*found)
     return found
@@ -77,10 +77,12 @@ def _is_japanese(side: TradeSide) -> bool:
     )
 
 
-def _build_deal(trade: Trade) -> Deal | None:
+def _build_deal(trade: Trade, *, is_requested: bool) -> Deal | None:
     stating = trade.broker if trade.broker.block is not None else trade.investor
     split = trade.investor if trade.investor.parts else trade.broker
     block, bond, security = stating.block, trade.terms.bond, trade.security
+    if is_requested and stating.side is not None:
+        block = stating.side.block or block  # the funds so far, even if the broker has confirmed more
     if (
         stating.side is None
         or block is None
