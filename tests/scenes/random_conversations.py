@@ -215,9 +215,20 @@ class Conversation:
         else:
             self.steps = [one for one in self.steps if one.reference != step.about]
             own = {one.kind for one in self.steps if one.party == MANAGER}
-            if step.party == MANAGER or own <= {"split", "affirm"}:  # else its figures keep what it affirmed
+            # An affirmation outlasts its confirmation if own figures or a consent have taken it over.
+            is_consented = step.kind == "split" and any(one.kind == "consent" for one in self.steps)
+            if (step.party == MANAGER and not is_consented) or (
+                step.party == BROKER and own <= {"split", "affirm"}
+            ):
                 in_force = {one.reference for one in self.steps}
                 self.steps = [one for one in self.steps if one.kind != "affirm" or one.about in in_force]
+            if step.kind == "split":  # the manager's own amounts have ended, so those that it affirmed apply
+                self.steps = [
+                    one._replace(parts=tuple(theirs.get(part[:2], part) for part in one.parts))
+                    if one.kind == "affirm"
+                    else one
+                    for one in self.steps
+                ]
         self.steps += [step] * (step.kind != "cancel")
 
     def _consent(self, request: Step, consent: Step) -> None:
@@ -251,6 +262,7 @@ class Conversation:
         agreed = []
         for key, own in ours.items():
             other = theirs[key]
+            assert None not in (own.commission, other.commission), "\n".join(self.story)
             if own.quantity != other.quantity or abs(own.net - other.net) > self.tolerance:
                 self.doubts.add("figures")
             agreed.append(other._replace(day=own.day or other.day))
