@@ -2206,7 +2206,7 @@ class Today(TypedDict):
 class ToldAnswer(TypedDict):
     """One answer or copy delivered to you. id: stable across redelivery. content: answer or message.
 
-    possible_duplicate: present if you may have had this id before the provider's standby took over.
+    possible_duplicate: present if you may have had this id before the provider's takeover or restore.
     """
 
     id: str

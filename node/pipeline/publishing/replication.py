@@ -55,8 +55,6 @@ log = structlog.get_logger(__name__)
 class Replication:
     """The replication of a node without a standby: nothing is copied, and nobody waits."""
 
-    marks_duplicates = False
-
     async def run(self) -> None:
         """Do the background work, if any, until cancelled."""
 
@@ -87,8 +85,6 @@ class StandbyReplication(Replication):
     standby begins with a backup, which lacks some files and all file times, so they are copied again.
     staging: the clients of a StagingLink.
     """
-
-    marks_duplicates = True
 
     def __init__(
         self,

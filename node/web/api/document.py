@@ -46,7 +46,7 @@ _EXAMPLES = Path(__file__).parent / "examples"
 class ToldAnswer(OutputModel):
     """One answer or copy delivered to you. id: stable across redelivery. content: answer or message.
 
-    possible_duplicate: present if you may have had this id before the provider's standby took over.
+    possible_duplicate: present if you may have had this id before the provider's takeover or restore.
     """
 
     id: str

@@ -110,9 +110,7 @@ class NodeMailbox:
         return tuple(p for reply in replies if isinstance(reply, DirectReply) for p in reply.answer.problems)
 
     def last_marked(self) -> int:
-        """Return the number of the last delivery to mark as a possible duplicate; 0 without a standby."""
-        if not self.replication.marks_duplicates:
-            return 0
+        """Return the number of the last delivery to mark as a possible duplicate; 0 if there is none."""
         return int(self._store.read(partial(read_setting, name=delivery_table.REPEATED_UPTO)) or 0)
 
     async def answers(self, client: str, after: str, limit: int) -> list[Delivery] | None:
