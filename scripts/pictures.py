@@ -123,14 +123,17 @@ READERS: dict[tuple[EntryKind, ...], tuple[str, tuple[str, str, str]]] = {
         ("the sender's alone", NO, NO),
     ),
     (EntryKind.WORD,): ("Notes on a trade", PARTIES),
-    (EntryKind.DEED, EntryKind.CUSTODIAN, EntryKind.OWN_KEY): (
-        "What staff did, what custodians said",
+    (EntryKind.DEED, EntryKind.CUSTODIAN, EntryKind.DISPATCH, EntryKind.OWN_KEY): (
+        "Staff actions, custodian messages",
         ("one side's alone", NO, NO),
     ),
     (EntryKind.DOCUMENT,): ("Rules and corrections of two sides", (YES, NO, "with any grant")),
     (EntryKind.KEY, EntryKind.GRANT): ("Secrets of a day", PARTIES),
     (EntryKind.ACT, EntryKind.RETIRE, EntryKind.DAY_KEYS): ("Members, master data, public keys", EVERYONE),
-    (EntryKind.CHECKPOINT, EntryKind.TIME, EntryKind.HOST): ("Checkpoints, time, active hosts", EVERYONE),
+    (EntryKind.CHECKPOINT, EntryKind.TIME, EntryKind.HOST, EntryKind.RECORDING): (
+        "Checkpoints, time, active hosts",
+        EVERYONE,
+    ),
 }
 
 
