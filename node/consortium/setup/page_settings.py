@@ -58,6 +58,7 @@ class Act(StrEnum):
     DISPUTE = "dispute"  # reject the counterparty's trade: "not our trade"
     RETRACT = "retract"  # take back one's own dispute, or request to change an agreed trade
     PAIR = "pair"  # correct one's own trade so that it pairs with a likely partner
+    RELEASE = "release"  # have the custodian settle the instructions that it has on hold
 
 
 class ApprovalSettings(BaseModel):

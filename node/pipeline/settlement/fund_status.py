@@ -25,6 +25,7 @@ from node.core.store import instruction_table
 from node.pipeline.settlement.contradictions import Contradiction, list_contradictions
 from node.pipeline.settlement.holds import UNRECORDED, HoldReason, InstructionHold
 from node.pipeline.settlement.inherited_instructions import list_open_changes
+from node.pipeline.settlement.on_hold import find_release_request, is_on_hold
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 
 _STUCK = (Standing.REFUSED, Standing.KEPT)
@@ -40,6 +41,7 @@ class FundSettlementStatus:
     until this node's link has delivered it. hold: why this node does not send it. doubt: about the kind of
     security. cancellation_nak, is_reinstated: as in `Progress`.
     differs_in: the fields in which an earlier release's live instruction differs from the agreed record.
+    is_on_hold: at the custodian, until a release is sent.
     """
 
     account: str
@@ -63,11 +65,13 @@ class FundSettlementStatus:
     is_reinstated: bool = False
     differs_in: tuple[str, ...] = ()
     contradicted_by: tuple[Contradiction, ...] = ()
+    is_on_hold: bool = False
+    is_release_requested: bool = False
 
     @property
     def is_stuck(self) -> bool:
         """Whether the fund will not settle as agreed unless somebody acts."""
-        if self.differs_in or self.contradicted_by:
+        if self.differs_in or self.contradicted_by or self.is_on_hold:
             return True
         if self.state is State.HELD:
             return self.is_second or self.hold is None or self.hold.reason is not HoldReason.DISMISSED
@@ -105,7 +109,8 @@ def build_fund_status(
     hold = last.hold if is_held else None
     lacks = lacking(told) if last.standing is Standing.INCOMPLETE or (is_held and told.claim) else ()
     is_live = last.standing is Standing.INSTRUCTED
-    status = progress.status
+    status, on_hold = progress.status, is_on_hold(connection, last)
+    noted = [render_both("instruction_on_hold")] if on_hold else []
     return FundSettlementStatus(
         account=told.account.code,
         reference=told.reference,
@@ -113,7 +118,9 @@ def build_fund_status(
         state=progress.state,
         standing=Standing.INCOMPLETE if is_held else standing,
         stage=status.stage if status is not None else None,
-        why=(*_reasons(last), *(LACKING[field] for field in lacks), *_hold_in_words(hold)),
+        why=(*_reasons(last), *(LACKING[field] for field in lacks), *_hold_in_words(hold), *noted),
+        is_on_hold=on_hold,
+        is_release_requested=on_hold and find_release_request(connection, last) is not None,
         quantity=told.quantity,
         settled=progress.settled,
         net=told.net,

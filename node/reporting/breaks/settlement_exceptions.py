@@ -45,6 +45,9 @@ def list_exceptions(
     if fund.cancellation_nak is not None:
         reason = cancellation_nak_in_words(fund.cancellation_nak)
         yield SettlementException(None, Acts.YOU, describe_fail("fail_cancellation_nak", reason=reason))
+    if fund.is_on_hold:
+        code = "fail_release_unsent" if fund.is_release_requested else "fail_on_hold"
+        yield SettlementException(None, Acts.YOU, describe_fail(code))
     if fund.is_reinstated:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_reinstated"))
     if fund.hold is None:

@@ -28,7 +28,7 @@ from node.pipeline.trade_notes.user_action import (
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.trade_actions.approval import needs_approval
-from node.web.trade_actions.effect import classify_effects
+from node.web.trade_actions.effect import ActionEffect, classify_effects
 from node.web.users.user import User
 
 INTAKE_SECONDS = 5.0
@@ -40,12 +40,14 @@ log = structlog.get_logger(__name__)
 class PreparedAction(NamedTuple):
     """An action on one trade, or an upload, ready to be sent or held for approval as a whole.
 
-    record: the audit record of who sent it. propose: builds the proposal if it is held.
+    record: the audit record of who sent it. propose: builds the proposal if it is held. effects: those of
+    an action without messages.
     """
 
     arrivals: tuple[Arrival, ...]
     record: UserAction
     propose: Callable[[], UserAction]
+    effects: tuple[ActionEffect, ...] = ()
 
 
 async def submit(tools: HandlerContext, person: User, dispatches: Sequence[PreparedAction]) -> ActionResponse:
@@ -61,7 +63,8 @@ async def submit(tools: HandlerContext, person: User, dispatches: Sequence[Prepa
     def decide() -> list[UserAction | None]:
         with tools.view() as view:
             effects = (
-                classify_effects(view, institution, [a.raw for a in one.arrivals]) for one in dispatches
+                one.effects or classify_effects(view, institution, [a.raw for a in one.arrivals])
+                for one in dispatches
             )
             held = [any(needs_approval(rules, effect) for effect in found) for found in effects]
         return [one.propose() if is_held else None for one, is_held in zip(dispatches, held, strict=True)]

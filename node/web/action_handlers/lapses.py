@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from node.core.store.store import fetch_all
 from node.pipeline.history.by_reference import find_ledger_submissions
+from node.pipeline.settlement.on_hold import is_release
 from node.pipeline.trade_notes.user_action import (
     StoredUserAction,
     UserAction,
@@ -58,8 +59,10 @@ def _has_lapsed(view: StoreReader, known: StoredUserAction) -> bool:
 
 
 def is_on_ledger(view: StoreReader, approval: UserAction) -> bool:
-    """Tell whether the ledger has the approved action on one trade."""
-    return any(find_ledger_submissions(view.connection, approval.offer, approval.institution))
+    """Tell whether the ledger has the approved action on one trade. A release has no other entry."""
+    return is_release(approval) or any(
+        find_ledger_submissions(view.connection, approval.offer, approval.institution)
+    )
 
 
 def note_lapse(connection: sqlite3.Connection, approval: UserAction) -> None:

@@ -3,12 +3,14 @@
 from typing import NamedTuple
 
 from adapters.link import Arrival
+from canonical.amounts import total
 from node.pipeline.clients.action_origins import build_action_origin
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
 from node.web.action_handlers.approval_gate import PreparedAction
 from node.web.action_handlers.audit_records import build_user_action
 from node.web.trade_actions.approval import serialize_correction
+from node.web.trade_actions.effect import ActionEffect
 from node.web.trade_actions.offers import TradeAction
 from node.web.users.user import User
 
@@ -34,9 +36,8 @@ def build_dispatch(person: User, one: ChosenAction, *, is_bulk: bool = False) ->
     arrivals = build_arrivals(person.rights.institution, person.name, one)
     about = {"trade": one.trade, "position": one.position, "offer": one.offer.name, "words": one.offer.reason}
     about["about"] = BULK if is_bulk else ""
-    record = build_user_action(
-        person, UserActionKind.ACTED, id=arrivals[0].origin, act=one.offer.act.value, **about
-    )
+    origin = arrivals[0].origin if arrivals else f"release:{one.trade}:{one.offer.name}"
+    record = build_user_action(person, UserActionKind.ACTED, id=origin, act=one.offer.act.value, **about)
 
     def propose() -> UserAction:
         name = f"propose:{one.trade}:{one.position}:{one.offer.name}"
@@ -44,7 +45,15 @@ def build_dispatch(person: User, one: ChosenAction, *, is_bulk: bool = False) ->
             update={"did": UserActionKind.PROPOSED, "id": name, "messages": serialize_correction(one.offer)}
         )
 
-    return PreparedAction(arrivals, record, propose)
+    return PreparedAction(arrivals, record, propose, _classify_release(one.offer))
+
+
+def _classify_release(offer: TradeAction) -> tuple[ActionEffect, ...]:
+    """Return the effect of a release: the amounts that may then settle, in either of their currencies."""
+    nets = [net for one in offer.releases for net in (one.net, one.original_net) if net is not None]
+    currencies = {one.currency for one in nets}
+    amounts = {code: total(abs(one.amount) for one in nets if one.currency == code) for code in currencies}
+    return (ActionEffect(frozenset({offer.act}), amounts),) if nets else ()
 
 
 def build_arrivals(institution: str, person: str, one: ChosenAction) -> tuple[Arrival, ...]:

@@ -11,6 +11,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from node.pipeline.clients.permissions import AccessRights
+from node.pipeline.settlement.on_hold import is_release
+from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.approval_gate import submit
 from node.web.action_handlers.preparation import ChosenAction, build_dispatch
@@ -141,6 +143,9 @@ def _chosen(view: StoreReader, rights: AccessRights, request: _Request) -> Chose
     """Return the action to send, or a status if there is nothing to send."""
     done = list_taken_actions(view, rights.institution, request.trade)
     if any(one.asked == request.key and not one.is_refused for one in done):
+        return ActionStatus.DONE
+    known = iter_user_actions(view.connection, rights.institution, trade=request.trade)
+    if any(is_release(one.deed) and one.deed.offer == request.key for one in known):
         return ActionStatus.DONE
     now = find_available_actions(view, rights, request.trade, lambda one: one.name == request.name)
     offer = request.choose(now)

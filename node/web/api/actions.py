@@ -40,7 +40,7 @@ BYTES_MAX: Final = 256 * 1024
 FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds
 Text = Annotated[str, Field(max_length=128)]
 Reason = Annotated[str, Field(max_length=REASON_CHARACTERS_MAX)]
-FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR)
+FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR, Act.RELEASE)
 """These are listed apart, so that a program that takes whatever is in `acts` never cancels a trade."""
 Found = TypeVar("Found")
 
@@ -64,7 +64,7 @@ class ChangedFigure(OutputModel):
 
 
 class FurtherAct(OutputModel):
-    """An action that cancels, rejects or pairs a trade. name: send it to take the action.
+    """An action that cancels, rejects, pairs or releases a trade. name: send it to take the action.
 
     needs_reason: send `reason` with it. needs_consent: the trade is agreed, so this asks the counterparty.
     partner: the id of the trade that it pairs with. changes: to your messages.
@@ -91,7 +91,7 @@ class TradeActs(OutputModel):
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
     and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
-    request. further_acts: withdraw, dispute, retract and pair.
+    request. further_acts: withdraw, dispute, retract, pair and release.
     """
 
     trade: str

@@ -10,6 +10,7 @@ from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
 from node.pipeline.history.pending_submissions import find_pending_by_name
+from node.pipeline.settlement.on_hold import is_release
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
@@ -142,6 +143,8 @@ def _unsent_outcome(
 ) -> AuditOutcome:
     """Say why the ledger has no message of an action."""
     own = action.institution
+    if is_release(decision or action) and position is not None:  # it has no message
+        return AuditOutcome.DONE
     if action.did is UserActionKind.PROPOSED and decision is None:
         return AuditOutcome.AWAITING_APPROVAL if _is_current(view, action) else AuditOutcome.EXPIRED
     if decision is not None and decision.did is UserActionKind.TURNED_DOWN:

@@ -15,7 +15,7 @@ from node.web.trade_actions.pairing import build_pairings
 from node.web.trade_actions.party_state import load_party_state
 from node.web.trade_actions.simulation import MatchSimulation, PredictedResult, simulate
 
-_ANSWERING = (Act.CONSENT, Act.CANCEL, Act.REFUSE)
+_WITHOUT_DRY_RUN = (Act.CONSENT, Act.CANCEL, Act.REFUSE, Act.RELEASE)
 
 
 class TakenAction(NamedTuple):
@@ -80,7 +80,7 @@ def find_available_actions(
     for one in filter(is_wanted, build_all_actions(standing)):
         if amounts := dict.fromkeys(list_wrong_amounts(standing, one)):
             wrong |= amounts
-        elif one.act in _ANSWERING or _does_its_job(
+        elif one.act in _WITHOUT_DRY_RUN or _does_its_job(
             standing, one, simulate(view, rights.institution, one.said)
         ):
             found.append(one)
@@ -93,7 +93,8 @@ def find_available_actions(
 
 def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build every action that a trade's state allows, except corrections, which need typed figures."""
-    return (*build_pairings(standing), *build_actions(standing), *build_cancellations(standing))
+    release = [TradeAction(Act.RELEASE, (), releases=standing.on_hold)] if standing.on_hold else []
+    return (*build_pairings(standing), *build_actions(standing), *release, *build_cancellations(standing))
 
 
 def _does_its_job(standing: PartyTradeState, offer: TradeAction, result: MatchSimulation) -> bool:

@@ -30,6 +30,7 @@ from canonical.message import (
 )
 from canonical.result import Source
 from canonical.rules import Rules
+from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
@@ -85,6 +86,7 @@ class PartyTradeState:
     parties: broker and investor. is_near_match: `said` belongs to a separate trade, the likely partner of
     this one. alleged: the counterparty's statements in this trade, those with a block first. requested: the
     party's own change request. agreed: the record of an agreed trade. has_trust_bank: one has affirmed it.
+    on_hold: the party's instructions that it can release.
     """
 
     trade: str
@@ -109,6 +111,7 @@ class PartyTradeState:
     partners: tuple[LikelyPartner, ...] = ()
     agreed: AgreedTrade | None = None
     has_trust_bank: bool = False
+    on_hold: tuple[SettlementInstruction, ...] = ()
 
     @property
     def has_sent(self) -> bool:
@@ -133,7 +136,7 @@ class TradeAction:
 
     funds: the figures that will apply, if any. block, terms: the counterparty's, if they will apply.
     is_bond: a side states that the quantity is a face amount. reason: for the counterparty. partner: the
-    trade that it pairs with.
+    trade that it pairs with. releases: the instructions of a release, which has no messages.
     """
 
     act: Act
@@ -144,10 +147,14 @@ class TradeAction:
     is_bond: bool = False
     reason: str = ""
     partner: LikelyPartner | None = None
+    releases: tuple[SettlementInstruction, ...] = ()
 
     @property
     def name(self) -> str:
         """The action's id: its first message's reference, which changes with the trade or content."""
+        if self.releases:
+            references = " ".join(one.reference for one in self.releases)
+            return hashlib.sha256(references.encode()).hexdigest()[:REFERENCE_CHARACTERS]
         return self.said[0][0].reference
 
 

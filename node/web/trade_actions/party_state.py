@@ -13,6 +13,7 @@ from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.history.sides import list_messages_in_force
+from node.pipeline.settlement.on_hold import list_releasable
 from node.reporting.inspection.own_terms import find_record
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
@@ -68,6 +69,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         requested=change.messages if change is not None and change.by is role else (),
         partners=_list_partners(view, role, half, meant),
         agreed=find_record(view.connection, stored.summary),
+        on_hold=list_releasable(view.connection, institution, trade),
         has_trust_bank=any(map(_has_trust_bank, filter(None, (half, paired)))),
     )
 
