@@ -17,6 +17,7 @@ from canonical.base import Term
 from canonical.chain_comparison import flatten_side
 from canonical.identifiers import REMARK_CHARACTERS_MAX, FundAccount, Reference
 from canonical.message import ExecutionNotice, Message, Role, Said
+from canonical.settlement.participants import build_side
 from canonical.trade import Allocation, FundFigures, Settlement, SettlementSide
 
 
@@ -183,10 +184,7 @@ def read_notice_ssi(messages: Iterable[Message]) -> Settlement | None:
         if ssi := {
             one.field: one.value for one in read_annotations(notice) if one.kind is AnnotationKind.SSI
         }:
-            side = SettlementSide.model_validate(
-                {name: ssi.get(name) for name in SettlementSide.model_fields if name != "chain"}
-            )
-            return Settlement(place=ssi.get("place"), broker=side)
+            return Settlement(place=ssi.get("place"), broker=build_side(ssi))
     return None
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from canonical.chain import ChainRole
+from canonical.chain import ChainParty, ChainRole
 from canonical.trade import SettlementSide
 
 SCHEMES: Final[Mapping[str, str]] = MappingProxyType(
@@ -75,6 +75,22 @@ def list_details(side: SettlementSide | None) -> list[str | None]:
     for one in side.chain or ():
         found += (one.party, one.party and one.party.partition("/")[2], one.account)
     return found
+
+
+def build_side(named: Mapping[str, str | None]) -> SettlementSide:
+    """Build a side from its details as `flatten_side` names them. Raises ValidationError."""
+    parties = (
+        ChainParty(
+            role=ChainRole(name.removesuffix("2")),
+            party=named.get(name),
+            account=named.get(f"{name}_account"),
+        )
+        for name in ("agent", "intermediary2", "intermediary", "custodian", "owner")
+    )
+    chain = [one for one in parties if one.party or one.account] or None
+    return SettlementSide.model_validate(
+        {name: named.get(name) for name in SettlementSide.model_fields} | {"chain": chain}
+    )
 
 
 def find_custodian(side: SettlementSide | None) -> str | None:

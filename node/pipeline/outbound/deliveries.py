@@ -361,11 +361,11 @@ class DeliveryRouter:
         """Return the custodians that hold an instruction's fund, or got the instruction it is about."""
         every, account = self.list_custodians(instruction.owner.lei or ""), instruction.account.code
         holders = [one for one in every if not one.settings.funds or account in one.settings.funds]
-        if instruction.cancels is None:
+        if (about := instruction.cancels or instruction.releases) is None:
             return holders
-        sent = instruction_table.read_dispatch(connection, instruction.cancels)
+        sent = instruction_table.read_dispatch(connection, about)
         if not sent.recipients:  # an earlier release has sent it
-            return [one for one in every if _was_instructed(connection, one, instruction.cancels)] or holders
+            return [one for one in every if _was_instructed(connection, one, about)] or holders
         bics = [bic for bic in sent.recipients.values() if bic]
         same_bank = [one for one in every if one.settings.bic and is_among(one.settings.bic, bics)]
         same_bank = [one for one in same_bank if one in holders] or same_bank[:1]

@@ -72,6 +72,7 @@ from node.pipeline.settlement import ssi
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.due_messages import end_recording, start_recording
 from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.on_hold import is_release
 from node.pipeline.trade_notes.recorder import CaseworkRecorder
 
 EVERYTHING = 2**63 - 1
@@ -342,7 +343,9 @@ class EntryApplier:
 
     def _take_sealed(self, connection: sqlite3.Connection, place: EntryPlace, entry: SealedEntry) -> None:
         if entry.kind is EntryKind.DEED:
-            self._handlers.casework.store_action(connection, place.sp, place.position, entry)
+            action = self._handlers.casework.store_action(connection, place.sp, place.position, entry)
+            if action is not None and is_release(action):
+                self._handlers.instructing.advance(connection, action.institution, action.trade)
             return
         if entry.kind in (EntryKind.CUSTODIAN, EntryKind.DISPATCH):
             self._handlers.custodians.take(connection, place.position, place.sp, entry)

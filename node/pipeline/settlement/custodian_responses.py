@@ -16,9 +16,10 @@ from canonical.amounts import total
 from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.problems import Problem, Rule
 from canonical.settlement.answer import CustodianAnswer, SettledPart
+from canonical.settlement.identifiers import release_reference
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import progress_of
-from canonical.settlement.markers import Marker, as_repairable, has_marker
+from canonical.settlement.markers import Marker, as_repairable, as_still_on_hold, has_marker
 from canonical.settlement.next_step import taking_back
 from canonical.settlement.reconciliation import with_discrepancies
 from node.consortium.encryption.cipher import BadCiphertextError, decrypt_entry
@@ -69,7 +70,9 @@ def queue_custodian_response(
     )
     if record is None or client.name not in (one.name for one in asked):
         return Problem(field="about", value=answer.about, rule=Rule.UNKNOWN_REFERENCE, text=_UNKNOWN)
-    if answer.about == record.instruction.reference:
+    if answer.about == release_reference(own := record.instruction.reference):
+        answer = replace(answer, about=own, statuses=tuple(map(as_still_on_hold, answer.statuses)))
+    elif answer.about == own:
         answer = replace(answer, statuses=tuple(map(as_repairable, answer.statuses)))
     if answer.settled is not None:
         answer = replace(answer, settled=_with_rest(answer.settled, item.before, record.instruction.quantity))

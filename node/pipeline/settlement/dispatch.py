@@ -10,12 +10,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, TypeAlias
 
+from canonical.chain_comparison import flatten_side
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
 from canonical.release.parties import find_stated_custodian
 from canonical.result import OUTCOME, Result
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.next_step import Standing, taking_back
+from canonical.settlement.participants import build_side
 from canonical.settlement.quantity_type import KindDoubt, KindEvidence, decide_quantity_type
 from node.consortium.network_state.state import NetworkState
 from node.core.store import decrypted_table, delivery_table, instruction_table
@@ -58,15 +60,7 @@ FindEvidence: TypeAlias = Callable[[sqlite3.Connection, Result, str], KindEviden
 """Finds the evidence for the kind of security in a trade's messages, for one institution."""
 
 _PLACE: Final = "JJSDJPJT"
-_WRITABLE: Final = {
-    "agent": "AAAAJPJT",
-    "participant": "1",
-    "account": "1",
-    "account_name": "A",
-    "cash_agent": "AAAAJPJT",
-    "cash_account": "1",
-}
-"""For each settlement detail, a value that every format can write."""
+_BANK: Final = "AAAAJPJT"
 
 
 class InstructionDispatcher:
@@ -287,6 +281,8 @@ def _is_wanted(record: InstructionRecord, message: SettlementInstruction) -> boo
         return False
     if message.function is Function.NEW:
         return not record.answers and record.standing in (Standing.INSTRUCTED, Standing.CANCELLING)
+    if message.function is Function.RELEASE:
+        return record.standing is Standing.INSTRUCTED and record.hold is None
     return record.standing is Standing.CANCELLING
 
 
@@ -319,19 +315,20 @@ def _details(message: SettlementInstruction) -> Iterator[str]:
         yield "settlement_place"
     for role in Role:
         side = message.own if role is message.role else message.other
-        yield from (f"{role.value}_{name}" for name in _WRITABLE if getattr(side, name, None) is not None)
+        yield from (f"{role.value}_{name}" for name in (flatten_side(side) if side else ()))
 
 
 def _with_only(message: SettlementInstruction, kept: str) -> SettlementInstruction:
     """Replace all settlement details except `kept` with values that every format can write."""
-    for name in _details(message):
-        role, _, detail = name.partition("_")
-        if name == kept:
-            continue
-        if detail == "place":
-            message = replace(message, place=_PLACE)
-        else:
-            which = "own" if role == message.role else "other"
-            side = getattr(message, which).model_copy(update={detail: _WRITABLE[detail]})
-            message = message.model_copy(update={which: side})
-    return message
+    update: dict[str, object] = {
+        "place": message.place if kept == "settlement_place" else message.place and _PLACE
+    }
+    for role in Role:
+        which = "own" if role is message.role else "other"
+        if (side := getattr(message, which)) is not None:
+            stated = flatten_side(side)
+            writable = {name: "1" if name.endswith(("account", "participant")) else _BANK for name in stated}
+            update[which] = build_side(
+                writable | {one: stated[one] for one in stated if f"{role}_{one}" == kept}
+            )
+    return message.model_copy(update=update)

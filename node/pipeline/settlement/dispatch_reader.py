@@ -177,6 +177,8 @@ def _mark_recorded(
         recipients = {one.client: one.bic for one in record.addressees} or known.recipients
         known = known._replace(sender=record.sender or author, recipients=recipients)
     instruction_table.set_dispatch(connection, record.row.reference, known)
+    if record.function == Function.RELEASE:
+        instruction_table.touch_instructions(connection, (record.row.reference,))
 
 
 def _find_trade(connection: sqlite3.Connection, row: InstructionRow) -> str:

@@ -13,7 +13,7 @@ import cbor2
 from pydantic import TypeAdapter
 
 from canonical.settlement.instruction import Function, SettlementInstruction
-from canonical.settlement.next_step import Standing, taking_back
+from canonical.settlement.next_step import Standing, build_release, taking_back
 from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.core.store.instruction_table import InstructionRow
 from node.core.store.set_aside import WorkItem, WorkKind
@@ -30,6 +30,7 @@ from node.pipeline.settlement.records import InstructionRecord, find_instruction
 
 MESSAGES: Final[Mapping[Function, Callable[[SettlementInstruction], SettlementInstruction]]] = {
     Function.NEW: lambda instruction: instruction,
+    Function.RELEASE: build_release,
     Function.CANCEL: taking_back,
 }
 """Builds each message that a custodian can get about an instruction, in the order of sending."""
@@ -78,7 +79,7 @@ def start_record(connection: sqlite3.Connection, message: SettlementInstruction)
 
 def name_instruction(message: SettlementInstruction) -> str:
     """Return the reference of the instruction that a message is, or is about."""
-    return message.cancels or message.reference
+    return message.cancels or message.releases or message.reference
 
 
 def publish_record(connection: sqlite3.Connection, record: DispatchRecord) -> None:
@@ -121,7 +122,8 @@ def build_message(stored: InstructionRecord, reference: str) -> SettlementInstru
 
 def list_messages(stored: InstructionRecord) -> list[SettlementInstruction]:
     """List all messages that there can be about an instruction."""
-    return [build(stored.instruction) for build in MESSAGES.values()]
+    one = stored.instruction
+    return [build(one) for name, build in MESSAGES.items() if name is not Function.RELEASE or one.is_on_hold]
 
 
 def describe_past(connection: sqlite3.Connection, stored: InstructionRecord) -> Iterator[DispatchRecord]:

@@ -41,7 +41,7 @@ class FundSettlementStatus:
     until this node's link has delivered it. hold: why this node does not send it. doubt: about the kind of
     security. cancellation_nak, is_reinstated: as in `Progress`.
     differs_in: the fields in which an earlier release's live instruction differs from the agreed record.
-    is_on_hold: at the custodian, until a release is sent.
+    is_on_hold: at the custodian, until a release is sent. awaits_only_release: the custodian says so too.
     """
 
     account: str
@@ -67,6 +67,7 @@ class FundSettlementStatus:
     contradicted_by: tuple[Contradiction, ...] = ()
     is_on_hold: bool = False
     is_release_requested: bool = False
+    awaits_only_release: bool = False
 
     @property
     def is_stuck(self) -> bool:
@@ -120,6 +121,9 @@ def build_fund_status(
         stage=status.stage if status is not None else None,
         why=(*_reasons(last), *(LACKING[field] for field in lacks), *_hold_in_words(hold), *noted),
         is_on_hold=on_hold,
+        awaits_only_release=on_hold
+        and status is not None
+        and {one.code for one in status.reasons} == {"PREA"},
         is_release_requested=on_hold and find_release_request(connection, last) is not None,
         quantity=told.quantity,
         settled=progress.settled,

@@ -61,6 +61,7 @@ from node.pipeline.settlement.instructing_range import (
 )
 from node.pipeline.settlement.kind_evidence import collect_evidence
 from node.pipeline.settlement.notes import HandoverInstruction
+from node.pipeline.settlement.on_hold import find_due_release
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
 from node.pipeline.settlement.release_gate import ReleaseGate
@@ -178,6 +179,8 @@ class SettlementInstructor:
             instruction_table.set_standing(connection, last.instruction.reference, Standing.KEPT.value)
         elif last is not None and last.hold is not None and last.hold.depends_on_trade and agreed is not None:
             self._review_hold(connection, told, last, agreed)
+        elif last is not None and (release := find_due_release(connection, last)) is not None:
+            self._dispatcher.issue(connection, told, release)
 
     def is_following(self, connection: sqlite3.Connection, lei: str) -> bool:
         """Return whether this node only records instructions: another provider sends, or it replays."""

@@ -1,15 +1,16 @@
 """Instructions that a custodian has on hold, and the user actions that release them.
 
-The action's audit record is the request. It is on the ledger for all of the firm's providers, and covers the
-trade as its user saw it: an instruction from a later amendment is on hold again.
+The action's audit record is the request. It is on the ledger for all of the firm's providers, and names the
+instructions that its user saw: one that replaces them is on hold again.
 """
 
 import sqlite3
 
 from canonical.settlement.instruction import Function, SettlementInstruction
-from canonical.settlement.next_step import Standing
+from canonical.settlement.next_step import Standing, build_release
 from node.consortium.setup.page_settings import Act
 from node.core.store import instruction_table
+from node.pipeline.settlement.holds import find_hold
 from node.pipeline.settlement.records import InstructionRecord, load_instructions
 from node.pipeline.trade_notes.user_action import (
     StoredUserAction,
@@ -31,6 +32,17 @@ def list_releasable(
     )
 
 
+def find_due_release(
+    connection: sqlite3.Connection, record: InstructionRecord
+) -> SettlementInstruction | None:
+    """Return an instruction's release if the ledger has the request, and nothing is decided yet."""
+    request = find_release_request(connection, record) if is_on_hold(connection, record) else None
+    if request is None or request.position is None:
+        return None
+    release = build_release(record.instruction)
+    return release if find_hold(connection, release.reference) is None else None
+
+
 def is_on_hold(connection: sqlite3.Connection, record: InstructionRecord) -> bool:
     """Return whether an instruction is live and on hold, and no release has been dispatched."""
     if (
@@ -49,9 +61,10 @@ def find_release_request(
     connection: sqlite3.Connection, record: InstructionRecord
 ) -> StoredUserAction | None:
     """Return the first action that releases an instruction. It may not be on the ledger yet."""
-    row = instruction_table.find_row(connection, record.instruction.reference)
-    for one in iter_user_actions(connection, record.institution, trade=record.trade):
-        if is_release(one.deed) and row is not None and row.position <= one.deed.position:
+    known = list(iter_user_actions(connection, record.institution, trade=record.trade))
+    listed = {one.deed.offer: one.deed.instructions for one in known if one.deed.instructions}
+    for one in known:
+        if is_release(one.deed) and record.instruction.reference in listed.get(one.deed.offer, ()):
             return one
     return None
 

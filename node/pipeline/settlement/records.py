@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from canonical.settlement.answer import CustodianAnswer, Stage
-from canonical.settlement.identifiers import cancellation_reference
+from canonical.settlement.identifiers import cancellation_reference, released_instruction
 from canonical.settlement.instruction import SettlementInstruction
 from canonical.settlement.lifecycle import Progress, State, progress_of
 from canonical.settlement.next_step import Instructed, Standing, standing_at
@@ -83,7 +83,8 @@ def load_instructions(
 
 
 def find_instruction(connection: sqlite3.Connection, reference: str) -> InstructionRecord | None:
-    """Load an instruction by its reference, or by that of its cancellation."""
+    """Load an instruction by its reference, or by that of its cancellation or release."""
+    reference = released_instruction(reference)
     statement = declare(_NAMED, "instruction", text=1)
     return next((_record(connection, row) for row in fetch_all(connection, statement, reference)), None)
 

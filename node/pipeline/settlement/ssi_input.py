@@ -7,7 +7,7 @@ from pydantic import ValidationError
 
 from adapters.mapping.human_input import parse_typed_date
 from canonical.chain import ChainParty, ChainRole
-from canonical.settlement.participants import is_bic
+from canonical.settlement.participants import build_side, is_bic
 from canonical.settlement.standing_details import StandingDetail
 from node.core.base.list_files import ListRow
 
@@ -62,7 +62,7 @@ def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> Stan
     chain = {name: typed.pop(name) for name in CHAIN}
     if wrong := dict(_check_chain(chain, has_agent=bool(side["agent"] or side["participant"]))):
         raise SsiFieldsError(wrong, line)
-    side["chain"] = _build_chain(chain)
+    side["chain"] = build_side(chain).chain
     try:
         return StandingDetail.model_validate({**typed, "own": side if any(side.values()) else None})
     except ValidationError as error:
@@ -85,18 +85,6 @@ def _check_chain(chain: Mapping[str, str | None], *, has_agent: bool) -> Iterato
     ):
         if (chain[name] or chain[f"{name}_account"] or chain.get(behind)) and not is_bic(chain[name]):
             yield name, "the chain needs this party's BIC"
-
-
-def _build_chain(chain: Mapping[str, str | None]) -> list[ChainParty] | None:
-    parties = (
-        ChainParty(
-            role=ChainRole(name.removesuffix("2")),
-            party=chain.get(name),
-            account=chain.get(f"{name}_account"),
-        )
-        for name in ("agent", "intermediary2", "intermediary", "custodian", "owner")
-    )
-    return [one for one in parties if one.party or one.account] or None
 
 
 def parse_ssi_rows(rows: Iterable[ListRow]) -> tuple[StandingDetail, ...]:

@@ -12,7 +12,7 @@ from node.consortium.network_state.state import NetworkState
 from node.core.ledger.entry import SealedEntry
 from node.core.store.shared_ids import HalfId, find_stored_id
 from node.pipeline.trade_notes.trade_note import TRADE_NOTE
-from node.pipeline.trade_notes.user_action import USER_ACTION
+from node.pipeline.trade_notes.user_action import USER_ACTION, UserAction
 
 
 class CaseworkRecorder:
@@ -38,11 +38,11 @@ class CaseworkRecorder:
 
     def store_action(
         self, connection: sqlite3.Connection, sp: str, position: int, entry: SealedEntry
-    ) -> None:
-        """Decrypt and store a user action, if this node has its key. Raises EncryptionError."""
+    ) -> UserAction | None:
+        """Decrypt, store and return a user action, if this node has its key. Raises EncryptionError."""
         secret = self._secrets.find(connection, entry.key_id)
         if secret is None:
-            return
+            return None
         raw = decrypt_entry(entry, secret, sp)
         try:
             deed = from_canonical_bytes(USER_ACTION, raw)
@@ -52,6 +52,7 @@ class CaseworkRecorder:
         day = secret.day.isoformat()
         row = (position, deed.institution, deed.id, day, deed.trade, sp, raw.decode())
         connection.execute("INSERT OR IGNORE INTO deed VALUES (?, ?, ?, ?, ?, ?, ?)", row)
+        return deed
 
     def delete_actions(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> bool:
         """Delete a destroyed day's user actions; return whether a long-lived key could still open one."""

@@ -54,7 +54,7 @@ class UserAction(Canonical):
     id: of records with the same id, the first counts. person: the login name. position: the trade's ledger
     position as the user saw it. offer, act: the name and kind of the available action. at: microseconds since
     1970, UTC. about: the id of the proposal that this answers. words: the user's comment. messages: the
-    proposed messages, as they would arrive.
+    proposed messages, as they would arrive. instructions: those that it releases, from matching/6 on.
     """
 
     institution: Lei
@@ -70,6 +70,7 @@ class UserAction(Canonical):
     about: Annotated[str, Field(max_length=ID_CHARACTERS)] = ""
     words: Annotated[str, Field(max_length=WORDS_CHARACTERS)] = ""
     messages: Annotated[str, Field(max_length=MESSAGES_CHARACTERS)] = ""
+    instructions: tuple[str, ...] | None = None
 
     def is_by(self, name: str, full_name: str) -> bool:
         """Return whether this user performed the action, under this login or at another provider."""

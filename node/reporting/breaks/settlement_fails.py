@@ -169,7 +169,7 @@ def _instructed(
             code = "fail_settled" if one.settled or one.discrepancies else "fail_kept"
             code += "_agreed" if trade.status is TradeStatus.MATCH_AGREED else "_cancelled"
             yield SettlementIssue(trade, one.account, None, Acts.YOU, describe_fail(code, name=name))
-        case Standing.INSTRUCTED if one.turn is not Turn.NOBODY:
+        case Standing.INSTRUCTED if one.turn is not Turn.NOBODY and not one.awaits_only_release:
             acts = _TURNS[one.turn]
             said = describe_fail(f"fail_pending_{acts}", name=name, reason=why)
             yield SettlementIssue(trade, one.account, None, acts, said)

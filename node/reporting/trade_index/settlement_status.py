@@ -24,7 +24,7 @@ from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.trade_summary import TradeSummary
 
 _IS_EVENTFUL = f"""(standing <> '{Standing.INSTRUCTED}' OR {HOLD} IS NOT NULL OR {IS_LISTED}
-    OR {IS_CONTRADICTED} OR EXISTS (
+    OR {IS_CONTRADICTED} OR instr(instruction, '"hold":true') OR EXISTS (
     SELECT 1 FROM custodian_answer AS answered
     WHERE answered.institution = instruction.institution AND about = instruction.reference))
 """  # noqa: S608 - constants

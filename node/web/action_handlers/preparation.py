@@ -1,5 +1,6 @@
 """Turn a chosen trade action into inbound messages, an audit record and, if needed, a proposal."""
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from adapters.link import Arrival
@@ -38,6 +39,7 @@ def build_dispatch(person: User, one: ChosenAction, *, is_bulk: bool = False) ->
     about["about"] = BULK if is_bulk else ""
     origin = arrivals[0].origin if arrivals else f"release:{one.trade}:{one.offer.name}"
     record = build_user_action(person, UserActionKind.ACTED, id=origin, act=one.offer.act.value, **about)
+    record = replace(record, instructions=tuple(each.reference for each in one.offer.releases) or None)
 
     def propose() -> UserAction:
         name = f"propose:{one.trade}:{one.position}:{one.offer.name}"
