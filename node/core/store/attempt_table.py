@@ -19,8 +19,9 @@ _JOINED: Final = """delivery_attempt AS attempt
 _HELD: Final = f"FROM {_JOINED} WHERE attempt.state = 'held'"
 NOT_HELD: Final = f"""delivery.id NOT IN (SELECT attempt.id {_HELD})
     AND substr(delivery.id, 1, instr(delivery.id, '-') - 1)
-        NOT IN (SELECT cancellation {_HELD} AND cancellation <> '')"""
-"""SQL condition: neither the delivery nor the instruction that it cancels waits for a person."""
+        NOT IN (SELECT cancellation {_HELD} AND cancellation <> ''
+            UNION ALL SELECT 'R' || substr(attempt.id, 2, 15) {_HELD} AND cancellation <> '')"""
+"""SQL condition: neither the delivery nor the instruction that it cancels or releases waits for a person."""
 _COLUMNS: Final = """waiting.number, waiting.id, waiting.client, waiting.source,
     waiting.status GLOB '* instruction', IFNULL(attempt.copies, 0), IFNULL(attempt.state, '')"""
 

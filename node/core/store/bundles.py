@@ -10,6 +10,8 @@ import sqlite3
 from collections.abc import Collection, Iterable
 from typing import Any, Final, NamedTuple, TypeAlias
 
+from canonical.settlement.identifiers import release_reference
+
 Row: TypeAlias = dict[str, Any]
 Bundle: TypeAlias = dict[str, list[Row]]
 """Rows by table. Every table of TABLES is a key."""
@@ -81,6 +83,9 @@ def collect_bundle(connection: sqlite3.Connection, keys: BundleKeys) -> Bundle:
     parties = json.dumps(list_parties(found))
     found["instruction"] = rows("instruction", f"institution {_AMONG} AND trade {_AMONG}", parties, halves)
     sent = [row[column] for row in found["instruction"] for column in ("reference", "taken_back")]
+    sent += (
+        release_reference(row["reference"]) for row in found["instruction"] if "release" in row["dispatched"]
+    )
     found["delivery"] = rows("delivery", _DELIVERIES, sources, json.dumps(sent))
     found["raw"] = rows(
         "raw", _OWN_ARRIVALS, json.dumps([row["raw"] for row in found["submission"]]), sources

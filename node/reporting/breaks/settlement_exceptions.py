@@ -50,6 +50,12 @@ def list_exceptions(
         yield SettlementException(None, Acts.YOU, describe_fail(code))
     if fund.is_reinstated:
         yield SettlementException(None, Acts.YOU, describe_fail("fail_reinstated"))
+    yield from _list_unsent(fund, reader, counterparty)
+
+
+def _list_unsent(
+    fund: FundSettlementStatus, reader: Role, counterparty: str
+) -> Iterator[SettlementException]:
     if fund.hold is None:
         return
     if fund.hold.reason is HoldReason.NO_CUSTODIAN:
