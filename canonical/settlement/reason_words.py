@@ -6,7 +6,7 @@ The codes are those of ISO 15022 and ISO 20022, which share them.
 from collections.abc import Mapping
 from types import MappingProxyType
 
-from canonical.settlement.markers import Marker
+from canonical.settlement.markers import RELEASE_REJECTED, Marker
 
 REASONS: Mapping[str, tuple[str, str]] = MappingProxyType(
     {
@@ -175,6 +175,8 @@ def in_words(code: str, text: str) -> tuple[str, str]:
             f"SWIFT has given up delivering the message ({text})",
             f"SWIFTが電文の配信を中止しました({text})",
         )
+    if (code, text) == (RELEASE_REJECTED.code, RELEASE_REJECTED.text):
+        return f"{text}, so our instruction is still on hold", "保留解除が拒否され、当方の指図は保留中です"
     if code == Marker.PRECONFIRMED:
         return text, f"事前確認であり、決済は完了していません({text.rpartition(' ')[2].strip('()')})"
     unknown = (text, text) if text or not code else (f"reason code {code}", f"理由コード: {code}")

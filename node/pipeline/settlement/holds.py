@@ -15,7 +15,7 @@ from canonical.base import Term
 from canonical.encoding import canonical_bytes
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
-from canonical.settlement.identifiers import cancellation_reference
+from canonical.settlement.identifiers import cancellation_reference, released_instruction
 from canonical.settlement.quantity_type import KindDoubt
 from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
@@ -235,7 +235,9 @@ def _describe_missing(
 ) -> CodedText:
     """Name the funds without a custodian, or else the removed clients that have their instructions."""
     statement = declare(_ACCOUNT, "instruction", text=1)
-    rows = [row for reference in held for row in fetch_all(connection, statement, reference)]
+    rows = [
+        row for reference in held for row in fetch_all(connection, statement, released_instruction(reference))
+    ]
     if funds := ", ".join(sorted({fund for fund, recipients in rows if not recipients})):
         is_doubtful = UNRECORDED in held.values()
         code = "alarm_custodian_unrecorded" if is_doubtful else "alarm_custodian_missing_funds"

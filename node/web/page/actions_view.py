@@ -9,6 +9,8 @@ from urllib.parse import quote, urlencode
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from canonical.contracts.facade import block_values, figures_of, terms_values
+from canonical.settlement.conditions import adopt_conditions, flatten_settlement
+from canonical.trade import FundFigures
 from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.breaks.break_texts import field_name
@@ -122,7 +124,7 @@ def describe_action(standing: PartyTradeState, offer: TradeAction) -> ActionButt
 
 def tabulate_actions(offers: Sequence[TradeAction]) -> tuple[tuple[Words, ...], list[tuple[Line, ...]]]:
     """Return shared column labels and, for each action, one line of resulting figures per fund."""
-    values = [[figures_of(fund).values for fund in offer.funds] for offer in offers]
+    values = [[_list_values(fund) for fund in offer.funds] for offer in offers]
     names = {name for of in values for one in of for name, value in one.items() if value not in _UNSAID}
     fields = sorted(names.difference(_NO_FIGURES), key=field_order)
     lines = [
@@ -133,6 +135,12 @@ def tabulate_actions(offers: Sequence[TradeAction]) -> tuple[tuple[Words, ...], 
         for offer, of in zip(offers, values, strict=True)
     ]
     return tuple(map(field_label, fields)), lines
+
+
+def _list_values(fund: FundFigures) -> dict[str, str]:
+    """Return a fund's figures, and the conditions that are accepted with them."""
+    binding = adopt_conditions(None, fund.settlement.conditions if fund.settlement else None)
+    return {**figures_of(fund).values, **flatten_settlement(binding)}
 
 
 def _format(offer: TradeAction, field: str, value: str) -> str:

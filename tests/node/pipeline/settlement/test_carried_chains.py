@@ -6,10 +6,13 @@ from functools import cache, partial
 
 import pytest
 import stated_messages
+from client_reading import read
 from custodians import custodian_of
 from instruction_samples import assert_valid, instruction
+from mapping_scene import TESTS
 from network_setup import client, network
 
+from adapters.mapping.rules import MappingFile
 from canonical.chain_comparison import compare_chains, flatten_side
 from canonical.conditions import Conditions, compare_conditions, merge_conditions, overlay_conditions
 from canonical.message import MESSAGE, Message
@@ -19,7 +22,10 @@ from canonical.settlement.instruction import Movement
 from canonical.settlement.next_step import build_release, list_changes, taking_back
 from canonical.trade import Settlement, SettlementSide
 from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.known_fields import fit_to_version, has_unsupported_fields
+from node.pipeline.clients.message_parser import MessageParser
+from node.pipeline.clients.settlement_read_back import list_unwritten
 from node.pipeline.settlement.ssi_enrichment import with_accounts
 from node.pipeline.settlement.ssi_input import SsiFieldsError, parse_ssi
 
@@ -233,3 +239,50 @@ def test_only_conditions_that_bind_both_sides_break_and_are_agreed(broker, inves
 def test_a_funds_codes_add_to_its_blocks():
     block, fund = Conditions(trade=("CDIV", "SPEX")), Conditions(trade=("XDIV",))
     assert overlay_conditions(block, fund).trade == ("SPEX", "XDIV")
+
+
+def test_a_csv_file_states_a_custodian_and_conditions():
+    path = TESTS / "golden/mapping/read/delimited/allocations/settlement-details/message.csv"
+    head, first, *rows = path.read_bytes().decode("cp932").replace(",12410,,", ",,BRKAJPJT,").splitlines()
+    lines = (
+        f"{head},カストディアン,決済保留,権利条件",
+        f"{first},GLOBGB2L,Y,XDIV SPEX",
+        *(f"{one},,," for one in rows),
+        "",
+    )
+    sender = Client(client("investor", reads={"allocations": "allocations.settlement"}), network(), None)
+    details = stated(read(sender, "\r\n".join(lines).encode("cp932"), "matching/6").submission.messages[-1])
+    assert [one.party for one in details.investor.chain] == ["MHCBJPJT", "GLOBGB2L", None]
+    assert details.conditions == Conditions(hold=True, trade=("SPEX", "XDIV"))
+
+
+@pytest.mark.parametrize(
+    ("status", "reasons"),
+    [("<Cmpltd/>", []), ("<Rjctd><Rsn><Cd><Cd>SAFE</Cd></Cd></Rsn></Rjctd>", ["PREA", "SAFE"])],
+)
+def test_a_rejected_release_leaves_its_instruction_on_hold(status: str, reasons: list[str]):
+    raw = (
+        '<Document xmlns="urn:iso:std:iso:20022:tech:xsd:sese.031.002.09"><SctiesSttlmCondModStsAdvc>'
+        f"<ReqRef>R000000000000001</ReqRef><PrcgSts>{status}</PrcgSts></SctiesSttlmCondModStsAdvc></Document>"
+    )
+    sender = custodian_of("iso", {"sese.031.002.09": "sese.031"})
+    [item] = MessageParser(MasterDataIndex(network())).items(sender, "a" * 64, raw.encode())
+    assert [one.code for each in item.answer.statuses for one in each.reasons] == reasons
+
+
+def test_an_own_layout_must_write_each_condition_and_party():
+    due = replace(
+        instruction(Movement.RECEIVE),
+        other=side(GLOBAL),
+        conditions=Conditions(hold=True, partial_settlement="PART"),
+    )
+
+    def unwritten(*places: str) -> list[str]:
+        rules = [{"at": f"column{number}", "to": to} for number, to in enumerate(places)]
+        mapping = MappingFile.model_validate({"format": "delimited", "message": "own", "field": rules})
+        return list(list_unwritten(due, mapping, due.model_dump(exclude_none=True)))
+
+    assert unwritten("other/agent") == ["conditions/hold", "other/chain"]
+    assert not unwritten(
+        "conditions/hold", *(f"other/chain[role=custodian]/{one}" for one in ("party", "account"))
+    )
