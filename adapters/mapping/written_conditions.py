@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from adapters.mapping.paths import Tree, parse_path, put
-from adapters.mapping.stated_conditions import STANDARD_ISSUER
+from adapters.mapping.stated_conditions import SHORT_SALES, STANDARD_ISSUER
 from canonical.conditions import CODE_LISTS, Conditions
 from canonical.settlement.conditions import list_conditions
 
@@ -29,14 +29,11 @@ _PLACES: Final = {
     "safekeeping_place": ("94SAFE", ""),
 }
 """Each condition's MT field and ISO 20022 element."""
-_NOT_IN_MT_TRADES: Final = (
-    "hold",
-    "short_sale",
-    "netting",
-    "central_counterparty",
-    "borrowing",
-    "standing_fx",
-)
+_NOT_IN_TRADES: Final = {
+    "swift_mt": ("hold", "short_sale", "netting", "central_counterparty", "borrowing", "standing_fx"),
+    "iso20022": ("safekeeping_place", "PARC", "PARQ"),
+}
+"""The conditions and codes that only a format's instructions have."""
 _PARTIAL: Final = ("PART", "NPAR", "PARC", "PARQ")
 _ISO_FLAGS: Final = {
     "ownership_change": ("NBEN", "YBEN"),
@@ -62,11 +59,9 @@ _ISSUER_CHARACTERS: Final = 4
 
 def has_copy_field(format_name: str, name: str, code: str) -> bool:
     """Return whether a format's trade messages have a field for a condition."""
-    if format_name == "swift_mt":
-        return name not in _NOT_IN_MT_TRADES
-    if format_name == "iso20022":
-        return name != "safekeeping_place" and code not in ("PARC", "PARQ")
-    return format_name == "fix" and name == "short_sale"
+    if format_name not in _NOT_IN_TRADES:
+        return name == "short_sale" and format_name in SHORT_SALES
+    return {name, code}.isdisjoint(_NOT_IN_TRADES[format_name])
 
 
 def write_mt_conditions(fields: Tree, conditions: Conditions) -> None:

@@ -8,6 +8,7 @@ from typing import Final, TypeVar
 
 from adapters.format import NativeMessage
 from adapters.mapping.paths import Tree
+from adapters.mapping.settlement_parties import PARTY_READERS
 from adapters.mapping.written_chain import name_owner, write_fix_chain, write_iso_chain, write_mt_chain
 from adapters.mapping.written_conditions import has_copy_field, write_iso_conditions, write_mt_conditions
 from canonical.chain import ChainParty
@@ -51,10 +52,12 @@ def complete_instruction(
 
 def complete_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> Sequence[NativeMessage]:
     """Add each fund's chains and conditions to the copies of a message. kind: of the format."""
-    if not isinstance(message, Stating) or not has_chains_or_conditions(message):
+    if kind not in PARTY_READERS or not isinstance(message, Stating) or not has_chains_or_conditions(message):
         return copies
     copies = [replace(one, fields=deepcopy(one.fields)) for one in copies]
-    heads: list[Tree] = [one.fields for one in copies if kind == "fix" or one.message.startswith(_TRADES)]
+    heads: list[Tree] = [
+        one.fields for one in copies if kind not in _WRITERS or one.message.startswith(_TRADES)
+    ]
     levels = [account for head in heads for account in head.get("78", ())] or heads
     stated = list_settlements(message)
     if len(levels) - len(stated) in (0, 1):  # the block's message may come first
@@ -102,7 +105,7 @@ def with_conditions_in_remarks(kind: str, message: _Message) -> _Message:
 def _list_for_remarks(kind: str, details: Settlement) -> Iterator[tuple[str, str]]:
     """Yield the conditions, and for a firm's own layout the custodians at which the accounts are."""
     yield from list_conditions(details.conditions)
-    for role in Role if kind not in (*_WRITERS, "fix") else ():
+    for role in Role if kind not in PARTY_READERS else ():
         side = getattr(details, role.value)
         if (custodian := find_custodian(side)) and custodian != side.agent:
             yield f"{role.value}_custodian", custodian

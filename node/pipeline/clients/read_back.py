@@ -82,8 +82,8 @@ def _compare(instruction: SettlementInstruction, reading: Reading, mapping: Mapp
         del agreed["own account"]  # the custodian's mapping is the only one that knows it
     if not (instruction.own and instruction.own.cash_account):
         del agreed["own cash account"]
-    if instruction.is_on_hold and instruction.function is Function.NEW and mapping.format == "swift_mt":
-        agreed["function"] = "hold"
+    if instruction.is_on_hold and instruction.function is Function.NEW and reading["function"] == "hold":
+        del agreed["function"]  # `compare_standard` requires the hold
     if instruction.place is None:
         del agreed["place of settlement"]
     for name, value in reading.items():

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "6c050615b228025e3440d432cc467c133c956d735e41919c63a29738b48a298e"
+JUDGED = "595b6a11bb52244adb2429163a7fece863984c9feafca5fae9383b3b60cdacdd"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
