@@ -106,7 +106,8 @@ class FinalityTracker:
             results = [outcome for outcome in decision.outcomes if isinstance(outcome, Result)]
             self._records.hold_results(position, results)
         attested = decided_table.attestations(connection, position)
-        self._judge(connection, position, secret, attested, (digest, OPEN, contract, due))
+        is_own = any(sp == self._sp for sp, *_ in attested)  # by the active host, while this one waited
+        self._judge(connection, position, secret, attested, (digest, OPEN, contract, due), is_own=is_own)
 
     @property
     def state_token(self) -> tuple[object, ...]:

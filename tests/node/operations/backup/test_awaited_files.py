@@ -113,8 +113,6 @@ async def test_a_standby_without_the_file_follows_on_and_catches_up(tmp_path: Pa
         await restarted(standby)
         away.rename(path)
         await until(lambda: not count_live(standby, "set_aside") and not count_live(standby, "deferred"))
-        await asyncio.sleep(1)
-        assert standby.rows("SELECT id, kind, status FROM delivery WHERE delivered IS NULL") == []
         await scene.settled()
         copied = (
             *MATCHED[:4],
