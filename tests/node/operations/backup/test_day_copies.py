@@ -26,6 +26,7 @@ from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
 from node.consortium.setup.settings import ArchivedDaysSettings, NodeSettings, load_settings
 from node.core.store.archived_days import ArchivedDayError
+from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, Store, read_store
 from node.operations.backup.create import take_backup
 from node.operations.backup.day_archiving import archive_next_day
@@ -176,7 +177,7 @@ async def test_an_audit_of_some_days_compares_the_tree_with_what_members_signed(
 
 def messages(node: Node) -> bytes:
     with closing(read_store(node.folder / STORE_FILE)) as connection:
-        query = "SELECT bytes FROM raw WHERE id = ?"
+        query = declare("SELECT bytes FROM raw WHERE id = ?", "raw", arrival=1)
         return b"".join(row[0] for number in range(1, 9) for row in connection.execute(query, (number,)))
 
 
