@@ -123,7 +123,7 @@ class Rules(Clause):
     provisional_after_seconds: Annotated[int, Field(ge=1, le=PROVISIONAL_AFTER_SECONDS_MAX)] | None = None
 
     @cached_property
-    def readings(self) -> "dict[tuple[str, bool], Rules]":
+    def readings(self) -> "dict[tuple[str, bool], Rules | None]":
         """The cache of canonical.rules.reading."""
         return {}
 

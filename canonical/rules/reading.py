@@ -30,8 +30,9 @@ def read_rules(rules: Rules, currency: str, *, is_in_tokyo: bool) -> Rules:
     """Return the rules for a trade in a currency. is_in_tokyo: the network's clock is at UTC+9."""
     key = (currency, is_in_tokyo)
     if key not in rules.readings:
-        rules.readings[key] = RulesReader(rules, is_in_tokyo).read(currency)
-    return rules.readings[key]
+        found = RulesReader(rules, is_in_tokyo).read(currency)
+        rules.readings[key] = None if found is rules else found  # a cycle would make `==` recurse
+    return rules.readings[key] or rules
 
 
 @dataclass(frozen=True, slots=True)

@@ -109,7 +109,7 @@ class Tolerance(Clause):
     def for_currency(self, currency: str) -> "Tolerance | None":
         """Return this tolerance with the limits that it lists for a currency; None if it lists none."""
         listed = next((one for one in self.by_currency or () if one.currency == currency), None)
-        return listed and self.model_copy(update={**_get_limits(listed), "by_currency": None})
+        return self.model_copy(update={**_get_limits(listed), "by_currency": None}) if listed else None
 
     @property
     def compares(self) -> bool:

@@ -1,8 +1,9 @@
 """Lists the settings of signed rules that matching/6 reads anew, or by an assumption."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from canonical.rules import Rules
+from canonical.rules.charges import FeeRule, Tariff
 from canonical.rules.reading import ESSENTIAL, RulesReader, has_default_tax, list_amounts, names_market
 from node.core.rules.lint import RuleWarning
 
@@ -21,7 +22,8 @@ def list_doubtful_settings(rules: Rules, *, is_in_tokyo: bool) -> Iterator[RuleW
                 currency = reader.find_currency(list(one.limits.values()))
                 yield place, _describe(currency, "in other currencies they count as minor units")
     tariffs = rules.commission.tariffs if rules.commission else ()
-    for table, charges in (("commission.tariffs", tariffs), ("fees", rules.fees)):
+    tables: dict[str, Sequence[Tariff | FeeRule]] = {"commission.tariffs": tariffs, "fees": rules.fees}
+    for table, charges in tables.items():
         for number, charge in enumerate(charges, start=1):
             if not (rules.currency or charge.currency or names_market(charge)) and list_amounts(charge):
                 currency = reader.find_charge_currency(charge)

@@ -5,7 +5,8 @@ from zoneinfo import ZoneInfo
 from adapters.clock import current_time
 from canonical.contracts import WITH_AGREED_TRADE
 from canonical.rules.reading import TOKYO_OFFSET
-from node.consortium.network_state.state import LATEST, NetworkState
+from node.consortium.network_state.rules_history import LATEST
+from node.consortium.network_state.state import NetworkState
 from node.core.rules.readings import list_doubtful_settings
 
 

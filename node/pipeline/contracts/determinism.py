@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "595b6a11bb52244adb2429163a7fece863984c9feafca5fae9383b3b60cdacdd"
+JUDGED = "4f99198fb0c860036478c5b1773f4c67509645481766fbf83b111adb5c61b21f"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

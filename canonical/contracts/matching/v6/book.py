@@ -67,7 +67,7 @@ class Book:
             return None
         if name not in self.sides:
             stored = self.state.get(side_key(name), StoredSide)
-            self.sides[name] = stored and TradeSide(self.state, stored, self._read_phase(stored))
+            self.sides[name] = TradeSide(self.state, stored, self._read_phase(stored)) if stored else None
         return self.sides[name]
 
     def _read_phase(self, stored: StoredSide) -> Phase:

@@ -13,11 +13,18 @@ from canonical.contracts.matching.v6.fields import derive_status
 from canonical.contracts.matching.v6.figures import CONDITIONS, format_line, without_internals
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import collect_accounts
-from canonical.contracts.matching.v6.storage import AgreedSecurity, account_key, revision_key, security_key
+from canonical.contracts.matching.v6.storage import (
+    AgreedSecurity,
+    Line,
+    Response,
+    account_key,
+    revision_key,
+    security_key,
+)
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.contracts.matching.v6.trust_bank import include_trust_bank, is_trust_banks, needs_trust_bank
 from canonical.encoding import digest, digest_of_bytes
-from canonical.message import AllocationInstruction, CalculationRequest, Message
+from canonical.message import AllocationInstruction, CalculationRequest, Kind, Message
 from canonical.result import TradeStatus
 
 
@@ -98,15 +105,20 @@ def _list_paid(fund: AgreedFund) -> list[Money]:
 
 
 def _lapse_affirmations(trade: Trade, record: AgreedTrade, last: Revision) -> None:
-    """Drop the trust bank's affirmations of the funds that a revision changes."""
+    """Drop the trust bank's affirmations of changed funds, unless they answer a new confirmation."""
     broker = trade.sides[0]
-    if any(map(is_trust_banks, broker.responses)):
-        known = set(map(_describe, last.funds))
-        changed = {account_key(one.account) for one in record.funds if _describe(one) not in known}
-        broker.keep_responses(
-            lambda one, line: not (is_trust_banks(one) and one.agreed and line.account in changed)
-        )
-        trade.book.touch(broker)
+    if not any(map(is_trust_banks, broker.responses)):
+        return
+    known = set(map(_describe, last.funds))
+    changed = {account_key(one.account) for one in record.funds if _describe(one) not in known}
+    earlier = {source for fund in last.funds for part in fund.parts for source in part.sources}
+
+    def stands(response: Response, line: Line) -> bool:
+        is_new = response.answers.kind is Kind.CONFIRMATION and response.answers not in earlier
+        return is_new or not (is_trust_banks(response) and response.agreed and line.account in changed)
+
+    broker.keep_responses(stands)
+    trade.book.touch(broker)
 
 
 def is_awaiting_trust_bank(book: Book, side: TradeSide) -> bool:

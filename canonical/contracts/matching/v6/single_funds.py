@@ -145,7 +145,7 @@ def _may_move(book: Book, side: TradeSide, to: TradeSide) -> bool:
     return rank_pair(side, to) is Rank.BLOCK or rank_pair(side, other) is not Rank.BLOCK
 
 
-def _any_contradict(names: list[LinksByKind]) -> bool:
+def _any_contradict(names: Sequence[LinksByKind]) -> bool:
     return any(contradict(*pair) for pair in combinations(names, 2))
 
 
