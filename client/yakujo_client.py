@@ -198,6 +198,7 @@ Act = Literal[
     "dispute",
     "retract",
     "pair",
+    "release",
 ]
 Acts = Literal["you", "they", "both"]
 AnswerStatus = Literal[
@@ -229,6 +230,7 @@ By = Literal["quantity", "gross"]
 Capacity = Literal[
     "agency", "agent_for_member", "individual", "principal", "proprietary", "riskless_principal"
 ]
+ChainRole = Literal["agent", "intermediary", "custodian", "owner"]
 Code = Literal["EXCT", "PTOL", "PTMX", "MNMX", "NUFM", "CPOP", "TELL"]
 DatedBy = Literal["trade_date", "settlement_date"]
 Discounted = Literal["last", "first"]
@@ -266,7 +268,13 @@ FeeKind = Literal[
     "local_commission",
     "local_tax",
     "other",
+    "research",
+    "withholding_tax",
+    "markup",
+    "rebate",
+    "shared_commission",
 ]
+Figure = Literal["price", "gross", "commission", "consumption_tax", "fees", "accrued", "net"]
 Finality = Literal["final", "provisional", "withdrawn"]
 Holder = Literal["investor", "broker", "calculation"]
 Kind = Literal[
@@ -336,6 +344,7 @@ Rule = Literal[
 ]
 Saying = Literal["note", "taken", "handed_back", "reminder"]
 SecurityKind = Literal["share", "fund", "government_bond", "corporate_bond"]
+SecurityScheme = Literal["cusip", "sedol", "local", "ticker"]
 Side = Literal["buy", "sell"]
 Status = Literal["NMAT", "MISM", "MACH", "MTOL"]
 StepName = Literal["gross", "commission", "fee", "consumption_tax", "accrued", "net"]
@@ -599,11 +608,15 @@ class BlockCompared(TypedDict):
 
 
 class BlockFigures(TypedDict):
-    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed."""
+    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed.
+
+    settlement_currency: of a notice, where it is not the trade's; always None before matching/6.
+    """
 
     gross: NotRequired[Charge]
     price: Price
     quantity: str
+    settlement_currency: NotRequired[str]
 
 
 class BlockResponse(TypedDict):
@@ -783,6 +796,18 @@ class CauseFigures(TypedDict):
     trades: int
 
 
+class ChainParty(TypedDict):
+    """One party of a chain, with its account at the party before it. The agent's is at the depository.
+
+    party: a BIC, a code as "SCHEME/number", or a name. None for an owner that is the trading firm or its
+    fund, and for an agent that has only a participant number.
+    """
+
+    account: NotRequired[str]
+    party: NotRequired[str]
+    role: ChainRole
+
+
 class ChangeResponse(TypedDict):
     """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
@@ -823,7 +848,7 @@ class ChangedFigure(TypedDict):
 
 
 class Charge(TypedDict):
-    """Money that is never negative: commission, tax, a fee."""
+    """Money that is never negative: a gross amount, commission or consumption tax."""
 
     amount: str
     currency: str
@@ -851,6 +876,31 @@ class Compare(TypedDict):
     second_currency: NotRequired[SecondCurrencyCompared]
     settlement: NotRequired[SettlementCompared]
     total: TotalCompared
+
+
+class Conditions(TypedDict):
+    """The conditions that one side states for a fund. The comments name the MT fields."""
+
+    borrowing: NotRequired[str]
+    cash_system: NotRequired[str]
+    central_counterparty: NotRequired[str]
+    delivery: NotRequired[list[str]]
+    do_not_instruct: NotRequired[bool]
+    gross_settlement: NotRequired[str]
+    guarantee_letter: NotRequired[str]
+    hold: NotRequired[bool]
+    netting: NotRequired[str]
+    ownership_change: NotRequired[str]
+    partial_settlement: NotRequired[Literal["PART", "NPAR", "PARC", "PARQ"]]
+    registration: NotRequired[str]
+    restriction: NotRequired[str]
+    safekeeping_place: NotRequired[str]
+    settlement_system: NotRequired[str]
+    short_sale: NotRequired[Literal["short", "short_exempt"]]
+    stamp_duty: NotRequired[str]
+    standing_fx: NotRequired[str]
+    trade: NotRequired[list[str]]
+    transaction: NotRequired[str]
 
 
 class Confirmation(TypedDict):
@@ -908,6 +958,15 @@ class Coupon(TypedDict):
     percent: str
 
 
+class CurrencyLimits(TypedDict):
+    """A tolerance's absolute limits for trades in one currency."""
+
+    above: NotRequired[str]
+    below: NotRequired[str]
+    currency: str
+    maximum: NotRequired[str]
+
+
 class DayFigures(TypedDict):
     """The statistics of one trade date; the date is None for rejected messages that name none."""
 
@@ -934,10 +993,12 @@ class Difference(TypedDict):
     figure that then applies. calculated_for: the side that stated no figure, for which the shared calculation
     is used. refused_by: the party that rejects the figures, if not the investor.
     explanation, explanation_ja: the cause in English and Japanese; set only in answers.
+    expected: from matching/6 on, the sides match on a value, but the rest of the trade gives this one.
     """
 
     broker: str
     calculated_for: NotRequired[Role]
+    expected: NotRequired[str]
     explanation: str
     explanation_ja: str
     field: str
@@ -965,7 +1026,10 @@ class ExcludedAct(TypedDict):
 
 
 class ExecutionNotice(TypedDict):
-    """Step 1: the broker reports the executed block."""
+    """Step 1: the broker reports the executed block.
+
+    settlement: the broker's details and conditions for all funds; always None before matching/6.
+    """
 
     block: BlockFigures
     broker: Party
@@ -975,13 +1039,17 @@ class ExecutionNotice(TypedDict):
     reference: str
     remarks: NotRequired[str]
     replaces: NotRequired[str]
+    settlement: NotRequired[TradeSettlement]
     terms: Terms
 
 
 class Fee(TypedDict):
-    """One fee or tax besides commission and consumption tax."""
+    """One fee or tax besides commission and consumption tax (VAT, GST).
 
-    charge: Charge
+    charge: from matching/6 on, negative if it is credited to the investor.
+    """
+
+    charge: Money
     kind: FeeKind
 
 
@@ -1213,7 +1281,7 @@ class FundShown(TypedDict):
 
 
 class FurtherAct(TypedDict):
-    """An action that cancels, rejects or pairs a trade. name: send it to take the action.
+    """An action that cancels, rejects, pairs or releases a trade. name: send it to take the action.
 
     needs_reason: send `reason` with it. needs_consent: the trade is agreed, so this asks the counterparty.
     partner: the id of the trade that it pairs with. changes: to your messages.
@@ -1248,8 +1316,12 @@ class IncludedAct(TypedDict):
 
 
 class Instrument(TypedDict):
-    """A security by ISIN or, where the client has no ISIN, by its Japanese local code."""
+    """A security by ISIN or, where the client has no ISIN, by its Japanese local code or other codes.
 
+    codes: the sender's node resolves them to the ISIN. They never go on the ledger.
+    """
+
+    codes: NotRequired[list[SecurityCode]]
     isin: NotRequired[str]
     japan_code: NotRequired[str]
 
@@ -1436,7 +1508,10 @@ class Party(TypedDict):
 
 
 class Price(TypedDict):
-    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74)."""
+    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74).
+
+    value: has at most ten decimals before matching/6. A 512th of a percent needs eleven.
+    """
 
     currency: str
     decimals: NotRequired[int]
@@ -1592,6 +1667,7 @@ class RuleLine(TypedDict):
 class Rules(TypedDict):
     """The matching and calculation rules that a broker and an investor have agreed.
 
+    currency: of every amount that names none itself, from matching/6 on.
     gross: how quantity times price is rounded to the currency's minor units. commission: None if the sides
     share no tariff: nothing can be calculated then.
     provisional_after_seconds: how long a result waits for the counterparty's node before it is reported as
@@ -1604,6 +1680,7 @@ class Rules(TypedDict):
     commission: NotRequired[Commission]
     compare: Compare
     consumption_tax: ConsumptionTax
+    currency: NotRequired[str]
     deadlines: Deadlines
     fees: list[FeeRule]
     gross: Mode
@@ -1684,6 +1761,14 @@ class Security(TypedDict):
     name: str
 
 
+class SecurityCode(TypedDict):
+    """A code other than the ISIN. market: the MIC or country in which a local code or ticker is valid."""
+
+    code: str
+    market: NotRequired[str]
+    scheme: SecurityScheme
+
+
 class SentAffirmation(TypedDict):
     """Step 7: the investor affirms or rejects the broker's figures, with the reason in the remarks.
 
@@ -1708,6 +1793,7 @@ class SentAllocation(TypedDict):
     price: only where executed prices are allocated rather than the average (FIX 366).
     settlement: always None before matching/3: older nodes do not know the field.
     settlement_currency: where it is not the trade's; always None before matching/5.
+    step_out: always None before matching/6.
     """
 
     account: SentFundAccount
@@ -1716,6 +1802,7 @@ class SentAllocation(TypedDict):
     reference: NotRequired[str | None]
     settlement: NotRequired[SentSettlement | None]
     settlement_currency: NotRequired[str | None]
+    step_out: NotRequired[SentStepOut | None]
 
 
 class SentAllocationInstruction(TypedDict):
@@ -1749,11 +1836,15 @@ class SentAllocationResponse(TypedDict):
 
 
 class SentBlockFigures(TypedDict):
-    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed."""
+    """The whole trade. price: the average price. gross: quantity x price, rounded as agreed.
+
+    settlement_currency: of a notice, where it is not the trade's; always None before matching/6.
+    """
 
     gross: NotRequired[Charge | None]
     price: SentPrice
     quantity: str
+    settlement_currency: NotRequired[str | None]
 
 
 class SentBlockResponse(TypedDict):
@@ -1818,6 +1909,18 @@ class SentCancellation(TypedDict):
     replaces: NotRequired[str | None]
 
 
+class SentChainParty(TypedDict):
+    """One party of a chain, with its account at the party before it. The agent's is at the depository.
+
+    party: a BIC, a code as "SCHEME/number", or a name. None for an owner that is the trading firm or its
+    fund, and for an agent that has only a participant number.
+    """
+
+    account: NotRequired[str | None]
+    party: NotRequired[str | None]
+    role: ChainRole
+
+
 class SentChangeResponse(TypedDict):
     """Step 9: accepts or rejects a change that the counterparty requested after match agreed.
 
@@ -1834,6 +1937,31 @@ class SentChangeResponse(TypedDict):
     reference: str
     remarks: NotRequired[str | None]
     replaces: NotRequired[str | None]
+
+
+class SentConditions(TypedDict):
+    """The conditions that one side states for a fund. The comments name the MT fields."""
+
+    borrowing: NotRequired[str | None]
+    cash_system: NotRequired[str | None]
+    central_counterparty: NotRequired[str | None]
+    delivery: NotRequired[list[str] | None]
+    do_not_instruct: NotRequired[bool | None]
+    gross_settlement: NotRequired[str | None]
+    guarantee_letter: NotRequired[str | None]
+    hold: NotRequired[bool | None]
+    netting: NotRequired[str | None]
+    ownership_change: NotRequired[str | None]
+    partial_settlement: NotRequired[Literal["PART", "NPAR", "PARC", "PARQ"] | None]
+    registration: NotRequired[str | None]
+    restriction: NotRequired[str | None]
+    safekeeping_place: NotRequired[str | None]
+    settlement_system: NotRequired[str | None]
+    short_sale: NotRequired[Literal["short", "short_exempt"] | None]
+    stamp_duty: NotRequired[str | None]
+    standing_fx: NotRequired[str | None]
+    trade: NotRequired[list[str] | None]
+    transaction: NotRequired[str | None]
 
 
 class SentConfirmation(TypedDict):
@@ -1857,7 +1985,10 @@ class SentConfirmation(TypedDict):
 
 
 class SentExecutionNotice(TypedDict):
-    """Step 1: the broker reports the executed block."""
+    """Step 1: the broker reports the executed block.
+
+    settlement: the broker's details and conditions for all funds; always None before matching/6.
+    """
 
     block: SentBlockFigures
     broker: NotRequired[SentParty]
@@ -1867,6 +1998,7 @@ class SentExecutionNotice(TypedDict):
     reference: str
     remarks: NotRequired[str | None]
     replaces: NotRequired[str | None]
+    settlement: NotRequired[SentSettlement | None]
     terms: SentTerms
 
 
@@ -1883,12 +2015,16 @@ class SentFundFigures(TypedDict):
     gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
     settlement: as in an allocation. From matching/5 on, accrued is negative in an ex-dividend period, and
     settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
+    From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
+    add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
     """
 
     account: SentFundAccount
     accrued: NotRequired[Money | None]
     commission: Charge
     consumption_tax: Charge
+    derived: NotRequired[list[Figure] | None]
+    disclosed: NotRequired[list[Fee] | None]
     fees: NotRequired[list[Fee]]
     gross: NotRequired[Charge | None]
     net: Money
@@ -1897,11 +2033,16 @@ class SentFundFigures(TypedDict):
     reference: NotRequired[str | None]
     settlement: NotRequired[SentSettlement | None]
     settlement_amount: NotRequired[SentSettlementAmount | None]
+    step_out: NotRequired[SentStepOut | None]
 
 
 class SentInstrument(TypedDict):
-    """A security by ISIN or, where the client has no ISIN, by its Japanese local code."""
+    """A security by ISIN or, where the client has no ISIN, by its Japanese local code or other codes.
 
+    codes: the sender's node resolves them to the ISIN. They never go on the ledger.
+    """
+
+    codes: NotRequired[list[SentSecurityCode] | None]
     isin: NotRequired[str | None]
     japan_code: NotRequired[str | None]
 
@@ -1930,11 +2071,22 @@ class SentParty(TypedDict):
 
 
 class SentPrice(TypedDict):
-    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74)."""
+    """A price per unit. decimals: to how many it was rounded, where the sender says so (FIX 74).
+
+    value: has at most ten decimals before matching/6. A 512th of a percent needs eleven.
+    """
 
     currency: str
     decimals: NotRequired[int | None]
     value: str
+
+
+class SentSecurityCode(TypedDict):
+    """A code other than the ISIN. market: the MIC or country in which a local code or ticker is valid."""
+
+    code: str
+    market: NotRequired[str | None]
+    scheme: SecurityScheme
 
 
 class SentSettlement(TypedDict):
@@ -1942,10 +2094,11 @@ class SentSettlement(TypedDict):
 
     place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
     correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
-    database that both sides use (FIX 171).
+    database that both sides use (FIX 171). conditions: always None before matching/6.
     """
 
     broker: NotRequired[SentSettlementSide | None]
+    conditions: NotRequired[SentConditions | None]
     investor: NotRequired[SentSettlementSide | None]
     place: NotRequired[str | None]
     standing: NotRequired[str | None]
@@ -1966,6 +2119,8 @@ class SentSettlementSide(TypedDict):
     account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
     cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
     20022 CshAcct). These two and account_name are always None before matching/4.
+    chain: all parties from the agent to the owner; None if `agent` and `account` say it all, and always
+    before matching/6. `agent` is then its first party, and `account` that of its last.
     """
 
     account: NotRequired[str | None]
@@ -1973,7 +2128,14 @@ class SentSettlementSide(TypedDict):
     agent: NotRequired[str | None]
     cash_account: NotRequired[str | None]
     cash_agent: NotRequired[str | None]
+    chain: NotRequired[list[SentChainParty] | None]
     participant: NotRequired[str | None]
+
+
+class SentStepOut(TypedDict):
+    """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
+
+    broker: NotRequired[str | None]
 
 
 class SentTerms(TypedDict):
@@ -1981,12 +2143,16 @@ class SentTerms(TypedDict):
 
     matching_model: always None before matching/3: older nodes do not know the field.
     transaction_type: always None before matching/4. bond: always None before matching/5.
+    From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
+    listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
     """
 
     bond: NotRequired[SentBondTerms | None]
     instrument: SentInstrument
+    listing_market: NotRequired[str | None]
     matching_model: NotRequired[MatchingModel | None]
     order_format: NotRequired[OrderFormat | None]
+    per_piece: NotRequired[Literal[True] | None]
     settlement_date: str
     side: Side
     trade_date: str
@@ -2037,6 +2203,8 @@ class SettlementSide(TypedDict):
     account: the agent's safekeeping account (MT SAFE, ISO 20022 SfkpgAcct); account_name: its holder.
     cash_agent: the bank that pays and receives for the side; cash_account: the account there (MT CASH, ISO
     20022 CshAcct). These two and account_name are always None before matching/4.
+    chain: all parties from the agent to the owner; None if `agent` and `account` say it all, and always
+    before matching/6. `agent` is then its first party, and `account` that of its last.
     """
 
     account: NotRequired[str]
@@ -2044,6 +2212,7 @@ class SettlementSide(TypedDict):
     agent: NotRequired[str]
     cash_account: NotRequired[str]
     cash_agent: NotRequired[str]
+    chain: NotRequired[list[ChainParty]]
     participant: NotRequired[str]
 
 
@@ -2090,6 +2259,12 @@ class Step(TypedDict):
     of: str
     rounded: str
     rule: str
+
+
+class StepOut(TypedDict):
+    """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
+
+    broker: NotRequired[str]
 
 
 class SubmissionShown(TypedDict):
@@ -2151,12 +2326,16 @@ class Terms(TypedDict):
 
     matching_model: always None before matching/3: older nodes do not know the field.
     transaction_type: always None before matching/4. bond: always None before matching/5.
+    From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
+    listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
     """
 
     bond: NotRequired[BondTerms]
     instrument: Instrument
+    listing_market: NotRequired[str]
     matching_model: NotRequired[MatchingModel]
     order_format: NotRequired[OrderFormat]
+    per_piece: NotRequired[Literal[True]]
     settlement_date: str
     side: Side
     trade_date: str
@@ -2226,11 +2405,12 @@ class Tolerance(TypedDict):
 
     percent: of the larger magnitude, so that it is symmetric. maximum: an absolute limit in addition to the
     percentage. below, above: how far the broker's figure may lie on either side of the investor's. holds:
-    whose figure applies if they are unequal.
+    whose figure applies if they are unequal. by_currency: the limits in other currencies than the rules'.
     """
 
     above: NotRequired[str]
     below: NotRequired[str]
+    by_currency: NotRequired[list[CurrencyLimits]]
     code: Code
     holds: Holder
     maximum: NotRequired[str]
@@ -2262,7 +2442,7 @@ class TradeActs(TypedDict):
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
     and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
-    request. further_acts: withdraw, dispute, retract and pair.
+    request. further_acts: withdraw, dispute, retract, pair and release.
     """
 
     trade: str
@@ -2335,7 +2515,8 @@ class TradeShown(TypedDict):
 class TrustBankAffirmation(TypedDict):
     """Step 12: the investor's trust bank affirms or rejects the broker's figures, giving reasons in remarks.
 
-    It adds to the investor's own affirmation and never replaces it.
+    It adds to the investor's own affirmation and never replaces it. parts: from matching/6 on, the ids of the
+    agreed parts that it is about, if the broker's figures stand in its consent or adoption.
     """
 
     account: NotRequired[FundAccount]
@@ -2345,6 +2526,7 @@ class TrustBankAffirmation(TypedDict):
     investor: Party
     kind: Literal["trust_bank_affirmation"]
     links: list[Link]
+    parts: NotRequired[list[str]]
     reference: str
     remarks: NotRequired[str]
     replaces: NotRequired[str]
@@ -2427,6 +2609,7 @@ class TradeAllocation(TypedDict):
     price: only where executed prices are allocated rather than the average (FIX 366).
     settlement: always None before matching/3: older nodes do not know the field.
     settlement_currency: where it is not the trade's; always None before matching/5.
+    step_out: always None before matching/6.
     """
 
     account: FundAccount
@@ -2435,6 +2618,7 @@ class TradeAllocation(TypedDict):
     reference: NotRequired[str]
     settlement: NotRequired[TradeSettlement]
     settlement_currency: NotRequired[str]
+    step_out: NotRequired[StepOut]
 
 
 class TradeFundFigures(TypedDict):
@@ -2443,12 +2627,16 @@ class TradeFundFigures(TypedDict):
     gross: None where the format has no place for it (FIX 4.4 AS); then it is not compared.
     settlement: as in an allocation. From matching/5 on, accrued is negative in an ex-dividend period, and
     settlement_amount is the net amount in another currency; all other amounts stay in the trade's.
+    From matching/6 on: disclosed lists charges that the price or another charge includes, so that they do not
+    add to the net amount. derived names the figures that the sender's node calculated; it stated the others.
     """
 
     account: FundAccount
     accrued: NotRequired[Money]
     commission: Charge
     consumption_tax: Charge
+    derived: NotRequired[list[Figure]]
+    disclosed: NotRequired[list[Fee]]
     fees: list[Fee]
     gross: NotRequired[Charge]
     net: Money
@@ -2457,6 +2645,7 @@ class TradeFundFigures(TypedDict):
     reference: NotRequired[str]
     settlement: NotRequired[TradeSettlement]
     settlement_amount: NotRequired[SettlementAmount]
+    step_out: NotRequired[StepOut]
 
 
 class TradeSettlement(TypedDict):
@@ -2464,10 +2653,11 @@ class TradeSettlement(TypedDict):
 
     place: the depository (PSET), by BIC like the agents. An invalid BIC is accepted: it is a detail to
     correct, not a reason to reject a trade. standing: the id of the SSI that holds these details, in a
-    database that both sides use (FIX 171).
+    database that both sides use (FIX 171). conditions: always None before matching/6.
     """
 
     broker: NotRequired[SettlementSide]
+    conditions: NotRequired[Conditions]
     investor: NotRequired[SettlementSide]
     place: NotRequired[str]
     standing: NotRequired[str]
