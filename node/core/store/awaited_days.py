@@ -59,8 +59,8 @@ async def run_when_readable(store: Store, path: Path, role: Callable[[], Awaitab
             error = error.exceptions[0]
         if not isinstance(error, ArchivedDayError) or not error.day:
             raise error
-        texts = {"subject": "applying the ledger", "consequence": "The node serves no clients until then"}
-        await store.write(partial(raise_error_alarm, error=error, **texts))
+        subject, consequence = "applying the ledger", "The node serves no clients until then"
+        await store.write(partial(raise_error_alarm, subject=subject, consequence=consequence, error=error))
         checked: dict[str, object] = {}
         is_back = False
         while not is_back:
