@@ -27,14 +27,14 @@ from node.pipeline.publishing.outbox import remove_with_keys
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 
 
-class Rejoining(NamedTuple):
+class RejoinReport(NamedTuple):
     """The number of relationships that rejoin, and of this node's messages that it will submit again."""
 
     relationships: int
     messages: int
 
 
-def prepare_rejoin(settings: NodeSettings, network: Network, ring: KeyRing) -> Rejoining:
+def prepare_rejoin(settings: NodeSettings, network: Network, ring: KeyRing) -> RejoinReport:
     """Abandon the parted secrets of a stopped node; a full restore must follow. It may be repeated.
 
     Raises SettingsError, StoreError, OSError.
@@ -69,7 +69,9 @@ def _list_parted(
     return parted
 
 
-def _abandon(connection: sqlite3.Connection, sp: str, ring: KeyRing, parted: list[PartedChain]) -> Rejoining:
+def _abandon(
+    connection: sqlite3.Connection, sp: str, ring: KeyRing, parted: list[PartedChain]
+) -> RejoinReport:
     key_ids = [secret.key_id for chain in parted for secret in chain.secrets]
     rows = (row for key_id in key_ids for row in decrypted_table.rows_with_key(connection, key_id))
     messages = note_abandoned(connection, {row.source for row in rows if row.sp == sp})
@@ -78,4 +80,4 @@ def _abandon(connection: sqlite3.Connection, sp: str, ring: KeyRing, parted: lis
     ring.abandon(
         AbandonedSecrets(one.secrets[0].broker, one.secrets[0].investor, one.position, end) for one in parted
     )
-    return Rejoining(len(parted), messages)
+    return RejoinReport(len(parted), messages)

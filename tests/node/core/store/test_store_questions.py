@@ -27,7 +27,8 @@ def read_whole(connection: sqlite3.Connection, asked: str) -> Iterator[str]:
     """The steps of a query's plan that read all of a table, or all that one client has ever sent."""
     if not re.match("SELECT|UPDATE|DELETE", asked) or NEWEST.search(asked):
         return
-    for *_, step in connection.execute(f"EXPLAIN QUERY PLAN {asked}", [None] * asked.count("?")):
+    count = max(map(int, re.findall(r"\?(\d+)", asked)), default=asked.count("?"))
+    for *_, step in connection.execute(f"EXPLAIN QUERY PLAN {asked}", [None] * count):
         if ALL_OF_ONE.match(step) and not any(name in step for name in WAITING):
             yield step
 
