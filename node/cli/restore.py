@@ -123,6 +123,7 @@ def restore(
 
 
 def _prepare_rejoin(settings: NodeSettings, console: Console) -> None:
+    configure_logging(level=LogLevel.WARNING)
     ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
     found = prepare_rejoin(settings, load_network(settings.network_file), ring)
     console.print(f"Relationships that rejoin: {found.relationships:,}.")
