@@ -46,7 +46,7 @@ def complete_chain(
         text: LiteralString = "a chain has at most one agent, two intermediaries, one custodian and one owner"
         raise violation(Rule.NOT_ALLOWED, text)
     if (between and not custodians) or any(one.party is None for one in (*between, *custodians)):
-        raise violation(Rule.MISSING, "the chain has a gap: name its custodian, and each intermediary")
+        raise violation(Rule.REQUIRED, "the chain has a gap: name its custodian, and each intermediary")
     first = agents[0] if agents else ChainParty(role=ChainRole.AGENT)
     last = owners[0] if owners else ChainParty(role=ChainRole.OWNER)
     if (agent and first.party not in (None, agent)) or (account and last.account not in (None, account)):

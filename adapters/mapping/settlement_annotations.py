@@ -178,7 +178,11 @@ def _with_short_sale(message: Message, statements: Sequence[_Statement]) -> Mess
     if (sale := next(filter(None, stated), None)) is None:
         return message
     return with_settlements(
-        message, [_with_conditions(one, Conditions(short_sale=sale)) for one in list_settlements(message)]
+        message,
+        [
+            _with_conditions(one, Conditions.model_validate({"short_sale": sale}))
+            for one in list_settlements(message)
+        ],
     )
 
 

@@ -66,7 +66,7 @@ def has_copy_field(format_name: str, name: str, code: str) -> bool:
 
 def write_mt_conditions(fields: Tree, conditions: Conditions) -> None:
     """Add conditions to an MT513, MT514, MT515, MT518, MT541 or MT543."""
-    trade = fields.get("TRADDET") or fields.get("CONFDET") or fields["ORDRDET"]
+    trade: Tree = fields.get("TRADDET") or fields.get("CONFDET") or fields["ORDRDET"]
     for name, code in list_conditions(conditions):
         if name == "short_sale" or not ("TRADDET" in fields or has_copy_field("swift_mt", name, code)):
             continue

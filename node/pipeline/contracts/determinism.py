@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "4f99198fb0c860036478c5b1773f4c67509645481766fbf83b111adb5c61b21f"
+JUDGED = "910bd3755864b4f943cf16c746a725397a873269169ef0a0527b24210837c219"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -286,3 +286,12 @@ def test_an_own_layout_must_write_each_condition_and_party():
     assert not unwritten(
         "conditions/hold", *(f"other/chain[role=custodian]/{one}" for one in ("party", "account"))
     )
+
+
+@pytest.mark.parametrize(
+    ("roles", "cause"), [("intermediary", "gap"), ("custodian custodian", "at most"), ("agent", "differ")]
+)
+def test_a_faulty_chain_is_rejected_with_its_cause(roles: str, cause: str):
+    chain = [{"role": one, "party": "GLOBGB2L"} for one in roles.split()]
+    with pytest.raises(ValueError, match=cause):
+        SettlementSide.model_validate({"agent": "SUBCHKHH", "chain": chain})
