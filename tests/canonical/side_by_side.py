@@ -238,6 +238,11 @@ def differs_only_in_foreign_tax(pair: Pair) -> bool:
     )
 
 
+def only_adds_calculation(pair: Pair) -> bool:
+    without = normalize(pair.new[-1]).model_copy(update={"calculation": None})
+    return pair.statuses[1] == "MAGR" and without == pair.old[-1] != normalize(pair.new[-1])
+
+
 def compares_waived_field(pair: Pair) -> bool:
     waived = {name for name, one in pair.six.rules.compare.fund.tolerances.items() if not one.compares}
     return pair.statuses[1] == "MISM" and set() < list_changed_fields(pair) <= waived & {"net", *ESSENTIAL}
@@ -262,6 +267,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
     "affirmation at several prices": affirms_several_prices,
     "withheld amounts": lambda p: p.is_rejected("these figures wait") and p.statuses[0] != "rejection",
     "essential fields": compares_waived_field,
+    "adopted calculation": only_adds_calculation,
     "currencies": differs_only_in_foreign_tax,
     "calculated figure": lambda p: (
         p.six.rules.compare.fund.rests_on_calculation
