@@ -59,7 +59,6 @@ class SimulatedHost(Node):
     downtime: float = 0.0
     store: VirtualStore | None = None
     _in_effect: NodeSettings | None = None
-    _reader: sqlite3.Connection | None = None
     _is_restoring: bool = False
     _power: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -123,7 +122,7 @@ class SimulatedHost(Node):
         )
         roles = HostRoles(lambda: self.settings, *parts, lease, self._apply_settings, self.pace)
         async with self.store:
-            with self.watched(), closing(read_store(self.folder / STORE_FILE)) as self._reader:
+            with self.watched():
                 if self._is_restoring:
                     await self._catch_up()
                 else:
@@ -166,8 +165,8 @@ class SimulatedHost(Node):
     def trace(self, reference: str) -> Trace:
         """Return what `yakujo trace` shows."""
         try:
-            with self._own_context():
-                return trace(StoreReader(self.settings, self.network, self._reader), reference)
+            with self._own_context(), closing(read_store(self.folder / STORE_FILE)) as connection:
+                return trace(StoreReader(self.settings, self.network, connection), reference)
         except sqlite3.OperationalError as error:
             raise find_udf_error(error) or error from error
 

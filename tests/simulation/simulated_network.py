@@ -68,7 +68,11 @@ class SimulatedNetwork:
         self.plan, self.story, self._folder, self._tasks = plan, story, folder, tasks
         self.ledger = MemoryLedger(plan.ledger_faults, plan.chance("ledger"))
         self.custodians = SimulatedCustodians(
-            story, plan.chance("custodians"), lambda *sent: self.send(ClientMessage(*sent)), self.start
+            story,
+            plan.chance("custodians"),
+            lambda *sent: self.send(ClientMessage(*sent)),
+            self.start,
+            {firm for firm in JSON_CLIENTS if len(self.list_providers(firm)) > 1},
         )
         chance = plan.chance("custody")
         self.custody = {fund: chance.choice(["bank-a", "bank-a", "bank-b", None]) for fund in FUNDS}

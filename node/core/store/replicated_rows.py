@@ -65,10 +65,15 @@ _RULES: Final = {  # in the order in which they are applied
         "delivery", ("client", "id"), ("INSERT",), copied_if=f"{_UNMADE} AND sealed_key IS NULL"
     ),
 }
+_UNSENT_REJECTION: Final = """submission WHERE fate = 'answered' AND (source, client) IN (
+    SELECT source, client FROM delivery WHERE delivered IS NULL AND +kind = 'refusal' AND +outcome = '')"""
+"""The messages whose rejection still waits. They are unfinished: no other host may know of them."""
 _OPEN: Final = {
-    "arrival": "SELECT client, origin FROM raw WHERE state = 'stored'"
-    " UNION ALL SELECT client, origin FROM raw WHERE state = 'held'",
-    "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)",
+    "arrival": "SELECT client, origin FROM raw WHERE state = 'stored'"  # noqa: S608 - a constant
+    " UNION ALL SELECT client, origin FROM raw WHERE state = 'held'"
+    f" UNION ALL SELECT client, origin FROM raw WHERE id IN (SELECT raw FROM {_UNSENT_REJECTION})",
+    "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)"  # noqa: S608 - a constant
+    f" UNION ALL SELECT client, source FROM {_UNSENT_REJECTION}",
     "part": "SELECT client, mapping, key, number FROM part",
     "attempt": "SELECT client, id FROM delivery_attempt",
     "delivery": "SELECT client, id FROM delivery WHERE delivered IS NULL ORDER BY client, number",
@@ -200,6 +205,9 @@ def discard_open_rows(connection: sqlite3.Connection, institution: str, clients:
     for statement in (
         "DELETE FROM part WHERE {}",
         "DELETE FROM submission WHERE fate = 'under way' AND {} AND source NOT IN (SELECT source FROM said)",
+        "UPDATE raw SET state = 'stored' WHERE +state = 'answered' AND sealed_key IS NULL AND {}"  # noqa: S608 - a constant
+        f" AND id IN (SELECT raw FROM {_UNSENT_REJECTION})",
+        f"DELETE FROM {_UNSENT_REJECTION} AND {{}}",  # noqa: S608 - a constant
         # Without its origin, the arrival is taken anew if the client repeats it.
         "UPDATE raw SET state = 'answered', origin = 'discarded:' || id || ':' || origin"
         " WHERE state = 'stored' AND {} AND NOT EXISTS (SELECT 1 FROM submission WHERE raw = raw.id)",
