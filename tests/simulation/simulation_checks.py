@@ -41,6 +41,8 @@ def _check_fund(trade: SimulatedTrade, firm: str, fund: str, agreed: AgreedFund)
             network.story.fail("wrong figures", text, trade.name)
         return
     shown = _list_shown(trade, firm, uti)
+    if shown and all(one.reference in network.custodians.kept and one.standing == "kept" for one in shown):
+        return  # its cancellation arrived first, and a person must ask the custodian
     reasons = [reason for one in shown if one.state == "held" for reason in one.why]
     text = f"{fund} of the {side} is shown as {', '.join(one.state for one in shown) or 'nothing'}"
     has_custodian = side == "broker" or network.custody.get(fund, "always") is not None
