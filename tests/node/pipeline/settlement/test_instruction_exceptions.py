@@ -203,6 +203,8 @@ async def test_a_detail_that_cannot_be_written_holds_the_instruction(tmp_path: P
 async def test_what_an_earlier_release_could_not_write_is_held(scene: Scene):
     [(reference, _)] = scene.sp2.rows(F1)
     scene.sp2.change("DELETE FROM delivery WHERE id GLOB ?", f"{reference}*")
+    unrecorded = "UPDATE instruction SET sender = '', recipients = '', dispatched = '' WHERE reference = ?"
+    scene.sp2.change(unrecorded, reference)
     row = (f"{reference}-custodian", "custodian", "result", "", "too long", 0)
     scene.sp2.change("INSERT INTO unwritten VALUES (?, ?, ?, ?, ?, ?)", *row)
     assert [one.state for one in settled(scene.sp2)] == ["held", "delivered"]
