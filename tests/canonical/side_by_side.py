@@ -243,6 +243,13 @@ def only_adds_calculation(pair: Pair) -> bool:
     return pair.statuses[1] == "MAGR" and without == pair.old[-1] != normalize(pair.new[-1])
 
 
+def only_lists_all_parts(pair: Pair) -> bool:
+    new = normalize(pair.new[-1])
+    if not isinstance(new, Result) or not new.cancellations or new == pair.old[-1]:
+        return False
+    return replace(new, funds=tuple({one.account: one for one in new.funds}.values())) == pair.old[-1]
+
+
 def compares_waived_field(pair: Pair) -> bool:
     waived = {name for name, one in pair.six.rules.compare.fund.tolerances.items() if not one.compares}
     return pair.statuses[1] == "MISM" and set() < list_changed_fields(pair) <= waived & {"net", *ESSENTIAL}
@@ -268,6 +275,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
     "withheld amounts": lambda p: p.is_rejected("these figures wait") and p.statuses[0] != "rejection",
     "essential fields": compares_waived_field,
     "adopted calculation": only_adds_calculation,
+    "result of a cancellation": only_lists_all_parts,
     "currencies": differs_only_in_foreign_tax,
     "calculated figure": lambda p: (
         p.six.rules.compare.fund.rests_on_calculation

@@ -7,6 +7,7 @@ It needs nothing but the canonical package: any interpreter that has pydantic an
 
 import hashlib
 import json
+import re
 import sys
 from collections.abc import Iterator
 from datetime import date, datetime, timedelta, timezone
@@ -31,8 +32,16 @@ CALENDAR = Calendar(
 )
 ENTRIES = Path(__file__).with_name("entries.jsonl")
 BONDS = Path(__file__).with_name("bonds.jsonl")
-YOUNGER = ("matching_model", "refused_by", "transaction_type", "bond")
+YOUNGER = (
+    "matching_model", "refused_by", "transaction_type", "bond", "by_currency", "chain", "codes", "conditions",
+    "derived", "disclosed", "expected", "listing_market", "parts", "per_piece", "step_out",
+)  # fmt: skip
 """Fields that records have gained since: nodes store no field without a value, and never did."""
+
+_YOUNGER_IN_PLACE = re.compile(
+    r'(?:("quantity":"[^"]*"),"settlement_currency":null|,"settlement":null(?=,"terms"))'
+)
+"""Those of a block and of a notice: funds had fields of the same names before."""
 
 
 def decisions(contract: str) -> list[str]:
@@ -84,7 +93,8 @@ def _text(record: Canonical) -> str:
     text = record.model_dump_json()
     for name in YOUNGER:
         text = text.replace(f'"{name}":null,', "")
-    return text
+    text = text.replace(',"step_out":null', "")
+    return _YOUNGER_IN_PLACE.sub(r"\1", text)
 
 
 if __name__ == "__main__":
