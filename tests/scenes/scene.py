@@ -47,7 +47,7 @@ DAY = date(2026, 11, 20)
 PACE = TaskIntervals(look=0.1, stagger=0.01, away=0.05)
 
 # Where acts are found that people have given, not nodes of themselves.
-FROM_ACTS = """FROM act WHERE act NOT LIKE '{{"act":"installed"%'"""
+FROM_ACTS = """FROM act WHERE act NOT LIKE '{"act":"installed"%'"""
 
 # What a node has yet to do: answer, publish, deliver, attest; announce its keys; sign what has come; say what
 # contracts it has.
