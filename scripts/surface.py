@@ -227,6 +227,8 @@ def _type_under(name: str, source: ast.Module, names: Tree) -> Any:
         match one:
             case ast.AnnAssign(target=ast.Name(id=found), annotation=told) if found == name:
                 return eval(ast.unparse(told), names)  # noqa: S307 - the same
+            case ast.arg(arg=found, annotation=ast.expr() as annotation) if found == name:
+                return eval(ast.unparse(annotation), names)  # noqa: S307 - the same
             case ast.Assign(targets=[ast.Name(id=found)], value=made) if found == name:
                 if not isinstance(made, ast.List):
                     return _type_of(made, source, names)

@@ -166,7 +166,8 @@ class Evidence:
             if any(one.step_out for one in parts):
                 statements = self.list_statements(Role.INVESTOR, parts[0].account)
                 splits = (
-                    getattr(one, "allocations", None) or getattr(one, "funds", ()) for one in statements
+                    getattr(one, "allocations", None) or getattr(one, "funds", None) or ()
+                    for one in statements
                 )
                 own = (
                     [one for one in split if one.step_out and one.account.code == code] for split in splits

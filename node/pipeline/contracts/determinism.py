@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "910bd3755864b4f943cf16c746a725397a873269169ef0a0527b24210837c219"
+JUDGED = "a47b1176184b15e5e4ee9e78c60b4c43d6e75529f3b09aa2c802f22121cf0b17"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
