@@ -57,6 +57,9 @@ NEWEST = "matching/5"
 DRAFTS = frozenset({"matching/6"})
 """Versions that may still change: a plan can name one for a trial, and no member can vote for it."""
 
+LATEST = "matching/6"
+"""The last version, even if it is a draft. The demo and the benchmarks run on it."""
+
 SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6"})
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""
 

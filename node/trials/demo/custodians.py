@@ -32,7 +32,7 @@ from node.trials.demo.instruments import list_market_ssis
 from node.trials.demo.market import BROKER, EXTRA_MANAGERS, FIRMS, DemoFirm
 from node.trials.demo.provider_setup import build_folder_link
 from node.trials.demo.providers import DemoProvider
-from node.trials.demo.scenario import ScenarioBlock
+from node.trials.demo.scenario import DemoPayment, ScenarioBlock
 
 INSTRUCTING: Final = (*FIRMS, *EXTRA_MANAGERS)
 LOOK_SECONDS: Final = 0.1
@@ -230,3 +230,15 @@ def check_instructions(due: Counter[DemoInstruction], told: Counter[DemoInstruct
     for what, some in (("was not told", due - told), ("was told, and is not agreed,", told - due)):
         for one, times in some.items():
             yield f"the custodian of {one.client} {what} {times} times: {one}"
+
+
+def check_stated_values(
+    firm: DemoFirm, payments: Iterable[DemoPayment], files: Iterable[Path]
+) -> Iterator[str]:
+    """Describe each payment whose security and settlement chain are in none of a firm's instructions."""
+    texts = [file.read_text(encoding="utf-8") for file in files]
+    for payment in payments:
+        values = payment.in_broker_mt if firm is BROKER else payment.in_investor_iso
+        pattern = re.compile(".*".join(map(re.escape, values)), re.DOTALL)
+        if values and not any(map(pattern.search, texts)):
+            yield f"the custodian of {firm.client} has no instruction with {', '.join(values)}"

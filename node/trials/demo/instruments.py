@@ -1,6 +1,6 @@
-"""The demo's trades beyond Japanese shares: JGBs, a gilt ex-dividend, pence, and a US sale settled in yen.
+"""The demo's trades beyond Japanese shares: bonds, a bill, and shares in London, New York and Hong Kong.
 
-Their figures are worked out here, without the nodes' code. Except for the US sale, manager C only allocates,
+Their figures are worked out here, without the nodes' code. For JGBs and in London, manager C only allocates,
 so the nodes must calculate the broker's amounts from the coupon terms and the agreed charges. The bonds are
 fictitious, and their coupon dates follow the trade date.
 """
@@ -11,6 +11,8 @@ from datetime import date, timedelta
 from decimal import ROUND_DOWN, ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
+from canonical.chain import ChainParty, ChainRole
+from canonical.contracts import LATEST
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.trials.demo import fix_messages
@@ -20,7 +22,8 @@ from node.trials.demo.native_messages import DemoMessage
 from node.trials.demo.scenario import DemoPayment, ExpectedAnswers, Scenario, ScenarioBlock
 
 FUND: Final = MANAGER_C.funds[0].code
-_STAMP, _LEVY, _REGULATORY = "5", "6", "1"  # FIX 139
+_STAMP, _LEVY, _REGULATORY, _EXCHANGE = "5", "6", "1", "4"  # FIX 139
+_LOCAL_AGENT, _OMNIBUS = "DEMLHKHH", "OMNIBUS01"  # of the fund's global custodian, in Hong Kong
 _JGB_PAYS_ON, _GILT_PAYS_BY = 20, 27  # days of the month, clear of its end
 _HALF_YEAR_DAYS = 183  # they earn exactly half of a JGB's annual coupon
 
@@ -47,7 +50,7 @@ def _fees(currency: str, *fees: tuple[str, str]) -> list[dict[str, str]]:
 
 
 def list_instrument_trades(traded: date) -> tuple[InstrumentTrade, ...]:
-    """Return the five trades for a trade date."""
+    """Return the seven trades for a trade date."""
     return (
         _jgb(traded, "JP199999AJ67", 10, percent="1.1", month=6, face=100_000_000, price="98.765", buys=True),
         _jgb(traded, "JP199999AK98", 5, percent="0.4", month=3, face=500_000_000, price="99.42", buys=False),
@@ -75,6 +78,58 @@ def list_instrument_trades(traded: date) -> tuple[InstrumentTrade, ...]:
                 **{"737": "34732365", "736": "JPY", "155": "150.25", "156": "M"},
             },
             DemoPayment(fund=FUND, buys=False, quantity=1_000, net=Decimal(34_732_365)),
+        ),
+        _hong_kong_share(add_business_days(traded, 2, "hk")),
+        _us_bill(add_business_days(traded, 1, "us")),
+    )
+
+
+def _hong_kong_share(settles: date) -> InstrumentTrade:
+    """Build a purchase for 1,025,000 Hong Kong dollars, which the broker delivers to a local agent."""
+    isin, net = "KYG875721634", "1027135.59"
+    fees = _fees("HKD", (_STAMP, "1025"), (_LEVY, "27.68"), (_EXCHANGE, "57.91"))
+    chain = (f"SAFE//70{FUND}", "RECU//DCMCJPJT", f"SAFE//{_OMNIBUS}", f"REAG//{_LOCAL_AGENT}")
+    return InstrumentTrade(
+        "Hong Kong share bought through a global custodian and its local agent",
+        {"isin": isin, "name": "テンセント", "english_name": "Tencent Holdings", "kind": "share"},
+        settles,
+        {"54": "1", "53": "2000", "6": "512.5", "15": "HKD", "207": "XHKG"},
+        {"12": "1025", "136": fees, "154": net},
+        DemoPayment(
+            fund=FUND,
+            buys=True,
+            quantity=2_000,
+            net=Decimal(net),
+            currency="HKD",
+            in_broker_mt=(f"ISIN {isin}", *chain, "PSET//XHKCHKH1"),
+            in_investor_iso=("<BICFI>DCMCJPJT", f"<ISIN>{isin}", "<AnyBIC>XHKCHKH1"),
+        ),
+    )
+
+
+def _us_bill(settles: date) -> InstrumentTrade:
+    """Build a purchase of a bill that both sides name only by its CUSIP. Custodians must get its ISIN."""
+    cusip, isin = "912797ZZ3", "US912797ZZ37"
+    return InstrumentTrade(
+        f"US Treasury bill named by its CUSIP, {cusip}, and instructed by ISIN",
+        {
+            "isin": isin,
+            "name": "架空米国短期国債",
+            "english_name": "Demo Treasury Bill",
+            "kind": "government_bond",
+        },
+        settles,
+        {"48": cusip, "22": "1", "54": "1", "53": "5000000", "6": "98.9875", "423": "1", "15": "USD"},
+        {"12": "0", "154": "4949375"},
+        DemoPayment(
+            fund=FUND,
+            buys=True,
+            quantity=5_000_000,
+            net=Decimal(4_949_375),
+            currency="USD",
+            is_face=True,
+            in_broker_mt=(f"ISIN {isin}", "REAG/USFW/999900029", "PSET//FRNYUS33"),
+            in_investor_iso=(f"<ISIN>{isin}", "<AnyBIC>FRNYUS33", "<Id>999900016"),
         ),
     )
 
@@ -142,12 +197,18 @@ _PLACES: Final = (
     ({"security": "JP1"}, "BOJPJPJT", None),
     ({"market": "GB"}, "CRSTGB22", "CREST"),
     ({"market": "US", "currency": "JPY"}, "DTCYUS33", "DTC"),
+    ({"security": "US912"}, "FRNYUS33", "Fedwire"),
+    ({"currency": "HKD"}, "XHKCHKH1", None),
 )
-_PARTICIPANTS: Final = {"CREST": ("DEMO1", "DEMO2"), "DTC": ("00009901", "00009902")}
+_PARTICIPANTS: Final = {
+    "CREST": ("DEMO1", "DEMO2"),
+    "DTC": ("00009901", "00009902"),
+    "Fedwire": ("999900016", "999900029"),
+}
 
 
 def add_to_plan(plan: Mapping[str, Any], traded: date) -> dict[str, Any]:
-    """Add to a founding plan the securities, London's calendar, and the UK's charges for manager C."""
+    """Add to a founding plan the latest matching, the securities, and London's calendar and charges."""
     relationships = [
         {**one, "rules": _RULES} if one["investor"] == MANAGER_C.lei else one for one in plan["relationships"]
     ]
@@ -155,7 +216,13 @@ def add_to_plan(plan: Mapping[str, Any], traded: date) -> dict[str, Any]:
     days = [traded + timedelta(days=number) for number in range(31)]  # enough for the ex-dividend date
     closed = [day.isoformat() for day in days if is_holiday(day, "london")]
     london = {"name": "LONDON", "first": days[0].isoformat(), "last": days[-1].isoformat(), "closed": closed}
-    return {**plan, "relationships": relationships, "securities": securities, "calendars": [london]}
+    return {
+        **plan,
+        "contract": LATEST,
+        "relationships": relationships,
+        "securities": securities,
+        "calendars": [london],
+    }
 
 
 def list_market_ssis(firm: DemoFirm, usual: StandingDetail) -> Iterator[StandingDetail]:
@@ -163,10 +230,13 @@ def list_market_ssis(firm: DemoFirm, usual: StandingDetail) -> Iterator[Standing
     if firm is BROKER or usual.account == FUND:
         for keys, place, depository in _PLACES:
             number = _PARTICIPANTS[depository][firm is not BROKER] if depository else None
-            cash = f"JPY{firm.bic[:4]}" if "currency" in keys else None
+            cash = f"JPY{firm.bic[:4]}" if keys.get("currency") == "JPY" else None
             own = (usual.own or SettlementSide()).model_copy(
                 update={"participant": number, "cash_account": cash}
             )
+            if keys.get("currency") == "HKD" and firm is not BROKER:
+                custodian = ChainParty(role=ChainRole.CUSTODIAN, party=own.agent, account=_OMNIBUS)
+                own = SettlementSide(agent=_LOCAL_AGENT, account=own.account, chain=(custodian,))
             yield usual.model_copy(update={**keys, "place": place, "own": own})
 
 
@@ -191,7 +261,7 @@ def _script(number: int, trade: InstrumentTrade, traded: date) -> ScenarioBlock:
     fund = {"79": FUND, "80": trade.terms["53"]}
     stated = {**shared, "78": [{**fund, "13": "3", **trade.amounts}]}
     allocation = {**stated, "70": investor, "626": "1"}
-    if "736" not in trade.amounts:  # no rule can calculate a rate
+    if trade.terms["15"] not in ("USD", "HKD"):  # the rules lack these markets' charges
         allocation = fix_messages.mark_as_calculated({**allocation, "78": [fund]})
     for message in (
         DemoMessage(

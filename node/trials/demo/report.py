@@ -14,6 +14,7 @@ from node.trials.demo.custodians import (
     INSTRUCTING,
     DemoInstruction,
     check_instructions,
+    check_stated_values,
     count_expected_instructions,
     list_instruction_files,
     parse_instructions,
@@ -26,6 +27,7 @@ from node.trials.demo.market import (
     EXTRA_MANAGERS,
     FIRMS,
     MANAGER_A,
+    MANAGER_C,
     MANAGERS,
     THIRD_PARTIES,
     DemoFirm,
@@ -158,7 +160,7 @@ def build_report(
     """Build the report of a demo that has become idle and is still running."""
     told = Counter(chain.from_iterable(_instructed(demo)))
     due = count_expected_instructions(demo.scenario.all_blocks, INSTRUCTING)
-    deviations = [*demo.deviations(), *check_instructions(due, told)]
+    deviations = [*demo.deviations(), *check_instructions(due, told), *_check_instruments(demo)]
     secrecy = tuple(_secrecy(demo))
     refused = tuple(_refusals(demo))
     return DemoReport(
@@ -188,6 +190,12 @@ def build_report(
 def _instructed(demo: Demo) -> Iterator[Iterator[DemoInstruction]]:
     for firm in INSTRUCTING:
         yield parse_instructions(firm, list_instruction_files(firm, demo.providers[firm.sp]))
+
+
+def _check_instruments(demo: Demo) -> Iterator[str]:
+    payments = [block.payment for block in demo.scenario.blocks if block.payment is not None]
+    for firm in (BROKER, MANAGER_C):
+        yield from check_stated_values(firm, payments, list_instruction_files(firm, demo.providers[firm.sp]))
 
 
 def _stories(demo: Demo) -> Iterator[StoryCount]:

@@ -51,7 +51,10 @@ class ExpectedAnswers:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DemoPayment:
-    """One fund's settlement, as custodians must be instructed. is_face: the quantity is a face amount."""
+    """One fund's settlement, as custodians must be instructed. is_face: the quantity is a face amount.
+
+    in_broker_mt, in_investor_iso: the values that each side's instruction must also have, in order.
+    """
 
     fund: str
     buys: bool
@@ -59,6 +62,8 @@ class DemoPayment:
     net: Decimal
     currency: str = "JPY"
     is_face: bool = False
+    in_broker_mt: tuple[str, ...] = ()
+    in_investor_iso: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)
