@@ -20,6 +20,8 @@ from node.operations.proofs.export import VerifiedProof
 from node.operations.proofs.export import prove as proven
 from node.operations.proofs.proof import write_proof
 from node.operations.proofs.subjects import ProofSubject, find_subjects
+from node.operations.proofs.terms import TermsVerdict
+from node.operations.proofs.terms_export import prove_terms
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 from node.reporting.inspection.trade_trace import TraceNotFoundError
 
@@ -40,6 +42,23 @@ class ExportedProof(BaseModel):
     disclosure: Path | None
 
 
+class ExportedTerms(BaseModel):
+    """A file written by `yakujo prove --terms`."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    file: Path
+    verdict: TermsVerdict
+
+
+TermsOnly = Annotated[
+    bool,
+    typer.Option(
+        "--terms",
+        help="Write instead one file that shows a trade's agreed terms, attested by both sides. "
+        "From matching/6 on.",
+    ),
+]
 Named = Annotated[
     str,
     typer.Argument(
@@ -64,6 +83,7 @@ def prove(
     folder: Folder = HERE,
     *,
     output: Output = HERE,
+    terms: TermsOnly = False,
     disclose: Annotated[
         bool,
         typer.Option(
@@ -88,6 +108,11 @@ def prove(
     code 2: REF is unknown, or too few members have signed yet; they sign within about a second.
     """
     settings = load_node_settings(folder)
+    if terms:
+        if disclose or without_keys:
+            raise SettingsError("--terms does not go with --disclose or --without-keys")
+        _export_terms(name, settings, output, as_json=as_json)
+        return
     if disclose and without_keys:
         raise SettingsError("--disclose needs keys: leave out --without-keys")
     ring = None if without_keys else KeyRing.load(settings.keys_folder, load_key_protection(settings))
@@ -102,6 +127,27 @@ def prove(
         print_json(written)
     else:
         _print(written, settings, clock)
+
+
+def _export_terms(name: str, settings: NodeSettings, output: Path, *, as_json: bool) -> None:
+    ring = KeyRing.load(settings.keys_folder, load_key_protection(settings))
+    with open_reader(settings) as view:
+        proofs = prove_terms(view, name, ring)
+    output.mkdir(parents=True, exist_ok=True)
+    written = []
+    for trade, (raw, verdict) in proofs.items():
+        write_private(file := output / f"trade-{trade}.json", raw)
+        written.append(ExportedTerms(file=file, verdict=verdict))
+    if as_json:
+        print_json(written)
+        return
+    console = make_console()
+    for one in written:
+        sides = f"{one.verdict.broker.name} and {one.verdict.investor.name}"
+        console.print(f"{one.file}: the terms that {sides} attested, readable by anybody", soft_wrap=True)
+    console.print(
+        f"Check it: yakujo verify {written[0].file} --network {settings.network_file}", soft_wrap=True
+    )
 
 
 def _disclosure(view: StoreReader, ring: KeyRing, found: VerifiedProof) -> bytes | None:

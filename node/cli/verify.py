@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterable
+from functools import partial
 from pathlib import Path
 from typing import Annotated, TypeAlias
 
@@ -10,6 +11,7 @@ from rich.table import Table
 
 from node.cli.market_clock import MarketClock
 from node.cli.options import AsJson, make_console, print_json
+from node.cli.verified_terms import print_terms
 from node.consortium.encryption.document import OPENING_BYTES_MAX
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
@@ -27,8 +29,9 @@ from node.operations.proofs.disclosure import (
 )
 from node.operations.proofs.keys import NonMemberKeyError
 from node.operations.proofs.proof import PROOF_BYTES_MAX, ProofInvalidError, read_proof
+from node.operations.proofs.terms import TermsVerdict, verify_terms
 
-Found: TypeAlias = ProofVerdict | Refutation | DisclosureFailure
+Found: TypeAlias = ProofVerdict | TermsVerdict | Refutation | DisclosureFailure
 Key = Annotated[
     Path | None,
     typer.Option(
@@ -95,9 +98,14 @@ def _found(
 ) -> Found:
     raw = _read(file, PROOF_BYTES_MAX)
     key = _read(disclosure, OPENING_BYTES_MAX) if disclosure is not None else None
+    verify_entry = partial(verified, network=network, vkeys=keys, at_least=at_least)
     try:
+        if raw.startswith(b"{"):
+            if key is not None:
+                raise SettingsError("a proof of terms holds its own keys: leave out --disclosure")
+            return verify_terms(raw, network, verify_entry)
         proof = read_proof(raw)
-        verdict = verified(proof, network, vkeys=keys, at_least=at_least)
+        verdict = verify_entry(proof)
         return verdict if key is None else attach_content(verdict, read_proven_content(proof, key))
     except ProofInvalidError as error:
         return Refutation(reason=error.reason, text=str(error))
@@ -128,6 +136,9 @@ def _print(found: Found, clock: MarketClock) -> None:
             else "proof is valid, but the disclosure is not"
         )
         console.print(f"The {what}: {found.text}.", style="red", soft_wrap=True)
+        return
+    if isinstance(found, TermsVerdict):
+        print_terms(found, clock)
         return
     console.print(_sentence(found, clock), style="green", soft_wrap=True)
     table = Table(show_header=False, box=None, pad_edge=False)

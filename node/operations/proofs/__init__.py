@@ -5,4 +5,5 @@ export                          builds a proof from a node's store
 proof                           the proof's file format
 check, keys                     verify a proof without a node, and decide whose signatures count
 disclosure                      reveals the content of the proven entry
+terms, terms_export             prove a trade's agreed terms
 """

@@ -6,7 +6,7 @@ the most signatures is chosen, and of those the earliest. Each proof is verified
 
 import json
 import sqlite3
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -46,9 +46,10 @@ _SIZES = (
     " GROUP BY size ORDER BY size LIMIT ?"
 )
 _VOTES = (
-    "SELECT position FROM act WHERE fault IS NULL AND position < ? AND json_extract(act, '$.act')"
+    "SELECT position FROM act WHERE fault IS NULL AND position < ? AND (json_extract(act, '$.act')"
     " IN ('admit_member', 'remove_member', 'replace_member_key',"
-    " 'set_quorum', 'withdraw') ORDER BY position"
+    " 'set_quorum', 'withdraw')"
+    " OR json_extract(act, '$.institution.lei') IN (SELECT value FROM json_each(?))) ORDER BY position"
 )
 
 
@@ -126,7 +127,7 @@ def _proof(
         path=inclusion_path(connection, position, size),
         checkpoint=note,
         keys=(),
-        acts=tuple(_blocks_with_votes(connection, size)),
+        acts=tuple(list_vote_blocks(connection, size)),
     )
     keys = {sp: [parse_signing_key(key) for key in register.past_keys(sp)] for sp in {*signers, block.sp}}
     return attach_keys(bare, keys)
@@ -153,9 +154,9 @@ def _notes(connection: sqlite3.Connection, size: int) -> Iterator[bytes]:
         yield entry.note
 
 
-def _blocks_with_votes(connection: sqlite3.Connection, size: int) -> list[bytes]:
-    """Return the blocks with membership votes before a tree size, in order."""
-    positions = [position for (position,) in fetch_all(connection, _VOTES, size)]
+def list_vote_blocks(connection: sqlite3.Connection, size: int, admitted: Sequence[str] = ()) -> list[bytes]:
+    """Return the blocks with votes on members, or to admit these LEIs, before a tree size, in order."""
+    positions = [position for (position,) in fetch_all(connection, _VOTES, size, json.dumps(admitted))]
     return list(dict.fromkeys(stored_entry(connection, position).block for position in positions))
 
 

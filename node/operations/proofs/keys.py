@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from node.consortium.network.act import (
     ActInvalidError,
+    AdmitInstitution,
     AdmitMember,
     RemoveMember,
     ReplaceMemberKey,
@@ -62,6 +63,14 @@ def derive_trusted_keys(
     return TrustedKeys({**current, **told}, {**ever, **told})
 
 
+def replay_admissions(network: Network, acts: Iterable[bytes]) -> Network:
+    """Return the network with the institutions that blocks of votes admit. Raises ProofInvalidError."""
+    register = NetworkState(network)
+    for number, raw in enumerate(acts):
+        _vote(register, number, raw)
+    return register.now
+
+
 def _keys_named_by_reader(network: Network, vkeys: Sequence[VerifierKey]) -> dict[str, frozenset[bytes]]:
     """Validate the verifier keys that the user supplied, and group them by SP."""
     prefix = network_origin(network.name, network.id) + "/"
@@ -93,8 +102,8 @@ def _vote(register: NetworkState, number: int, raw: bytes) -> None:
             continue
 
 
-def _votes(block: Block) -> list[MembershipAct]:
-    votes = []
+def _votes(block: Block) -> list[MembershipAct | AdmitInstitution]:
+    votes: list[MembershipAct | AdmitInstitution] = []
     for raw in block.entries:
         try:
             entry = decode_entry(raw)
@@ -103,6 +112,8 @@ def _votes(block: Block) -> list[MembershipAct]:
             continue
         if isinstance(act, MembershipAct):
             votes.append(act)
+        elif isinstance(act, AdmitInstitution):  # its relationships depend on acts that a proof lacks
+            votes.append(act.model_copy(update={"relationships": ()}))
     return votes
 
 

@@ -39,6 +39,7 @@ class ProofFault(StrEnum):
     HEADER = "header"  # the signed header is not that of the entry's block
     ACTS = "acts"  # a block with votes is not signed by a member at that time
     MEMBERS = "members"  # too few members whose keys are known have signed
+    TERMS = "terms"  # not both sides attested these terms of a trade
 
 
 class ProofInvalidError(Exception):

@@ -9,12 +9,10 @@ from canonical.agreed.revisions import find_amendment, is_locked, keep_unamended
 from canonical.base import Canonical
 from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.state import Decision, View
-from canonical.encoding import canonical_bytes
 from canonical.message import TrustBankAffirmation
 from canonical.result import Result
 from node.core.store.internal_errors import raise_error_alarm
 from node.core.store.outcome_table import NO_RECORD, NO_REVISION, previous_result
-from node.pipeline.contracts.attestation import SerializedDecision
 from node.pipeline.contracts.matcher import MatchedSubmission
 from node.pipeline.history.agreed_encoding import encode_agreed
 from node.pipeline.history.agreed_trades import (
@@ -42,13 +40,12 @@ def build_records(connection: sqlite3.Connection, before: View, matched: Matched
 
 def without_records(matched: MatchedSubmission) -> MatchedSubmission:
     """Take the attested records out of an entry's results, which are read far more often."""
-    outcomes, texts = list(matched.decision.outcomes), list(matched.written.outcomes)
+    outcomes = list(matched.decision.outcomes)
     for number, one in enumerate(outcomes):
         if isinstance(one, Result) and one.agreed is not None:
             outcomes[number] = one.model_copy(update={"agreed": None})
-            texts[number] = canonical_bytes(outcomes[number])
     decision = Decision(matched.decision.changes, tuple(outcomes))
-    return matched._replace(decision=decision, written=SerializedDecision(texts, matched.written.changes))
+    return matched._replace(decision=decision)
 
 
 def _build_record(
@@ -65,7 +62,7 @@ def _build_record(
         attested = result.agreed.model_copy(update={"trade": result.trade})  # the store's id may be qualified
         if result.waiting is not None:
             index_confirmations(connection, attested)
-        return encode_agreed(attested)
+        return encode_agreed(attested, matched.digests)
     if result.contract.partition(":")[0] in WITH_AGREED_TRADE:
         # A judgement about a destroyed day gives a status and no figures.
         return NO_RECORD if states_agreement(result) and not result.funds and not was_agreed else NO_REVISION

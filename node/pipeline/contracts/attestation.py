@@ -1,13 +1,15 @@
 """Attestations: a node's signed digests of its matching results, encrypted for the two parties.
 
 An attestation lists ledger positions, each with a digest of all outcomes and state changes there. Nodes that
-reached the same result have the same digest.
+reached the same result have the same digest. Agreed records enter it by digests of their own, so that one
+can be shown to an outsider without the rest (node.operations.proofs.terms).
 """
 
 import base64
 import binascii
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -16,8 +18,9 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from pydantic import Field, TypeAdapter
 
 from canonical.base import Canonical
-from canonical.encoding import canonical_bytes, from_canonical_bytes
+from canonical.encoding import canonical_bytes, digest, from_canonical_bytes
 from canonical.identifiers import Lei
+from canonical.result import AnyOutcome, Result
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network.network_file import Delegation
 from node.consortium.network_state.state import NetworkState
@@ -60,22 +63,50 @@ ATTESTATION: TypeAdapter[Attestation] = TypeAdapter(Attestation)
 class SerializedDecision:
     """The serialized outcomes and state changes of matching one entry. A None change is a deletion.
 
-    Index records are left out (canonical.contracts.is_list).
+    Index records are left out (canonical.contracts.is_list). records: the digests of the results' agreed
+    records, which `outcomes` omit.
     """
 
     outcomes: Sequence[bytes]
     changes: Mapping[str, str | None]
+    records: Sequence[str] = ()
+
+
+def serialize_decision(
+    outcomes: Iterable[AnyOutcome], changes: Mapping[str, str | None]
+) -> SerializedDecision:
+    """Serialize an entry's outcomes. changes: serialized already."""
+    texts, records = [], []
+    for one in outcomes:
+        if isinstance(one, Result) and one.agreed is not None:
+            records.append(digest(one.agreed))
+            texts.append(canonical_bytes(one.model_copy(update={"agreed": None})))
+        else:
+            texts.append(canonical_bytes(one))
+    return SerializedDecision(texts, changes, records)
 
 
 def decision_digest(contract: str, written: SerializedDecision) -> str:
     """Return the SHA-256, in hex, of one entry's matching outcomes and state changes."""
+    return join_digests(list_digests(contract, written))
+
+
+def join_digests(digests: Sequence[str]) -> str:
+    """Return the digest to attest for `list_digests`. Without agreed records, that is the first."""
+    if len(digests) == 1:
+        return digests[0]
+    return hashlib.sha256("\n".join(("yakujo decision 2", *digests)).encode()).hexdigest()
+
+
+def list_digests(contract: str, written: SerializedDecision) -> tuple[str, ...]:
+    """Return the digest of a decision without its agreed records, and then that of each record."""
     parts = list(written.outcomes)
     for key, text in sorted(written.changes.items()):
         parts += (key.encode(), (text or "").encode())
     told = [f"yakujo decision 1\n{contract}\n{len(written.outcomes)}\n".encode()]
     for part in parts:
         told += (len(part).to_bytes(8, "big"), part)
-    return hashlib.sha256(b"".join(told)).hexdigest()
+    return hashlib.sha256(b"".join(told)).hexdigest(), *written.records
 
 
 def build_attestation(
@@ -90,7 +121,7 @@ def build_attestation(
         contract=contract,
         items=tuple(AttestedEntry(position=position, digest=digest) for position, digest in items),
     )
-    statement = _statement(said, secret, sp)
+    statement = _statement(said, secret.network + secret.key_id, sp)
     signatures = tuple(
         InstitutionSignature(institution=lei, signature=base64.b64encode(keys[lei].sign(statement)).decode())
         for lei in (secret.broker, secret.investor)
@@ -110,12 +141,22 @@ def read_attestation(
         raise AttestationInvalidError("not an attestation in canonical form") from error
     if not found.signatures:
         raise AttestationInvalidError("an attestation is signed for at least one side")
-    statement = _statement(found, secret, sp)
+    statement = _statement(found, secret.network + secret.key_id, sp)
     for one in found.signatures:
         if one.institution not in (secret.broker, secret.investor):
             raise AttestationInvalidError("signed for an institution that is no party")
         _check(one, statement, sp, register.delegation(one.institution, sp, position))
     return found
+
+
+def is_signed_with(attestation: Attestation, lei: str, delegation: Delegation, scope: bytes) -> bool:
+    """Return whether a delegated key signed for an institution. scope: the network's id, then the key id."""
+    for one in attestation.signatures:
+        if one.institution == lei:
+            with suppress(AttestationInvalidError):
+                _check(one, _statement(attestation, scope, delegation.sp), delegation.sp, delegation)
+                return True
+    return False
 
 
 def _check(one: InstitutionSignature, statement: bytes, sp: str, delegation: Delegation | None) -> None:
@@ -128,7 +169,7 @@ def _check(one: InstitutionSignature, statement: bytes, sp: str, delegation: Del
         raise AttestationInvalidError(f"not signed by the key that {sp} has for the institution") from error
 
 
-def _statement(said: Attestation, secret: DaySecret, sp: str) -> bytes:
+def _statement(said: Attestation, scope: bytes, sp: str) -> bytes:
     """Build the bytes to sign, bound to the SP and (by key id) to network, relationship and day."""
     unsigned = canonical_bytes(said.model_copy(update={"signatures": ()}))
-    return b"yakujo attestation 1\n" + secret.network + secret.key_id + sp.encode() + b"\n" + unsigned
+    return b"yakujo attestation 1\n" + scope + sp.encode() + b"\n" + unsigned

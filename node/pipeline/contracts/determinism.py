@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "a47b1176184b15e5e4ee9e78c60b4c43d6e75529f3b09aa2c802f22121cf0b17"
+JUDGED = "43f7a0adb2a0e3f4c753d2028b274a65be9d2e8a900c5135d3cef6b4fc8309c1"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

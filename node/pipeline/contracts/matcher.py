@@ -14,13 +14,18 @@ from pydantic import ValidationError
 
 from canonical.base import Canonical
 from canonical.contracts.state import Decision, Entry, View
-from canonical.encoding import canonical_bytes
 from canonical.rules.versions import RulesOn
 from canonical.submission import ReadSubmission, Submission, read_submission
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.clients.known_fields import has_unsupported_fields, is_known_to_all, needs_newer_release
-from node.pipeline.contracts.attestation import SerializedDecision, decision_digest
+from node.pipeline.contracts.attestation import (
+    SerializedDecision,
+    decision_digest,
+    join_digests,
+    list_digests,
+    serialize_decision,
+)
 from node.pipeline.contracts.colliding_ids import list_new_ids
 from node.pipeline.contracts.entry_judgements import EntryJudgement, add_lone_sides, apply_judgement
 from node.pipeline.contracts.records import MatchStateCache, recall_archived, serialize_attested
@@ -48,7 +53,7 @@ class MatchedSubmission(NamedTuple):
     """A submission with the matching's decision, its serialized form and the digest to attest.
 
     is_attested: other nodes attested it, while they could read a day that has since been destroyed.
-    entry, rules: the matching's input.
+    entry, rules: the matching's input. digests: the parts of `digest`.
     """
 
     submission: Submission
@@ -58,6 +63,7 @@ class MatchedSubmission(NamedTuple):
     is_attested: bool
     entry: Entry
     rules: RulesOn
+    digests: tuple[str, ...]
 
 
 class SubmissionMatcher:
@@ -99,11 +105,9 @@ class SubmissionMatcher:
             plain.append(pair[0])
             stored.append(pair[1])
             changed |= pair[1].changes
-        outcomes = [[canonical_bytes(outcome) for outcome in one.outcomes] for one in plain]
-        texts = [serialize_attested(one.changes) for one in plain]
+        attested = [_serialize(one) for one in plain]
         sources = (entry.submission.source for _, entry, _ in admitted)
         recall_archived(connection, [*changed, *sources])
-        attested = map(SerializedDecision, outcomes, texts)
         decided = (
             self._decided(one, made, kept, own)
             for one, made, kept, own in zip(admitted, plain, stored, attested, strict=True)
@@ -181,14 +185,16 @@ class SubmissionMatcher:
     ) -> MatchedSubmission:
         opened, entry, rules = admitted
         stood = self.stood.get(opened.position)
-        digest = decision_digest(opened.contract.id, attested) if stood is None else stood.digest
+        digests = list_digests(opened.contract.id, attested)
+        digest = join_digests(digests) if stood is None else stood.digest
         written = attested if stored is plain else _serialize(stored)
-        return MatchedSubmission(entry.submission, stored, written, digest, stood is not None, entry, rules)
+        return MatchedSubmission(
+            entry.submission, stored, written, digest, stood is not None, entry, rules, digests
+        )
 
 
 def _serialize(decision: Decision) -> SerializedDecision:
-    outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
-    return SerializedDecision(outcomes, serialize_attested(decision.changes))
+    return serialize_decision(decision.outcomes, serialize_attested(decision.changes))
 
 
 def _mended(

@@ -26,13 +26,14 @@ class _PartGroup(Canonical):
 
 
 class _StoredTrade(Canonical):
-    """A record without its funds, and their parts."""
+    """A record without its funds, and their parts. digests: of its attested decision, for proofs."""
 
     head: AgreedTrade
     groups: tuple[_PartGroup, ...]
+    digests: tuple[str, ...] | None = None
 
 
-def encode_agreed(trade: AgreedTrade) -> str:
+def encode_agreed(trade: AgreedTrade, digests: tuple[str, ...] | None = None) -> str:
     """Serialize a record for the store."""
     parts = ((part, fund.settlement_currency) for fund in trade.funds for part in fund.parts)
     shared = groupby(
@@ -49,7 +50,13 @@ def encode_agreed(trade: AgreedTrade) -> str:
         )
         for (basis, terms, origin, sources, conditions), rows in shared
     )
-    return canonical_bytes(_StoredTrade(head=trade.model_copy(update={"funds": ()}), groups=groups)).decode()
+    head = trade.model_copy(update={"funds": ()})
+    return canonical_bytes(_StoredTrade(head=head, groups=groups, digests=digests)).decode()
+
+
+def read_digests(text: str) -> tuple[str, ...] | None:
+    """Return the parts of the digest that attests a stored record; None before matching/6."""
+    return _StoredTrade.model_validate_json(text).digests
 
 
 @lru_cache(_RECENT_MAX)

@@ -13,7 +13,7 @@ from itertools import cycle
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
-from canonical.contracts import CONTRACTS
+from canonical.contracts import CONTRACTS, LATEST
 from canonical.contracts.state import Decision, Entry
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
@@ -22,7 +22,7 @@ from canonical.rules import Rules
 from canonical.submission import Submission, read_submission
 from node.core.store.statements import declare
 from node.core.store.store import open_store
-from node.pipeline.contracts.attestation import SerializedDecision, decision_digest
+from node.pipeline.contracts.attestation import decision_digest, serialize_decision
 from node.pipeline.contracts.identity import contract_id
 from node.pipeline.contracts.records import MatchStateCache
 from node.pipeline.replica.replica import BATCH_BYTES_MIN
@@ -31,7 +31,6 @@ from node.trials.bench.matching_report import PARTS, StateFigures
 
 FUNDS_OF_BLOCKS = (1,) * 25 + (10,) * 12 + (100,)  # each size holds about a third of the open funds
 FILL_PER_COMMIT = 256  # submissions
-CONTRACT = "matching/2"
 TIME = datetime(2026, 11, 20, 15, 40, tzinfo=ZoneInfo("Asia/Tokyo"))  # of the ledger
 RULES = Rules()  # everything compared exactly, nothing calculated
 
@@ -43,8 +42,8 @@ class BenchMatchingState:
         self._connection = connection
         self._records = MatchStateCache()
         self._view = partial(self._records.get, connection)
-        self._apply = CONTRACTS[CONTRACT]
-        self._contract = contract_id(CONTRACT)
+        self._apply = CONTRACTS[LATEST]
+        self._contract = contract_id(LATEST)
         self._position = 0
 
     def decide(self, submission: Submission, digests: tuple[str, ...] = ()) -> Decision:
@@ -87,8 +86,8 @@ class BenchMatchingState:
         decoded = time.thread_time()
         decision = self.decide(submission, digests)
         decided = time.thread_time()
-        outcomes = [canonical_bytes(outcome) for outcome in decision.outcomes]
-        decision_digest(self._contract, SerializedDecision(outcomes, self._records.change(decision.changes)))
+        written = serialize_decision(decision.outcomes, self._records.change(decision.changes))
+        decision_digest(self._contract, written)
         took["decode"] += decoded - began
         took["contract"] += decided - decoded
         took["digest"] += time.thread_time() - decided

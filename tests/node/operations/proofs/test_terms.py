@@ -1,0 +1,128 @@
+"""An outsider verifies the terms that both sides attested, and learns of no other trade."""
+
+import json
+from functools import partial
+from pathlib import Path
+
+import forged_blocks
+import pytest
+import typer
+from forged_blocks import act, delegate, say
+from memory_ledger import MemoryLedger
+from messages import block, file, report
+from network_setup import BROKER, INVESTOR, client, founded, identity_of, keys_of, lei
+from released_members import CANCEL, REPLACE, SERVED, build_members, send
+from scene import Node, in_folder, running
+from store_reader import seen
+from typer.testing import CliRunner
+from versions import restarted, traded, vote
+
+from canonical.encoding import digest
+from node.cli.verify import verify
+from node.consortium.network.act import AdmitInstitution
+from node.consortium.network.network_file import Institution
+from node.consortium.setup.node_folder import write_toml
+from node.core.keys.keyring import KeyRing
+from node.operations.proofs.terms import TermsProof
+from node.operations.proofs.terms_export import prove_terms
+from node.reporting.inspection.trade_trace import TraceNotFoundError
+
+
+def export(node: Node, reference: str) -> dict:
+    with seen(node) as view:
+        [(raw, _)] = prove_terms(view, reference, KeyRing(node.keys)).values()
+    return json.loads(raw)
+
+
+def run_verify(node: Node, proof: dict) -> tuple[int, str]:
+    path, network = node.folder.with_name("trade.json"), node.folder.with_name("network.toml")
+    path.write_text(json.dumps(proof))
+    if not network.exists():
+        write_toml(network, node.network)
+    app = typer.Typer()
+    app.command()(verify)
+    done = CliRunner().invoke(app, [str(path), "--network", str(network)], catch_exceptions=False)
+    return done.exit_code, " ".join(done.stdout.split())
+
+
+async def test_only_the_attested_terms_are_valid(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger(), contract="matching/6")) as scene:
+        await scene.sp1.arrives("broker", report("ONE"))
+        await scene.sp1.arrives("broker", report("OTHER", isin="JP3435000009"))
+        await scene.sp2.arrives("investor", file(block("ONE"), block("OTHER", security="6758")))
+        await scene.settled()
+        proof, other = export(scene.sp2, "ONE"), export(scene.sp1, "OTHER")
+    check, text = partial(run_verify, scene.sp3), json.dumps(proof)
+    code, output = check(proof)
+    assert code == 0
+    for expected in (
+        f"{BROKER} signed by sp1",
+        f"{INVESTOR} signed by sp2",
+        "net 56972601 JPY",
+        "2026-11-25",
+    ):
+        assert expected in output
+    assert not any(word in text for word in ("OTHER", "JP3435000009", other["agreed"]["trade"]))
+
+    changed = json.loads(text.replace("56972601", "56972602"))
+    rehashed = [proof["digests"][0], digest(TermsProof.model_validate_json(json.dumps(changed)).agreed)]
+    for altered, cause in (
+        (changed, "they were altered"),
+        (changed | {"digests": rehashed}, "no attestation"),
+        (proof | {"agreed": other["agreed"]}, "they were altered"),
+        *((proof | {"attestations": [one, one]}, "no attestation") for one in proof["attestations"]),
+        ({}, "not a proof"),
+    ):
+        code, output = check(altered)
+        assert (code, cause in output) == (1, True)
+
+
+async def test_the_revision_in_force_is_proven(tmp_path: Path):
+    scene = build_members(tmp_path, 7)
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, "matching/6")
+    async with running(scene):
+        await send(scene, "AS J", 100, 200)
+        await send(scene, "AS", 100, action=REPLACE, commission=7)
+        assert "net 100000 JPY" in run_verify(scene.sp3, export(scene.sp1, "AS100-0"))[1]
+        await send(scene, "J", 100, action=REPLACE, commission=7)
+        assert "net 100007 JPY" in run_verify(scene.sp3, export(scene.sp1, "AS100-0"))[1]
+        await send(scene, "AS J", 200, action=CANCEL)
+        with pytest.raises(TraceNotFoundError, match="no trade that is agreed now"):
+            export(scene.sp1, "AS200-0")
+
+
+async def test_a_firm_that_joined_later_is_known_by_the_votes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    scene, new = in_folder(tmp_path, MemoryLedger(), contract="matching/6"), lei("TESTNEW")
+    monkeypatch.setattr(forged_blocks, "network", lambda: scene.sp1.network)
+    key = identity_of(new).public_text
+    firm = Institution(
+        lei=new, name="New", role="broker", identity_key=key, codes=[{"code": "18888", "issuer": "TSE"}]
+    )
+    admission = AdmitInstitution(institution=firm, relationships=[{"broker": new, "investor": INVESTOR}])
+    scene.sp3.keys = keys_of("sp3", (new,))
+    async with running(scene):
+        await vote(scene, act(admission), "sp1", "sp2")
+        await say(scene, scene.sp3, delegate(new, "sp3", 1))
+        await restarted(scene.sp3, clients=(client("broker", institution=new),))
+        await scene.sp3.arrives("broker", report("ONE"))
+        await scene.sp2.arrives("investor", file(block("ONE", broker="18888")))
+        await scene.settled()
+        proof = export(scene.sp2, "ONE")
+    assert f"New, {new} signed by sp3" in run_verify(scene.sp1, proof)[1]
+    [statement] = proof["statements"]
+    for change in (
+        {"votes": proof["votes"][:1]},
+        {"statements": []},
+        {"statements": [statement | {"number": 2}]},
+    ):
+        assert run_verify(scene.sp1, proof | change)[0] == 1
+
+
+async def test_an_earlier_version_attests_no_terms(tmp_path: Path):
+    async with running(in_folder(tmp_path, MemoryLedger(), contract="matching/5")) as scene:
+        await traded(scene, 1)
+        with pytest.raises(TraceNotFoundError, match="agreed before matching/6"):
+            export(scene.sp1, "B-1")
