@@ -374,7 +374,13 @@ def _names(body: list[ast.stmt]) -> Iterator[tuple[str, Any]]:
             case ast.ClassDef(name=name):
                 found = [(name, {"class": ", ".join(map(ast.unparse, one.bases)), **dict(_names(one.body))})]
             case ast.AnnAssign(target=ast.Name(id=name)):
-                found = [(name, ast.unparse(one.annotation) + (" = ..." if one.value else ""))]
+                kind = ast.unparse(one.annotation)
+                found = [(name, kind + (" = ..." if one.value or kind.startswith("NotRequired") else ""))]
+            case ast.ImportFrom(module=str(module), names=[alias]) if (
+                alias.asname == alias.name
+            ):  # it has moved
+                moved = dict(_names(ast.parse(getsource(import_module(module))).body))
+                found = [(alias.name, moved[alias.name])]
             case ast.Assign(targets=[ast.Name(id=name)]):
                 found = [(name, f"= {one.value.value!r}" if isinstance(one.value, ast.Constant) else "= ...")]
             case _:

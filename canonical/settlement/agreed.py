@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import TypedDict, TypeVar
+from typing import NotRequired, TypedDict, TypeVar
 
 from canonical.agreed import record
 from canonical.agreed.builder import build_fund, group_agreed_parts
@@ -111,7 +111,7 @@ class InstructedDetails(TypedDict):
     own: SettlementSide | None
     other: SettlementSide | None
     claim: CounterpartyClaim
-    conditions: Conditions | None
+    conditions: NotRequired[Conditions | None]
 
 
 def add_settlement_details(

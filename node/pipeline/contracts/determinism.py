@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "43f7a0adb2a0e3f4c753d2028b274a65be9d2e8a900c5135d3cef6b4fc8309c1"
+JUDGED = "af9b6c90eb2b91bc79861e39d5e7edc965bf96dba9436e34aad94642c3ba6c1f"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

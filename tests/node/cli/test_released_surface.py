@@ -55,8 +55,11 @@ OTHER_DEFAULTS = {
     ),
 }
 
-# Accrued interest may be negative. Whatever a release could hold is still a Charge: test_known_fields.py.
+# Accrued interest and fees may be negative, and a price has more decimals. Whatever a release could hold is
+# still a Charge: test_known_fields.py.
 WIDENED = {
+    "canonical.amounts.Fee.charge is SignedCharge, and was Charge",
+    "canonical.amounts.Price.value is UnitPrice, and was Rate",
     "canonical.trade.FundFigures.accrued is Accrued | None = ..., and was Charge | None = ...",
     "canonical.calculation.calculation.Totals.accrued is Accrued | None = ..., and was Charge | None = ...",
     "canonical.calculation.deal.Portion.accrued is SignedAmount | None = ..., and was Amount | None = ...",
@@ -66,8 +69,9 @@ WIDENED = {
 }
 UNSIGNED = r"0\.[0-9]*[1-9]|[1-9][0-9]*(\.[0-9]*[1-9])?"
 WIDENED |= {
-    f"the layout: {place}.accrued.amount takes string ..21 /^(0|-?({UNSIGNED}))$/ alone, "
+    f"the layout: {place}.{name}.amount takes string ..21 /^(0|-?({UNSIGNED}))$/ alone, "
     f"and took string ..21 /^(0|{UNSIGNED})$/"
+    for name in ("accrued", "fees.[].charge")
     for place in (
         "messages.[].funds.[]",
         "calculation.funds.[]",
