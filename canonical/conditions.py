@@ -19,7 +19,8 @@ def _sort_codes(codes: tuple[str, ...]) -> tuple[str, ...]:
 
 def _split_codes(value: object) -> object:
     """Accept a list that a mapping has read from one field, such as "SPEX XRTS"."""
-    return value.split() if isinstance(value, str) else value
+    codes = value.split() if isinstance(value, str) else value
+    return tuple(codes) if isinstance(codes, list) else codes  # strict reading of the ledger takes no list
 
 
 Indicator = Annotated[str, Field(pattern=r"^([A-Z0-9]{1,8}/)?[A-Z0-9]{4}$")]

@@ -81,6 +81,8 @@ class Tolerance(Clause):
     @model_validator(mode="before")
     @classmethod
     def _code_alone(cls, value: Any) -> Any:
+        if isinstance(value, dict) and isinstance(listed := value.get("by_currency"), list):
+            return value | {"by_currency": tuple(listed)}  # strict reading of the ledger takes no list
         return {"code": value} if isinstance(value, str) else value
 
     @model_validator(mode="after")
