@@ -10,6 +10,7 @@ from operator import itemgetter
 from adapters.format import NativeMessage
 from adapters.mapping.paths import parse_path
 from adapters.mapping.rules import HERE, PARENT, FieldRule, GroupRule, MappingFile, RuleLevel
+from adapters.mapping.stated_conditions import ConditionReader
 from adapters.mapping.unused_fields import find_unused_fields
 from canonical.problems import Problem, Rule
 
@@ -19,6 +20,7 @@ _OF_ONE_FIELD = frozenset(
 )
 _ENTRY = re.compile(r"\[[^\]]*\]")
 _LATER = re.compile(r"([^/\[]+)\[(?!1\])\d+\]")  # any entry after the first
+_OF_SETTLEMENT_PARTY = re.compile(r"(DlvrgSttlm|RcvgSttlm|Csh)Pties/\w+(/(Id|SfkpgAcct|CshAcct)(/\w+)?)?")
 
 
 def find_relevant_doubts(mapping: MappingFile, decoded: NativeMessage) -> list[Problem]:
@@ -29,9 +31,19 @@ def find_relevant_doubts(mapping: MappingFile, decoded: NativeMessage) -> list[P
     return [
         doubt
         for doubt in decoded.doubts
-        if _bare(doubt.field) in read
+        if (_bare(doubt.field) in read or _hides_settlement_detail(mapping, doubt))
         and not ((later := _LATER.match(doubt.field)) is not None and later[1] in of_first)
     ]
+
+
+def _hides_settlement_detail(mapping: MappingFile, doubt: Problem) -> bool:
+    """Return whether a misshapen element has lost a party, account or condition. These need no rule."""
+    if not mapping.message.startswith("setr.027") or doubt.rule not in (Rule.UNKNOWN_FIELD, Rule.STRUCTURE):
+        return False
+    place = _bare(doubt.field)
+    if _OF_SETTLEMENT_PARTY.fullmatch(place):
+        return place.split("/")[1] not in mapping.ignores
+    return ConditionReader(mapping.format, mapping.ignores).reads(place)
 
 
 def prefer_format_errors(

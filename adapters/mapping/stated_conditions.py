@@ -50,6 +50,11 @@ class ConditionReader:
                 unread.append(Annotation(AnnotationKind.CONDITION, place, text))
         return conditions, unread
 
+    def reads(self, place: str) -> bool:
+        """Return whether a native path is that of a condition, or lies within one."""
+        known = self._places.get(place.partition("/")[0], ())
+        return any(f"{place}/".startswith(f"{one}/") for one, _ in known)
+
     def _list_stated(self, level: Tree) -> Iterator[tuple[str, ConditionFields, str]]:
         for name in sorted(self._places.keys() & level.keys()):
             for place, fields in self._places[name]:

@@ -51,6 +51,16 @@ REFUSED = {
     "a reversal": ({"before": "<BizPrcTp><Cd>RSAL</Cd></BizPrcTp>"}, {"TradDtls/BizPrcTp/Cd"}),
     "a loan": ({"settlement": "<SttlmParams><SttlmTxTp><Cd>SECL</Cd></SttlmTxTp></SttlmParams>"},
                {"SttlmParams/SttlmTxTp/Cd"}),
+    "a hold in the shape of a sese.023": (
+        {"settlement": "<SttlmParams><SttlmTxTp><Cd>TRAD</Cd></SttlmTxTp>"
+         "<HldInd><Ind>true</Ind></HldInd></SttlmParams>"},
+        {"SttlmParams/HldInd"},
+    ),
+    "an account in the shape of a sese.023": (
+        {"settlement": "<RcvgSttlmPties><Pty1><Id><AnyBIC>CUSTJPJT</AnyBIC></Id>"
+         "<SfkpgAcct><Id>A7</Id></SfkpgAcct></Pty1></RcvgSttlmPties>"},
+        {"RcvgSttlmPties/Pty1/SfkpgAcct"},
+    ),
     "a margin trade": ({"details": "<CshMrgn>MRGO</CshMrgn>"}, {"TradDtls/CshMrgn"}),
     "a yield": ({"price": "<Val><Rate>1.5</Rate></Val><Tp>YIEL</Tp>"}, {"TradDtls/DealPric/Tp"}),
     "a face amount with a price of unknown unit": (
