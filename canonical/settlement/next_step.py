@@ -17,7 +17,8 @@ from canonical.settlement.conditions import list_conditions
 from canonical.settlement.identifiers import cancellation_reference, instruction_reference, release_reference
 from canonical.settlement.instruction import Function, SettlementInstruction
 from canonical.settlement.lifecycle import Progress, State, progress_of
-from canonical.trade import TransactionType
+from canonical.settlement.participants import is_among
+from canonical.trade import SettlementSide, TransactionType
 
 
 class Standing(Term):
@@ -114,11 +115,25 @@ def _settlement_terms(one: SettlementInstruction) -> dict[str, object]:
         "settlement_date": terms.settlement_date,
         "quantity": one.quantity,
         "net": (one.net.amount, one.net.currency, one.settlement_currency),
-        "parties": (one.place, one.own, one.other),
+        "parties": (
+            one.place,
+            _without_firm(one.own, one.owner.bic),
+            _without_firm(one.other, one.counterparty.bic),
+        ),
         "conditions": [
             each for each in list_conditions(one.conditions) if each[0] not in (*ADVISORY, "hold")
         ],
     }
+
+
+def _without_firm(side: SettlementSide | None, bic: str | None) -> SettlementSide | None:
+    """Drop the trading firm's name from the end of its chain: an unnamed owner means the same."""
+    if side is None or side.chain is None or bic is None:
+        return side
+    *banks, owner = side.chain
+    if owner.party is None or not is_among(owner.party, (bic,)):
+        return side
+    return replace(side, chain=(*banks, replace(owner, party=None)))
 
 
 def _explanation(one: SettlementInstruction) -> tuple[object, ...]:

@@ -15,6 +15,7 @@ from network_setup import client, network
 from adapters.mapping.rules import MappingFile
 from canonical.chain_comparison import compare_chains, flatten_side
 from canonical.conditions import Conditions, compare_conditions, merge_conditions, overlay_conditions
+from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.message import MESSAGE, Message
 from canonical.release.parties import Recipient, check_receiver
 from canonical.settlement.annotations import list_settlements, with_settlements
@@ -60,7 +61,7 @@ def side(named: dict[str, str]) -> SettlementSide:
 
 
 def stated(message: Message) -> Settlement:
-    assert MESSAGE.validate_json(message.model_dump_json()) == message
+    assert from_canonical_bytes(MESSAGE, canonical_bytes(message)) == message
     assert "YKJO/" not in (message.remarks or "")
     return list_settlements(message)[0]
 
@@ -166,6 +167,11 @@ def test_conditions_are_read_alike_in_mt_and_iso_20022():
     )
     assert stated(iso(parameters=parameters)).conditions == expected
     assert "YKJO/" in mt(settlement="SETR//TRAD STCO//NPAR STCO//PART").remarks
+
+
+def test_other_nodes_read_every_condition_from_the_ledger():
+    details = Settlement(investor=side(LONGEST), conditions=EVERY)
+    assert stated(with_settlements(mt(), [details])) == details
 
 
 def test_an_instruction_has_every_condition():
@@ -295,3 +301,11 @@ def test_a_faulty_chain_is_rejected_with_its_cause(roles: str, cause: str):
     chain = [{"role": one, "party": "GLOBGB2L"} for one in roles.split()]
     with pytest.raises(ValueError, match=cause):
         SettlementSide.model_validate({"agent": "SUBCHKHH", "chain": chain})
+
+
+@pytest.mark.parametrize("is_firm", [True, False])
+def test_naming_the_firm_as_owner_replaces_no_instruction(is_firm):
+    sent = replace(instruction(Movement.RECEIVE), other=side(GLOBAL))
+    due = replace(sent, other=side(GLOBAL | {"owner": sent.counterparty.bic if is_firm else "OTHRGB2L"}))
+    assert due.other != sent.other
+    assert list_changes(due, sent) == (() if is_firm else ("parties",))
