@@ -11,7 +11,7 @@ from canonical.release.evidence import Claim
 from canonical.release.signed_rules import TradeRules, is_tolerated
 from canonical.rules.compared import SecondCurrencyCompared
 from canonical.rules.tolerance import Tolerance
-from canonical.trade import FundFigures, Terms
+from canonical.trade import Figure, FundFigures, Terms
 
 _SECOND_CURRENCY: Final = SecondCurrencyCompared()
 _SETTLED: Final = ("quantity", "net", "settlement_amount")
@@ -51,6 +51,8 @@ def compare_claim(recorded: Claim, stated: Claim, role: Role, rules: TradeRules)
         for one in (commission, tax):
             ours[one.field], theirs[one.field] = one.broker, one.investor
         ours["fees"], theirs["fees"] = total(one.broker for one in fees), total(one.investor for one in fees)
+    if any(Figure.PRICE in (one.figures.derived or ()) for one in (recorded, stated)):
+        del ours["price"]  # it only restates the amounts, which are compared
     if stated.figures.step_out is not None:
         yield Deviation("quantity", format_number(recorded.figures.quantity), "0")
     pairs = {name: (ours[name], theirs[name]) for name in ours if theirs.get(name, ours[name]) != ours[name]}

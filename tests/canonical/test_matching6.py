@@ -4,17 +4,19 @@ from dataclasses import replace
 from decimal import Decimal
 
 import pytest
+from pydantic import TypeAdapter
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
 
 from canonical.conditions import Conditions
 from canonical.contracts.matching.v6.lifecycle import TRANSITIONS
 from canonical.difference_words import difference_text, explained
+from canonical.encoding import canonical_bytes, from_canonical_bytes
 from canonical.message import Message
 from canonical.result import Result
 from canonical.rules import Rules
 from canonical.submission import Submission
-from canonical.trade import Settlement, StepOut
+from canonical.trade import Figure, Settlement, StepOut
 from node.core.rules.needed_version import find_version_problem
 from node.core.rules.readings import list_doubtful_settings
 from node.pipeline.contracts.identity import PACKAGE, imported_names
@@ -233,6 +235,33 @@ def test_a_stepped_out_fund_needs_no_confirmation():
     assert (nets(result), [one.quantity for one in result.agreed.stepped_out]) == ([600_660], [400])
 
 
+@pytest.mark.parametrize(("quantity", "is_agreed"), [("600", True), ("500", False), ("700", False)])
+def test_a_broker_that_confirms_singly_leaves_out_a_stepped_out_fund(quantity, is_agreed):
+    desk = Desk()
+    desk.send(
+        INVESTOR, with_last_fund(message(TRADE | {"calculation": "K", "funds": FUNDS}), step_out=StepOut())
+    )
+    result = desk.broker(confirmation="C", quantity=quantity, funds=[f"A {quantity}"])
+    assert (result.agreed and nets(result)) == ([600_660] if is_agreed else None)
+
+
+@pytest.mark.parametrize(
+    ("derived", "price", "status"),
+    [
+        ((Figure.PRICE,), "1000.0004", "MAGR"),
+        ((Figure.PRICE,), "1000.001", "MISM"),
+        (None, "1000.0004", "MISM"),
+    ],
+)
+def test_a_derived_price_matches_one_that_gives_the_same_amount(derived, price, status):
+    desk, one_fund = Desk(), TRADE | {"funds": ["A 1000"]}
+    desk.send(BROKER, with_last_fund(message(one_fund | {"confirmation": "C"}), derived=derived))
+    own = message(one_fund | {"calculation": "K"})
+    exact = replace(own.block.price, value=Decimal(price))
+    own = replace(own, block=replace(own.block, price=exact), funds=(replace(own.funds[0], price=exact),))
+    assert desk.send(INVESTOR, own).status == status
+
+
 def test_special_ex_dividend_binds_only_once_it_is_affirmed():
     desk, special = Desk(commission=TARIFF, agreeing={"auto_affirm": True}), Conditions(trade=("SPEX",))
     desk.investor(instruction="J", funds=FUNDS)
@@ -245,6 +274,11 @@ def test_special_ex_dividend_binds_only_once_it_is_affirmed():
 
 
 IN_POUNDS = {"by_currency": [{"currency": "GBP", "below": 5, "above": 5}]}
+
+
+def test_limits_by_currency_are_read_back_from_the_ledger():
+    rules = Rules.model_validate({"compare": within(100, **IN_POUNDS), "currency": "JPY"})
+    assert from_canonical_bytes(TypeAdapter(Rules), canonical_bytes(rules)) == rules
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "af9b6c90eb2b91bc79861e39d5e7edc965bf96dba9436e34aad94642c3ba6c1f"
+JUDGED = "323fe1be245ed852b0985f13c995523bccb308fcd9194dd65705832d7fe5edcc"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -29,6 +29,7 @@ from canonical.contracts.matching.v6.figures import (
     PAID_AMOUNT,
     PAID_CURRENCY,
     STEP_OUT,
+    fits_derived_price,
     format_block,
     get_net_currency,
     without_internals,
@@ -214,6 +215,10 @@ class _Comparer:
         if responses and not responses[0].agreed:
             found = (Difference(field="response", broker="", investor=responses[0].reason),)
         elif ours is not None and theirs is not None:
+            if ours["price"] != theirs["price"] and (
+                self._fits_derived(broker, ours, theirs) or self._fits_derived(investor, theirs, ours)
+            ):
+                theirs |= {"price": ours["price"]}
             calculated = format_block(self.calculation.block) if self.calculation else {}
             found = (*compare_block(ours, theirs, self.rules, calculated), *self._compare_totals())
         is_affirmed = (
@@ -230,6 +235,12 @@ class _Comparer:
         return BlockState(
             status=status, differences=found, sources=(*sources, *(one.source for one in responses))
         )
+
+    def _fits_derived(self, position: Position, block: Values, other: Values) -> bool:
+        """Return whether a block's price comes from its parts' amounts, which the other's price gives too."""
+        lines = map(self.trade.read_part, flatten(position.parts))
+        own = [one for one in lines if one.get("price") == block["price"]]
+        return bool(own) and all(fits_derived_price(one, other["price"]) for one in own)
 
     def _compare_totals(self) -> Iterator[Difference]:
         """Compare the sums over all funds, which limit how far tolerated differences add up."""

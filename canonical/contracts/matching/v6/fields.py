@@ -14,6 +14,7 @@ from canonical.contracts.matching.v6.figures import (
     PAID_CURRENCY,
     RATE,
     STEP_OUT,
+    fits_derived_price,
     get_net_currency,
     parse_conditions,
     parse_fund,
@@ -49,6 +50,9 @@ def compare_part(
     """Yield the differences of two parts."""
     compare = rules.compare
     tolerances = drop_relabelled_charges(account, broker, investor, compare.fund.tolerances)
+    if "price" in broker and "price" in investor:
+        if fits_derived_price(broker, investor["price"]) or fits_derived_price(investor, broker["price"]):
+            investor = investor | {"price": broker["price"]}
     yield from (found := list(compare_fields(tolerances, broker, investor, calculated)))
     if not compare.fund.net.compares and all(one.within for one in found):
         yield from _compare_unlimited_net(broker, investor, found)

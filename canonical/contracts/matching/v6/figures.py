@@ -10,6 +10,7 @@ from typing import Final
 from canonical.amounts import Charge, Fee, FeeKind, Fees, Money, Price, plain, total
 from canonical.conditions import Conditions
 from canonical.contracts.matching.v6.storage import Line, Values, account_key, account_of, pack_figures
+from canonical.currencies import MINOR_UNITS
 from canonical.encoding import canonical_bytes
 from canonical.fee_text import parse_fees
 from canonical.identifiers import FundAccount
@@ -153,6 +154,15 @@ def parse_price(values: Values) -> Price:
     return _PRICE.model_copy(
         update={"value": Decimal(values["price"]), "currency": values["currency"], "decimals": decimals}
     )
+
+
+def fits_derived_price(line: Values, price: str) -> bool:
+    """Return whether a line's price was derived from its amount, which another price gives as well."""
+    if Figure.PRICE not in line.get(_DERIVED, "").split():
+        return False
+    units = Decimal(line["quantity"]) * Decimal(line.get("factor", 1))
+    gap = abs(Decimal(line["price"]) - Decimal(price)) * units
+    return gap.scaleb(MINOR_UNITS[line["currency"]]) < 1
 
 
 def parse_fund(account: str, values: Values, *, is_bond: bool = False) -> FundFigures:

@@ -28,7 +28,7 @@ from canonical.contracts.matching.v6.parts import (
     sum_quantities,
 )
 from canonical.contracts.matching.v6.side import TradeSide, resize_block
-from canonical.contracts.matching.v6.single_funds import allocates_singly
+from canonical.contracts.matching.v6.single_funds import allocates_singly, sends_singly
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import AgreedSecurity, Values, security_key
 from canonical.encoding import canonical_bytes
@@ -128,6 +128,15 @@ class Trade:
         stated = Decimal(investor.block["quantity"])
         if broker.block is None and broker.quantity == stated:
             broker.block, broker.is_implied = imply_block(broker.parts, broker.quantity, investor.block), True
+        elif (
+            broker.block
+            and broker.is_overallocated
+            and self.stepped_out
+            and sends_singly(self.book, broker.side)
+        ):
+            broker.block = resize_block(
+                broker.block, plain(broker.quantity)
+            )  # it has totalled only its own funds
         whole = Decimal(broker.block["quantity"]) if broker.block else broker.quantity
         if not investor.quantity:
             return None
