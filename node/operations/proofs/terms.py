@@ -25,7 +25,7 @@ from node.operations.proofs.disclosure import (
     read_key_id,
 )
 from node.operations.proofs.keys import replay_admissions
-from node.operations.proofs.proof import Proof, ProofFault, ProofInvalidError, read_proof
+from node.operations.proofs.proof import PROOF_BYTES_MAX, Proof, ProofFault, ProofInvalidError, read_proof
 from node.pipeline.contracts.attestation import (
     Attestation,
     Digest,
@@ -33,11 +33,13 @@ from node.pipeline.contracts.attestation import (
     join_digests,
 )
 
+LongText = Annotated[str, Field(max_length=PROOF_BYTES_MAX)]
+
 
 class ProvenAttestation(Canonical):
     """An attestation on the ledger: the text of its proof, and its key."""
 
-    proof: str
+    proof: LongText
     disclosure: Disclosure
 
 
@@ -52,7 +54,7 @@ class TermsProof(Canonical):
     agreed: AgreedTrade
     digests: tuple[Digest, ...]
     attestations: Annotated[tuple[ProvenAttestation, ...], Field(max_length=64)]
-    votes: tuple[str, ...] = ()
+    votes: tuple[LongText, ...] = ()
     statements: tuple[Delegate | ReplaceIdentity, ...] = ()
 
 

@@ -49,7 +49,9 @@ async def test_only_the_attested_terms_are_valid(tmp_path: Path):
     async with running(in_folder(tmp_path, MemoryLedger(), contract="matching/6")) as scene:
         await scene.sp1.arrives("broker", report("ONE"))
         await scene.sp1.arrives("broker", report("OTHER", isin="JP3435000009"))
-        await scene.sp2.arrives("investor", file(block("ONE"), block("OTHER", security="6758")))
+        await scene.settled()
+        more = (block(f"OTHER{number}") for number in range(30))  # one attestation covers many entries
+        await scene.sp2.arrives("investor", file(block("ONE"), block("OTHER", security="6758"), *more))
         await scene.settled()
         proof, other = export(scene.sp2, "ONE"), export(scene.sp1, "OTHER")
     check, text = partial(run_verify, scene.sp3), json.dumps(proof)
