@@ -42,3 +42,10 @@ def _list_written_names(level: RuleLevel) -> Iterator[str]:
     for group in level.group:
         if group.writes and group.to_path[-1].name != "disclosed":
             yield from (*group.preset_values.values(), *_list_written_names(group))
+            if group.to_path[-1].name == "fees" and _writes_kind_by_name(group):
+                yield from LATER_FEE_KINDS
+
+
+def _writes_kind_by_name(fees: RuleLevel) -> bool:
+    plain = (rule for rule in fees.fields_written if not rule.native_codes)
+    return any(step.name == "kind" for rule in plain for path in rule.to_paths for step in path)

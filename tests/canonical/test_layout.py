@@ -88,7 +88,7 @@ BAD = [
     ("block.quantity", 30000, "is_instance_of"),
     ("block.quantity", "30000", "is_instance_of"),
     ("block.quantity", True, "is_instance_of"),
-    ("block.price.value", Decimal("0.00000000001"), "decimals"),
+    ("block.price.value", Decimal("0.0000000000001"), "decimals"),
     ("block.price.value", Decimal("0.0000001"), "out_of_range"),
     ("block.price.currency", "YEN", "unknown_code"),
     ("block.price.currency", "XAU", "unknown_code"),

@@ -72,12 +72,27 @@ def _by_code(trade: Trade) -> None:
         trade["terms"]["instrument"] = {"japan_code": CODES[isin]}
 
 
-_FIX = (_fees_as({"local_tax": "other", "transfer": "other"}),)
-_ALL = ("local_commission", "local_tax", "levy", "regulatory", "stamp", "transaction_tax", "transfer")
+_AS_OTHER = dict.fromkeys(("local_tax", "transfer", "research", "rebate", "shared_commission"), "other")
+_FIX = (_fees_as({**_AS_OTHER, "withholding_tax": "transaction_tax"}),)
+_NOT_IN_ISO = ("markup", "rebate", "shared_commission")
+_ALL = (
+    "local_commission",
+    "local_tax",
+    "levy",
+    "regulatory",
+    "stamp",
+    "transaction_tax",
+    "transfer",
+    "research",
+    "withholding_tax",
+    *_NOT_IN_ISO,
+)
 LOSSES: Mapping[str, Sequence[Callable[[Trade], None]]] = {
     "fix42/J.calculated": (*_FIX, _without_gross),
     "fix44/AK": _FIX,
     "fix50sp2/AK": _FIX,
+    "iso20022/setr.027": (_fees_as(dict.fromkeys((*_NOT_IN_ISO, "research"), "other")),),
+    "mt/MT515": (_fees_as(dict.fromkeys(_NOT_IN_ISO, "other")),),
     "delimited/allocations": (_fees_as(dict.fromkeys(_ALL, "other")),),
     "fixed_width/allocations": (_fees_as(dict.fromkeys((*_ALL, "exchange"), "other")), _by_code),
 }

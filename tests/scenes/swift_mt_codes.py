@@ -28,6 +28,8 @@ CODES = {
     "36RSTT/type": "UNIT FAMT AMOR",
     "36SETT/type": "UNIT FAMT AMOR",
     "90DEAL/type": "ACTU DISC PREM PRCT YIEL",
+    "22SETT/code": "NPRE YPRE",
+    "94PLIS/code": "EXCH OTCO",
     "94TRAD/code": "EXCH OTCO VARI",
     "header/type": "544 545 546 547",
 }

@@ -119,8 +119,9 @@ def load_client_mappings(given: str, folder: Path) -> dict[str, LoadedMapping]:
 
 
 def list_shipped_mappings() -> Iterator[LoadedMapping]:
-    """Yield every shipped inbound mapping."""
-    for path in sorted(shared_folder("mappings").glob("*/*.toml")):
+    """Yield every shipped inbound mapping. Variants with settlement columns come last, to lose a tie."""
+    paths = sorted(shared_folder("mappings").glob("*/*.toml"))
+    for path in sorted(paths, key=lambda one: ".settlement" in one.suffixes):
         mapping = _loaded(path)
         if mapping.says:
             yield from pair_with_codecs(f"{path.parent.name}/{path.stem}", mapping)

@@ -2,6 +2,7 @@
 
 import random
 from pathlib import Path
+from xml.etree.ElementTree import parse
 
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
@@ -55,8 +56,10 @@ def test_quickfix_accepts_any_tree() -> None:
     engine = pytest.importorskip("quickfix", exc_type=ImportError)
     dictionary = engine.DataDictionary(str(get_installed_path()))
     codec, chance, check_framing = FixFormat(load(get_installed_path())), random.Random(1), (True,)
+    # The codec also reads some tags of later versions, which no mapping writes.
+    standard = FixDictionary(parse(get_installed_path()).getroot())  # noqa: S314 - an installed file
     for message in MESSAGES * 25:
-        fields = _tree(chance, codec.dictionary, codec.dictionary.message(message))
+        fields = _tree(chance, standard, standard.message(message))
         raw = codec.encode([NativeMessage(message, codec.sort_fields(message, fields))])
         dictionary.validate(engine.Message(raw.decode(), dictionary, *check_framing))
 

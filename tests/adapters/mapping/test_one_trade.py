@@ -56,6 +56,8 @@ def test_what_is_lost_is_little():
         "fix42/J.calculated": 2,
         "fix44/AK": 1,
         "fix50sp2/AK": 1,
+        "iso20022/setr.027": 1,
+        "mt/MT515": 1,
         "delimited/allocations": 1,
         "fixed_width/allocations": 2,
     }

@@ -51,7 +51,11 @@ def test_all_names_of_one_thing_lead_to_one(broker: dict[str, Any], instrument: 
     message, problems = resolved(broker=broker, instrument=instrument)
     assert problems == ()
     assert message.broker.model_dump() == {"lei": BROKER, "bic": "BRKAJPJT", **LOCAL}
-    assert message.terms.instrument.model_dump() == {"isin": "JP3633400001", "japan_code": "7203"}
+    assert message.terms.instrument.model_dump() == {
+        "isin": "JP3633400001",
+        "japan_code": "7203",
+        "codes": None,
+    }
 
 
 def test_an_alias_becomes_the_fund_s_own_account():
