@@ -46,7 +46,7 @@ _MARKETS: Final = {  # the fields of the listing market, and of the venue
     for kind, pair in {
         "fix": ("207", "30"),
         "swift_mt": (
-            "CONFDET/FIA/94PLIS[code=EXCH]/text ORDRDET/FIA/94PLIS[code=EXCH]/text",
+            "CONFDET/FIA/94PLIS/text ORDRDET/FIA/94PLIS/text",
             "CONFDET/94TRAD/text ORDRDET/94TRAD/text",
         ),
         "iso20022": ("FinInstrmAttrbts/PlcOfListg/MktIdrCd", "TradDtls/PlcOfTrad/Id/MktIdrCd"),
