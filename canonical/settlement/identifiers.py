@@ -16,6 +16,7 @@ from canonical.trade_ids import plain_id
 
 UTI_CHARACTERS = 32  # after the LEI of the party that makes it: ISO 23897
 _SIGNS = "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+_PAIRS = [low + high for high in _SIGNS for low in _SIGNS]
 REFERENCE_CHARACTERS = 16  # SWIFT MT has room for no more
 _ALONE = (TradeStatus.UNMATCHED, TradeStatus.CANCELLED, TradeStatus.UNKNOWN)
 """The statuses of a trade that has at most one side."""
@@ -62,9 +63,9 @@ def released_instruction(reference: str) -> str:
 
 def _name(*parts: str) -> str:
     """Hash the parts to 32 letters and digits."""
-    number = int(hashlib.sha256("\n".join(("yakujo 1", *parts)).encode()).hexdigest(), 16)
-    signs = []
-    for _ in range(UTI_CHARACTERS):
-        number, sign = divmod(number, len(_SIGNS))
-        signs.append(_SIGNS[sign])
+    number = int.from_bytes(hashlib.sha256("\n".join(("yakujo 1", *parts)).encode()).digest())
+    signs, base = [], len(_PAIRS)
+    for _ in range(UTI_CHARACTERS // 2):
+        number, pair = divmod(number, base)
+        signs.append(_PAIRS[pair])
     return "".join(signs)

@@ -16,7 +16,7 @@ _HOLDERS: Final = """
     UNION ALL SELECT asked.value, substr(state.value ->> '$.keys[0]', length('reference/') + 1, 41)
     FROM json_each(?1) AS asked CROSS JOIN state ON state.key = 'half/' || asked.value || '/mentions'
     UNION ALL SELECT trade, (outcome ->> 'broker') || '/' || (outcome ->> 'investor')
-    FROM outcome WHERE trade IN (SELECT value FROM json_each(?1))
+    FROM json_each(?1) AS asked CROSS JOIN outcome ON trade = asked.value
 """
 
 
