@@ -11,7 +11,7 @@ from datetime import datetime
 X = r"[A-Za-z0-9/\-?:().,'+ ]"
 BIC = r"[A-Z]{4}[A-Z]{2}[A-Z0-9]{2}(?:[A-Z0-9]{3})?"
 D = r"(?=[0-9,]{2,15}(?:$|\n))[0-9]+,[0-9]*"
-CCY = r"(?:JPY|USD|EUR|GBP|KWD)"
+CCY = r"(?:JPY|USD|EUR|GBP|HKD|KWD)"
 SCHEME = r"/[A-Z0-9]{0,8}/"
 
 
