@@ -47,7 +47,8 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
     console.print(table)
     console.print(_members(found, clock))
     for queue in found.deliveries:
-        waits = f", {queue.waiting} waiting since {clock.at(queue.oldest)}" if queue.waiting else ""
+        since = f"since {clock.at(queue.oldest)}" if queue.oldest else "for you (alarm `in doubt`)"
+        waits = f", {queue.waiting} waiting {since}" if queue.waiting else ""
         held = f", {queue.held_back} kept back: it hears through another provider" if queue.held_back else ""
         console.print(f"client {queue.client}: {queue.delivered} delivered{held}{waits}")
     for file in found.files:

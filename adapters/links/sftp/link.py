@@ -225,11 +225,14 @@ class _SftpPeer:
         try:
             await upload.run(connection)
         except (SftpConnectionError, RemoteFileError) as error:
-            is_refused = isinstance(error, RemoteFileError)
-            code = "sftp_rename_refused" if is_refused and upload.awaits_rename else "sftp_upload"
-            self._upload_fault = CodedText(code, folder=folder, address=address, reason=error.args[0])
+            outcome, fault = upload.classify(error), error.args[0]
+            if isinstance(error, RemoteFileError):
+                code = "sftp_rename_refused" if upload.awaits_rename else "sftp_upload"
+                fault = CodedText(code, folder=folder, address=address, reason=fault)
+            # A doubt has its own alarm, and may be resolved without an upload that would end this fault.
+            self._upload_fault = "" if outcome is DeliveryInDoubtError else fault
             self._unfinished = upload
-            raise upload.classify(error)(self._upload_fault) from error
+            raise outcome(fault) from error
         self._upload_fault = ""
         self._sent += 1
         if upload.is_collected:

@@ -14,6 +14,7 @@ from folder_scene import running
 from sftp_scene import RecordingNode, movable_clock
 from sshd import Sshd, make_key
 
+from adapters.link import Delivery, DeliveryInDoubtError
 from adapters.links.sftp.link import SftpLink, build_sftp_link
 from adapters.links.sftp.settings import SftpLinkSettings
 from node.core.base.private_file import write_private
@@ -194,3 +195,17 @@ async def test_openssh_with_a_shift_jis_banner_that_hangs_up_on_a_wrong_key(tmp_
         [good] = await link_to(server, RecordingNode()).check_peer("fund")
         [bad] = await link_to(server, RecordingNode(), key_file=tmp_path / "other").check_peer("fund")
     assert (good.verdict, bad.verdict, "refuses the login" in bad.text) == ("ok", "error", True)
+
+
+async def test_a_hang_up_during_an_upload_leaves_no_alarm_about_the_folder(server: Sshd):
+    class HangsUp(asyncssh.SFTPServer):
+        def close(self, file: object) -> None:
+            super().close(file)
+            self.connection.abort()
+
+    async with polling(server, HangsUp, RecordingNode(), temporary_suffix="") as link:
+        await until(lambda: link.status()[0].connected)
+        with pytest.raises(DeliveryInDoubtError) as raised:
+            await link.send(Delivery("r1", "fund", "result", b"matched"))
+        assert "permissions" not in str(raised.value)
+        assert link.faults() == {}
