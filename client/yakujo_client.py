@@ -431,11 +431,13 @@ class Agreement(TypedDict):
     """The figures on which both sides agree, and from which custodians are instructed.
 
     revision: the ledger position that agreed them. block: none for a third party that holds only some funds.
+    stepped_out: the allocations that another broker confirms and settles.
     """
 
     revision: int
     block: NotRequired[BlockFigures]
     funds: list[AgreedAllocation]
+    stepped_out: list[TradeAllocation]
 
 
 class AllocationInstruction(TypedDict):

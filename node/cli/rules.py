@@ -10,10 +10,7 @@ from pydantic import ValidationError
 from rich.table import Table
 
 from adapters.secret_files import read_secret
-from canonical.calendar import Calendar
-from canonical.market import Market
 from canonical.rules.spread import Remainder
-from canonical.security import SecurityTerms
 from node.cli.options import (
     AsJson,
     IdentityFolder,
@@ -23,6 +20,7 @@ from node.cli.options import (
     print_json,
 )
 from node.cli.rules_tables import COLOURS, build_amounts_table, build_rules_table, build_steps_table
+from node.consortium.network_state.market_rules import has_tokyo_time, reads_by_currency
 from node.consortium.setup.cards import SetupError
 from node.core.base.exit_codes import FOUND
 from node.core.base.private_file import write_private
@@ -126,7 +124,7 @@ def try_(
 
     Exit code 1: the trade cannot be calculated, and the output gives all reasons.
     """
-    found = calculate_sample_trade(load_rules(file).rules, trade, remainder, *_master_data(node))
+    found = _calculate(load_rules(file), trade, remainder, node)
     if as_json:
         print_json(found)
     else:
@@ -207,13 +205,17 @@ def _checks_of_document(path: Path) -> list[PreflightCheck]:
     ]
 
 
-def _master_data(folder: Path | None) -> tuple[tuple[Calendar, ...], tuple[Market, ...], list[SecurityTerms]]:
-    """Return the current calendars, markets and securities of a node's network; none if no node is given."""
+def _calculate(
+    document: RulesDocument, trade: Path, remainder: Remainder, folder: Path | None
+) -> SampleTradeResult:
+    """Calculate a sample trade, with the master data and matching version of a node's network if given."""
     if folder is None:
-        return (), (), []
+        return calculate_sample_trade(document.rules, trade, remainder)
     with open_reader(load_node_settings(folder)) as view:
-        now = view.register.now
-        return now.calendars, now.markets, list(now.security_terms.values())
+        now, is_by_currency = view.register.now, reads_by_currency(view.register)
+    master_data = now.calendars, now.markets, list(now.security_terms.values())
+    is_in_tokyo = has_tokyo_time(now, document.from_trade_date) if is_by_currency else None
+    return calculate_sample_trade(document.rules, trade, remainder, *master_data, is_in_tokyo=is_in_tokyo)
 
 
 def _print_trial(found: SampleTradeResult) -> None:

@@ -7,6 +7,7 @@ import pytest
 from rich.console import Console
 from running_node import as_data, yakujo
 
+from canonical.rules import Rules
 from canonical.rules.spread import Remainder
 from canonical.security import SecurityTerms
 from node.cli.rules_tables import build_amounts_table
@@ -23,6 +24,19 @@ BOND = (CONF / "trade-bond.toml").read_text()
 def tried(path: Path, text: str, *securities: SecurityTerms):
     path.write_text(text)
     return calculate_sample_trade(load_rules(CHARGES).rules, path, Remainder.RECEIPT, securities=securities)
+
+
+@pytest.mark.parametrize(
+    ("currency", "is_in_tokyo", "minimum_applies"),
+    [("USD", None, True), ("JPY", None, False), (None, True, False), (None, None, True)],
+)
+def test_try_applies_a_minimum_as_the_matching_version_does(tmp_path, currency, is_in_tokyo, minimum_applies):
+    tariff = {"minimum": "100000", "bands": [{"rate": "0.001"}]}
+    rules = Rules.model_validate({"currency": currency, "commission": {"tariffs": [tariff]}})
+    path = tmp_path / "trade.toml"
+    path.write_text((CONF / "trade.toml").read_text().replace('"JPY"', '"USD"'))
+    found = calculate_sample_trade(rules, path, Remainder.RECEIPT, is_in_tokyo=is_in_tokyo)
+    assert (found.calculation is not None) == minimum_applies
 
 
 def test_try_names_each_charge_and_says_why_one_is_not_due():

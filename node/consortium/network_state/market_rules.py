@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import date, datetime, time
 from zoneinfo import ZoneInfo
 
+from canonical.contracts import WITH_AGREED_TRADE
 from canonical.contracts.facade import MarketRules
 from canonical.market import Market, market_for
 from canonical.rules import Rules
@@ -57,8 +58,18 @@ def find_trade_rules(
 
 def read_for_currency(rules: Rules, network: Network, day: date, currency: str) -> Rules:
     """Return rules as matching/6 reads them for a trade in a currency."""
-    offset = datetime.combine(day, time(12), ZoneInfo(network.time_zone)).utcoffset()
-    return read_rules(rules, currency, is_in_tokyo=offset == TOKYO_OFFSET)
+    return read_rules(rules, currency, is_in_tokyo=has_tokyo_time(network, day))
+
+
+def has_tokyo_time(network: Network, day: date) -> bool:
+    """Return whether the network's clock is at UTC+9 on a day."""
+    return datetime.combine(day, time(12), ZoneInfo(network.time_zone)).utcoffset() == TOKYO_OFFSET
+
+
+def reads_by_currency(state: NetworkState) -> bool:
+    """Return whether the matching version that the network has chosen last reads rules by currency."""
+    chosen = next(one.contract for one in reversed(state.contracts.all) if one.contract is not None)
+    return chosen.partition(":")[0] in WITH_AGREED_TRADE
 
 
 def list_trade_deadlines(

@@ -26,6 +26,7 @@ from canonical.message import MESSAGE, AllocationInstruction, Confirmation, Inve
 from canonical.problems import Problem, Rule, violation
 from canonical.rules import Rules
 from canonical.rules.figures import Factor, SignedAmount, UnitPrice, Units
+from canonical.rules.reading import read_rules
 from canonical.rules.spread import Remainder
 from canonical.security import Coupon, SecurityKind, SecurityTerms
 from canonical.trade import FUNDS_MAX, BlockFigures, OrderFormat, Side
@@ -122,12 +123,15 @@ def calculate_sample_trade(
     calendars: tuple[Calendar, ...] = (),
     markets: tuple[Market, ...] = (),
     securities: Sequence[SecurityTerms] = (),
+    *,
+    is_in_tokyo: bool | None = None,
 ) -> SampleTradeResult:
     """Calculate the trade in `path` under `rules`. Raises RulesDocumentError if the file is invalid.
 
     remainder: who gets a spread's remainder if the rules do not say. calendars: for the settlement date of a
     trade without its own calendar. markets: the trade settles by the conventions of its market.
-    securities: the network's master data.
+    securities: the network's master data. is_in_tokyo: of a network on matching/6, else None. Rules with a
+    `currency` need that version, and so are always read as it does.
     """
     known = {security.isin: security for security in securities}
     deal, calendar = _of_message(path, known) if path.suffix == ".json" else _of_file(rules, path, known)
@@ -135,6 +139,8 @@ def calculate_sample_trade(
         return SampleTradeResult(problems=(deal,))
     market = market_for(markets, deal.isin, deal.trade_date) if deal.isin is not None else None
     rules = market.rules_on(deal.trade_date, rules, calendars) if market is not None else rules
+    if is_in_tokyo is not None or rules.currency is not None:
+        rules = read_rules(rules, deal.currency, is_in_tokyo=bool(is_in_tokyo))
     calendar = calendar or calendar_named(calendars, rules.settlement.calendar)
     found = calculate(deal, rules, remainder, calendar, calendars)
     settles: datetime.date | Problem | None = None if path.suffix == ".json" else deal.settlement_date

@@ -49,7 +49,12 @@ from node.pipeline.clients.percent_as_rate import check_commission_rate
 from node.pipeline.clients.quoted_prices import replace_quotes
 from node.pipeline.clients.several_firms import check_single_counterparty
 from node.pipeline.clients.several_orders import add_order_links
-from node.pipeline.clients.stated_charges import classify_charges, move_vat_to_tax, restate_gross
+from node.pipeline.clients.stated_charges import (
+    classify_charges,
+    move_credit_to_rebate,
+    move_vat_to_tax,
+    restate_gross,
+)
 from node.pipeline.clients.trade_rules import TradeRules, select_trade_rules
 
 _RATE, _PERCENT_RATE = "rate", "percent"
@@ -114,6 +119,9 @@ class DefaultsFiller:
         """Bring stated gross amounts and fees into the form in which they add up to the net amount."""
         side, problems = document.get("terms", {}).get("side", ""), []
         for number, part in enumerate((*document.get("funds", ()), document.get("block", {}))):
+            if self._is_itemised and get_amount(part, "commission") < 0:
+                with localcontext(CONTEXT):
+                    move_credit_to_rebate(MappedFigures(part, side, factor))
             has_doubtful_gross = "gross" in part and (
                 "accrued" in part or "." in str(get_amount(part, "gross"))
             )

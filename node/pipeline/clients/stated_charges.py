@@ -15,7 +15,7 @@ from adapters.messages import CodedText
 from canonical.amounts import FeeKind
 from canonical.trade import Figure, Side
 from node.pipeline.clients.amount_flags import AmountFlags, Flag
-from node.pipeline.clients.mapped_figures import BY, MappedFigures, get_amount, mark_derived
+from node.pipeline.clients.mapped_figures import BY, COMMISSION_BY, MappedFigures, get_amount, mark_derived
 
 PART_OF: Final = "@part_of"
 """Beside a fee: "price" if the price includes it, "commission" if that usually does, "tax" for VAT."""
@@ -92,6 +92,16 @@ def move_vat_to_tax(fund: Tree) -> None:
         if get_amount(fee, "charge") > 0 and fee["charge"]["currency"] == fund.get(TAX, {}).get("currency"):
             fund[TAX] = {**fund[TAX], "amount": get_amount(fund, TAX) + get_amount(fee, "charge")}
             fund["fees"].remove(fee)
+
+
+def move_credit_to_rebate(figures: MappedFigures) -> None:
+    """Make a negative commission a rebate, if the net amount shows that it is credited to the fund."""
+    fund = figures.part
+    if not figures.is_usable or "net" not in fund or COMMISSION_BY in fund:
+        return
+    if abs(figures.gross_from_net - figures.gross) * _CLEARLY < -get_amount(fund, "commission"):
+        fund["fees"] = [*fund.get("fees", ()), {"kind": FeeKind.REBATE.value, "charge": fund["commission"]}]
+        fund["commission"] = {**fund["commission"], "amount": Decimal(0)}
 
 
 def restate_gross(figures: MappedFigures) -> None:

@@ -40,13 +40,14 @@ _LOCAL_CODE: Final = re.compile(r"([0-9][0-9A-Z]{3}[0-9]?)(\.T| J[PT](?: Equity)
 _FOREIGN_SYMBOL: Final = re.compile(
     r"[0-9]{1,6}(?:\.(?:HK|TWO?|SE|KL|K[SQ])| (?:HK|TT|AB|MK|KS)(?: Equity)?)"
 )
+_TICKER: Final = re.compile(r"[A-Z]{1,6}(?:[ .-].*)?")
 _MT_CODE_LINE: Final = re.compile(r"^/([A-Z]{2})/([^/\s]+)$", re.MULTILINE)
 _MARKETS: Final = {  # the fields of the listing market, and of the venue
     kind: [[compile_getter(parse_path(at)) for at in places.split()] for places in pair]
     for kind, pair in {
         "fix": ("207", "30"),
         "swift_mt": (
-            "CONFDET/FIA/94PLIS/text ORDRDET/FIA/94PLIS/text",
+            "CONFDET/FIA/94PLIS ORDRDET/FIA/94PLIS",
             "CONFDET/94TRAD/text ORDRDET/94TRAD/text",
         ),
         "iso20022": ("FinInstrmAttrbts/PlcOfListg/MktIdrCd", "TradDtls/PlcOfTrad/Id/MktIdrCd"),
@@ -70,8 +71,8 @@ class StatedCode(NamedTuple):
 class SecurityIdentity(NamedTuple):
     """The result of comparing a message's codes.
 
-    isin: found where a mapping would not look. conflicts: they reject the message. unlisted: an unknown CUSIP
-    or SEDOL, the cause if the mapping finds no security either. abroad: a foreign venue or symbol.
+    isin: found where a mapping would not look. conflicts: they reject the message. unlisted: an unknown code,
+    the cause if the mapping finds no security either. abroad: a foreign venue or symbol.
     own: the code that identified the security, if the message has no ISIN.
     """
 
@@ -100,9 +101,8 @@ def identify_security(
     isins = [_find_isin(one, venues[0] or venues[1], directory) for one in codes]
     isin = next(filter(None, isins), "")
     if not isin:
-        unlisted = (one for one in codes if one.scheme in (_CUSIP, _SEDOL))
-        problems = (_problem(one, describe_unknown_code(one.scheme)) for one in unlisted)
-        return SecurityIdentity(unlisted=next(problems, None), abroad=abroad)
+        sign = abroad or _text(head, "15").replace(YEN, "")
+        return SecurityIdentity(unlisted=next(_explain_unknown(codes, sign), None), abroad=abroad)
     has_japanese_sign = directory.is_japanese(isin) or head.get("15") == YEN or any(map(is_in_japan, venues))
     is_read = all(one.is_main for one, own in zip(codes, isins, strict=True) if own)
     conflicts = tuple(
@@ -123,9 +123,25 @@ def identify_security(
 def read_markets(format_kind: str, fields: Tree) -> list[str]:
     """Return the listing market and the venue as a message writes them; each empty if it does not."""
     return [
-        next((text.strip() for get in getters if isinstance(text := get(fields), str)), "")
+        next(filter(None, (_read_market(get(fields)) for get in getters)), "")
         for getters in _MARKETS.get(format_kind, ([], []))
     ]
+
+
+def _read_market(found: object) -> str:
+    if isinstance(found, dict):  # MT's place of listing, which may be no exchange
+        return _text(found, "text") if found.get("code") == "EXCH" else ""
+    return found.strip() if isinstance(found, str) else ""
+
+
+def _explain_unknown(codes: Sequence[StatedCode], sign: str) -> Iterator[Problem]:
+    """Yield why codes identify no security, best cause first. sign: a foreign venue or currency, if any."""
+    yield from (
+        _problem(one, describe_unknown_code(one.scheme)) for one in codes if one.scheme in (_CUSIP, _SEDOL)
+    )
+    for one in codes:
+        if sign and one.scheme in (_SYMBOL, _LOCAL) and _TICKER.fullmatch(one.code):
+            yield _problem(one, CodedText("security_code_abroad", sign=sign))
 
 
 def _find_isin(stated: StatedCode, market: str, directory: MasterDataIndex) -> str:

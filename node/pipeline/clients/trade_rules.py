@@ -12,11 +12,14 @@ from adapters.mapping.paths import Tree
 from adapters.messages import CodedText
 from canonical.calculation.arithmetic import tax_rate_on
 from canonical.calculation.selection import select_tax_rate
+from canonical.currencies import MINOR_UNITS
 from canonical.market import market_for
 from canonical.rules import Rules
 from canonical.rules.charges import ConsumptionTax
+from canonical.rules.reading import has_default_tax
 from canonical.rules.rounding import Mode
 from canonical.rules.scope import MissingFact, TradeFacts
+from node.consortium.network_state.market_rules import read_for_currency, reads_by_currency
 from node.consortium.network_state.rules_consent import are_rules_signed
 from node.consortium.network_state.rules_history import LATEST, RulesUnavailableError
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -71,11 +74,16 @@ def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date)
     market = market_for(directory.network.markets, facts.isin or "", day)
     if market is not None:
         rules = market.rules_on(day, rules, directory.calendars)
+    tax_rate = _find_tax_rate(rules.consumption_tax, facts, day, is_japanese=is_japanese)
+    if facts.currency and facts.currency in MINOR_UNITS and reads_by_currency(directory.state):
+        if not has_default_tax(rules) and not tax_rate:
+            tax_rate = _find_own_tax_rate(rules, facts)
+        rules = read_for_currency(rules, directory.network, day, facts.currency)
     cycle, tariffs = rules.settlement.for_security(facts.security), rules.commission
     rounds = facts.currency == YEN or (tariffs and any(one.covers(facts) is True for one in tariffs.tariffs))
     return TradeRules(
         rules.model_copy(update={"settlement": cycle}),
-        _find_tax_rate(rules.consumption_tax, facts, day, is_japanese=is_japanese),
+        tax_rate,
         (tariffs.rounding if tariffs else Mode.DOWN) if rounds else None,
         has_cycle=is_japanese
         or cycle.calendar != _DEFAULT.settlement.calendar
@@ -104,6 +112,14 @@ def _find_tax_rate(tax: ConsumptionTax, facts: TradeFacts, day: date, *, is_japa
         return rate or _ZERO
     is_default = rate == tax_rate_on(_DEFAULT.consumption_tax.rates, day)
     return _ZERO if is_default and facts.currency != YEN else None
+
+
+def _find_own_tax_rate(rules: Rules, facts: TradeFacts) -> Decimal | None:
+    """Return the rate that matching/6 applies; None if the rules may not be meant for this currency."""
+    rate = select_tax_rate(rules.consumption_tax, facts)
+    if isinstance(rate, MissingFact) or (rate and rules.currency != facts.currency):
+        return None
+    return rate or _ZERO
 
 
 def _derives_alike(one: TradeRules, other: TradeRules) -> bool:

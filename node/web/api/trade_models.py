@@ -23,7 +23,7 @@ from canonical.result import (
     TradeStatus,
 )
 from canonical.settlement.identifiers import Uti, uti_of
-from canonical.trade import BlockFigures, FundFigures, Terms
+from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 from node.core.base.output_model import OutputModel
 from node.reporting.inspection.released_state import ReleasedState
 from node.reporting.inspection.trades import TradeRow
@@ -128,11 +128,13 @@ class Agreement(OutputModel):
     """The figures on which both sides agree, and from which custodians are instructed.
 
     revision: the ledger position that agreed them. block: none for a third party that holds only some funds.
+    stepped_out: the allocations that another broker confirms and settles.
     """
 
     revision: int
     block: BlockFigures | None
     funds: tuple[AgreedAllocation, ...]
+    stepped_out: tuple[Allocation, ...] = ()
 
 
 class TradeShown(OutputModel):
@@ -176,8 +178,16 @@ def build_agreement(agreed: AgreedTrade | None, held: AbstractSet[str] = frozens
         for fund in agreed.funds
         if not held or fund.account.code in held
     )
-    block = agreed.block if len(funds) == len(agreed.funds) else None
-    return Agreement(revision=agreed.position, block=block, funds=funds) if funds else None
+    stepped_out = tuple(one for one in agreed.stepped_out or () if not held or one.account.code in held)
+    if not funds and not stepped_out:
+        return None
+    sees_all = len(funds) == len(agreed.funds) and stepped_out == (agreed.stepped_out or ())
+    return Agreement(
+        revision=agreed.position,
+        block=agreed.block if sees_all else None,
+        funds=funds,
+        stepped_out=stepped_out,
+    )
 
 
 def list_fund_states(told: ReleasedState, network: str) -> tuple[FundShown, ...]:

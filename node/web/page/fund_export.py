@@ -5,6 +5,7 @@ from decimal import Decimal
 from typing import Final
 
 from canonical.amounts import LATER_FEE_KINDS, FeeKind, total
+from canonical.contracts.facade import account_key
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
 from node.pipeline.clients.permissions import AccessRights
@@ -13,7 +14,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.web.api.trade_models import TradeShown
 from node.web.api.trades import load_trade_details
 from node.web.page.fund_figures import field_label, split_fees
-from node.web.page.fund_pairs import FundPair, FundSide, pair_funds
+from node.web.page.fund_pairs import FundPair, FundSide, list_stepped_out, pair_funds
 from node.web.page.renderer import Translator, in_language
 from node.web.page.trade_lists import TradeLine
 from node.web.page.workbook import Cell
@@ -58,12 +59,14 @@ def _rows(
     if shown is not None:
         reader = Role.BROKER if rights.institution == shown.trade.broker_lei else Role.INVESTOR
         pairs = pair_funds(shown, reader)
+    stepped_out = list_stepped_out(shown)
     for pair in pairs:
         both = [_figures(side.values, is_bond=line.is_bond) for side in (pair.yours, pair.theirs)]
         nets, currencies = ([one.get(name) for one in both] for name in ("net", "amount_currency"))
         amounts = [net for net in nets if isinstance(net, Decimal)]
         is_comparable = len(amounts) == len(both) and currencies[0] == currencies[1]
         state, agreed = pair.state, _figures(pair.agreed, is_bond=line.is_bond)
+        status = state and ("stepped_out" if account_key(state.account) in stepped_out else state.status)
         yield [
             line.trade_date,
             line.settlement_date,
@@ -74,7 +77,7 @@ def _rows(
             line.counterparty,
             say(line.state),
             pair.account,
-            say(f"export_fund_{state.status}") if state is not None else "",
+            say(f"export_fund_{status}") if status else "",
             line.ours[0] if line.ours else "",
             line.theirs[0] if line.theirs else "",
             pair.yours.reference,

@@ -25,7 +25,7 @@ from node.reporting.breaks.open_trade import OTHER
 from node.reporting.breaks.values import format_value, in_percent
 from node.web.api.trade_models import FundShown, SaidOfTrade, TradeShown
 from node.web.page.digits import Pieces, highlight_difference
-from node.web.page.fund_pairs import bond_values, list_agreed_values
+from node.web.page.fund_pairs import bond_values, list_agreed_values, list_stepped_out
 from node.web.page.stated_parts import PartValues, locate_parts
 
 _ORDER = (
@@ -60,7 +60,7 @@ class FigureRow:
 
 @dataclass(frozen=True, slots=True)
 class AmountNote:
-    """An agreed amount that is derived, or that does not add to the net amount. code: of the note's text."""
+    """An agreed amount that is derived, only disclosed, or stepped out. code: of the note's text."""
 
     name: Words
     amount: str
@@ -129,7 +129,7 @@ def _funds(
         account_key(line.account): line.account.code for one in (*both[0], *both[1]) for line in one.funds
     }
     known: dict[str, list[FundShown]] = defaultdict(list)
-    agreed = list_agreed_values(shown)
+    agreed, stepped_out = list_agreed_values(shown), list_stepped_out(shown)
     figures = {
         account_key(one.account): iter(one.parts) for one in (shown.agreed.funds if shown.agreed else ())
     }
@@ -150,6 +150,11 @@ def _funds(
             if (sheet.matched or state is None) and agreed.get(key):
                 sheet = _with_agreed(sheet, agreed[key].pop(0), is_bond=is_bond)
                 sheet = replace(sheet, notes=tuple(_list_notes(next(figures[key]), sheet, is_bond=is_bond)))
+            elif key in stepped_out:
+                note = AmountNote(
+                    field_label("quantity", is_bond=is_bond), sheet.figure("quantity"), "trade_stepped_out"
+                )
+                sheet = replace(sheet, notes=(note,))
             yield sheet
 
 

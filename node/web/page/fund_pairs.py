@@ -69,6 +69,14 @@ def list_agreed_values(shown: TradeShown) -> dict[str, list[dict[str, str]]]:
     }
 
 
+def list_stepped_out(shown: TradeShown | None) -> set[str]:
+    """Return the `account_key` of each fund of an agreed trade that another broker settles as a whole."""
+    if shown is None or shown.agreed is None:
+        return set()
+    settled = {account_key(one.account) for one in shown.agreed.funds}
+    return {account_key(one.account) for one in shown.agreed.stepped_out} - settled
+
+
 def _add_agreed(pairs: Sequence[FundPair], parts: Sequence[Mapping[str, str]]) -> list[FundPair]:
     """Give each agreed part of a fund to one pair: by either side's price, and the rest in order."""
     found, rest = list(pairs), list[Mapping[str, str]]()

@@ -1,13 +1,13 @@
 """Charges, quoted bonds, step-outs and security codes are read in each format, and survive their copies."""
 
 import json
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from functools import cache, partial
 
 import pytest
 from mapping_scene import codec, fix_bytes, given_for, mapping, sample
-from network_setup import SERVED, founded
+from network_setup import BROKER, INVESTOR, SERVED, founded
 
 from adapters.mapping.mapping import read_native
 from adapters.mapping.security_codes import OWN_CODE
@@ -18,6 +18,7 @@ from canonical.message import Confirmation
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.known_fields import fit_to_version, has_unsupported_fields
 from node.pipeline.clients.trade_reader import read_trade
+from node.pipeline.clients.trade_rules import select_trade_rules
 
 APPLE, BAE, TOYOTA, BOND = "US0378331005", "GB0002634946", "JP3633400001", "US037833AK68"
 SHARE, DEBT = f"48={APPLE}|22=4|80=1000|6=50", f"48={BOND}|22=4|80=1000000"
@@ -78,6 +79,7 @@ def charges(result):
         ("2639=2|2640=12|2641=2|2640=8|2641=7", "commission 20, (research 8), net 50020"),
         ("12=20|118=50020|2639=1|2640=8|2641=7", "commission 20, (research 8), net 50020"),
         ("12=20|118=50028|2639=1|2640=8|2641=7", "commission 20, research 8, net 50028"),
+        ("12=-2|118=49998", "rebate -2, net 49998"),
         ("12=3.5|13=1|118=50035", "commission 35, net 50035"),
     ],
 )
@@ -97,6 +99,11 @@ def test_the_net_amount_shows_which_fix_charges_add(fields, expected):
 )
 def test_the_net_amount_shows_which_mt_charges_add(amounts, expected):
     assert charges(confirm_mt(amounts)) == expected
+
+
+@pytest.mark.parametrize("fields", ["12=-2", "12=-2|118=50002", "12=-2|118=50000"])
+def test_a_minus_alone_does_not_make_commission_a_rebate(fields):
+    assert "12" in [one.field for one in confirm(f"{SHARE}|{fields}").problems]
 
 
 @pytest.mark.parametrize("amounts", ["SPCN//USD5,", "WITH//USD5,", "SPCN//USD5, SETT//USD49997,"])
@@ -235,6 +242,40 @@ def test_a_code_counts_only_in_its_scheme_and_market(stated, isin):
     resolved, problems = directory().resolve(sent)
     assert [one.path for one in problems] == ([] if isin else ["terms/instrument/codes/0/code"])
     assert problems or (resolved.terms.instrument.isin, resolved.terms.instrument.codes) == (isin, None)
+
+
+def test_a_foreign_ticker_alone_asks_for_the_isin():
+    [problem] = confirm("55=AAPL|207=XNAS|80=1000|6=50").problems
+    assert (problem.field, problem.value) == ("55", "AAPL")
+    assert "states XNAS: send the ISIN" in problem.text
+
+
+def test_an_own_layout_steps_out_one_fund():
+    document = json.loads(sample("json/trades/two-funds")[1])
+    document["trades"][0]["split"][1]["stepOut"] = "BRKBJPJT"
+    split, figures = read("json/trades", json.dumps(document).encode()).messages
+    for kept, stepped_out in (split.allocations, figures.funds):
+        assert (kept.step_out, stepped_out.step_out.broker) == (None, "BRKBJPJT")
+
+
+@pytest.mark.parametrize(
+    ("currency", "tax", "rounding"), [("AUD", Decimal("0.1"), "down"), ("USD", None, None)]
+)
+def test_omitted_amounts_follow_rules_only_in_their_currency(currency, tax, rounding):
+    """Australia's tax has the same rate as Japan's."""
+    rules = {
+        "currency": "AUD",
+        "consumption_tax": {"rates": [{"since": date(2000, 7, 1), "rate": "0.1"}]},
+        "commission": {"tariffs": [{"minimum": "20", "bands": [{"rate": "0.001"}]}]},
+    }
+    document = {
+        "broker": {"lei": BROKER},
+        "investor": {"lei": INVESTOR},
+        "terms": {"trade_date": date(2026, 11, 13), "instrument": {"isin": APPLE}},
+        "block": {"price": {"currency": currency}},
+    }
+    found = select_trade_rules(MasterDataIndex(founded(SERVED, NEW, **rules)), document)
+    assert (found.tax_rate, found.charge_rounding) == (tax, rounding)
 
 
 def test_an_own_layout_names_a_security_by_cusip():

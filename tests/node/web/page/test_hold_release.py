@@ -11,6 +11,7 @@ from acting_firms import Desk, firms
 from break_views import day_of
 from custodians import custodian_settings
 from instructed_custodians import status
+from mapping_scene import fix_bytes
 from messages import report
 from native_messages import split
 from network_setup import BROKER, INVESTOR, SERVED, founded
@@ -123,3 +124,20 @@ async def test_an_ssis_chain_reaches_the_counterpartys_instruction(scene: Scene,
     assert sent(firm, r"I543(\w{8}).*?SAFE//(\S+)")[-1] == ("GLOBGB2L", "B-7")
     assert sent(firms[INVESTOR], r"SAFE//B-7.*DECU//GLOBGB2L\s+:97A::SAFE//omni7.*DEAG//SUBCJPJT")
     assert "Global custodian" in (await firm.clerk.get("/audit")).text
+
+
+async def test_a_stepped_out_fund_is_marked_and_not_instructed(scene: Scene, firms: dict[str, Desk]):
+    firm, name = firms[BROKER], f"B-{next(NUMBERS)}"
+    before = len(sent(firm, "I543"))
+    head, _, rest = split("block-and-two-funds", name).decode().rpartition("</ConfPties>")
+    text = f"{head}<StepInFirm><Id><AnyBIC>STEPJPJT</AnyBIC></Id></StepInFirm></ConfPties>{rest}"
+    body = "".join(f"{one}|" for one in report(name).decode().split("\x01")[2:-2])
+    await scene.sp1.arrives("broker", fix_bytes(body.replace("|80=10000|", "|80=10000|81=3|")))
+    await scene.sp2.arrives(
+        "iso", re.sub(r"</(TxId|BlckId|BizMsgIdr|CmonId)>", rf"{name}\g<0>", text).encode()
+    )
+    await scene.settled()
+    assert len(sent(firm, "I543")) == before + 1
+    assert "10,000: stepped out to another broker" in (await firm.clerk.get(f"/trades/{name}")).text
+    rows = (await firm.clerk.get(f"/funds.csv?reference={name}")).text.splitlines()[1:]
+    assert ["Stepped out" in row for row in rows] == [False, True]
