@@ -72,8 +72,9 @@ def _by_code(trade: Trade) -> None:
         trade["terms"]["instrument"] = {"japan_code": CODES[isin]}
 
 
-_AS_OTHER = dict.fromkeys(("local_tax", "transfer", "research", "rebate", "shared_commission"), "other")
-_FIX = (_fees_as({**_AS_OTHER, "withholding_tax": "transaction_tax"}),)
+_AS_OTHER = dict.fromkeys(("local_tax", "transfer", "research", "shared_commission"), "other")
+_IN_FIX50 = {**_AS_OTHER, "withholding_tax": "transaction_tax"}
+_FIX = (_fees_as({**_IN_FIX50, "rebate": "other"}),)
 _NOT_IN_ISO = ("markup", "rebate", "shared_commission")
 _ALL = (
     "local_commission",
@@ -90,7 +91,7 @@ _ALL = (
 LOSSES: Mapping[str, Sequence[Callable[[Trade], None]]] = {
     "fix42/J.calculated": (*_FIX, _without_gross),
     "fix44/AK": _FIX,
-    "fix50sp2/AK": _FIX,
+    "fix50sp2/AK": (_fees_as(_IN_FIX50),),
     "iso20022/setr.027": (_fees_as(dict.fromkeys((*_NOT_IN_ISO, "research"), "other")),),
     "mt/MT515": (_fees_as(dict.fromkeys(_NOT_IN_ISO, "other")),),
     "delimited/allocations": (_fees_as(dict.fromkeys(_ALL, "other")),),
