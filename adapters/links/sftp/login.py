@@ -6,6 +6,7 @@ import re
 import socket
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from functools import partial
 from typing import Any, Final
 
@@ -86,12 +87,15 @@ async def _connect_pinned(settings: SftpLinkSettings, login: "_LoginHandler") ->
     while untried := [name for kind, names in known.items() if kind not in offered for name in names]:
         count = len(offered)
         try:
-            return await asyncssh.connect(
-                sock=await _open_socket(settings),
-                client_factory=lambda: login,
-                server_host_key_algs=untried,
-                **_build_options(settings),
-            )
+            with ExitStack() as cleanup:  # asyncssh leaves the socket open if it is cancelled early
+                ssh = await asyncssh.connect(
+                    sock=cleanup.enter_context(await _open_socket(settings)),
+                    client_factory=lambda: login,
+                    server_host_key_algs=untried,
+                    **_build_options(settings),
+                )
+                cleanup.pop_all()
+                return ssh
         except asyncssh.HostKeyNotVerifiable:
             if len(offered) == count:
                 break
