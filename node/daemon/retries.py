@@ -32,7 +32,7 @@ from node.pipeline.replica.failed_entries import (
     retry_ledger_work,
 )
 from node.pipeline.replica.replica import Replica
-from node.pipeline.settlement.dispatch_record import dismiss_hold
+from node.pipeline.settlement.dismissals import record_dismissal
 from node.pipeline.settlement.inherited_instructions import keep_instruction
 
 ITEMS_PER_TRANSACTION = 200
@@ -183,5 +183,5 @@ def _dismiss(connection: sqlite3.Connection, name: str) -> OperatorResult:
             refused=(f"{name}: matching cannot be skipped, as all nodes must reach one result",)
         )
     dismiss(connection, item)
-    dismiss_hold(connection, item)
+    record_dismissal(connection, item)
     return OperatorResult(done=(f"{name}: dismissed {item.subject}",))

@@ -56,21 +56,15 @@ class Instruction:
 
 @dataclass
 class SimulatedCustodians:
-    """The books of all custodians, by reference. send: takes member, client and bytes. start: runs a task.
-
-    with_two_providers: the firms whose cancellation can overtake its instruction, on another link.
-    kept: the instructions whose cancellation was refused.
-    """
+    """The books of all custodians, by reference. send: takes member, client and bytes. start: runs a task."""
 
     story: Story
     chance: Random
     send: Callable[[str, str, bytes], Awaitable[None]]
     start: Callable[[Coroutine], None]
-    with_two_providers: set[str]
 
     def __post_init__(self) -> None:
         self.books: dict[str, Instruction] = {}
-        self.kept: set[str] = set()
         self._answers = 0
 
     def list_live(self, firm: str | None = None, uti: str | None = None) -> list[Instruction]:
@@ -109,9 +103,8 @@ class SimulatedCustodians:
             }
         elif new.is_cancellation:
             known = self.books.get(new.read("20C::PREV"))
-            may_overtake = CUSTODIANS[new.custodian] in self.with_two_providers
             checks = {
-                "cancels an unknown instruction": known is None and not may_overtake,
+                "cancels an unknown instruction": known is None,
                 "cancels at another custodian": known is not None and known.custodian != new.custodian,
                 "cancels other figures": known is not None and known.figures != new.figures,
             }
@@ -122,11 +115,7 @@ class SimulatedCustodians:
     async def _process(self, message: Instruction) -> None:
         """Answer every cancellation, and some instructions. Until then, a cancelled one is live."""
         await asyncio.sleep(self.chance.choice([0.0, 0.5, 3.0]))
-        if message.is_cancellation and message.read("20C::PREV") not in self.books:
-            self.kept.add(message.read("20C::PREV"))
-            self.story.traffic["cancellations ahead of their instruction"] += 1
-            await self._send_status(message, "CAST", "CPRC//REJT;16R:REAS;24B::REJT//NRGN;16S:REAS")
-        elif message.is_cancellation:
+        if message.is_cancellation:
             known = self.books[message.read("20C::PREV")]
             known.state = "settled" if known.state == "settled" else "cancelled"
             await self._send_status(
@@ -136,7 +125,7 @@ class SimulatedCustodians:
             await self._send_status(message, "INST", "IPRC//PACK")
 
     async def _send_status(self, about: Instruction, function: str, code: str) -> None:
-        self.story.add(f"{about.custodian} answers {about.reference}: {code[:10]}", about.uti)
+        self.story.add(f"{about.custodian} answers {about.reference}: {code}", about.uti)
         await self._answer(about, 548, function, f"16R:STAT;25D::{code};16S:STAT;16S:GENL")
 
     async def confirm(self, about: Instruction, *, is_reversal: bool = False) -> None:

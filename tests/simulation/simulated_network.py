@@ -72,7 +72,6 @@ class SimulatedNetwork:
             plan.chance("custodians"),
             lambda *sent: self.send(ClientMessage(*sent)),
             self.start,
-            {firm for firm in JSON_CLIENTS if len(self.list_providers(firm)) > 1},
         )
         chance = plan.chance("custody")
         self.custody = {fund: chance.choice(["bank-a", "bank-a", "bank-b", None]) for fund in FUNDS}

@@ -29,20 +29,18 @@ def check_instructed(network: SimulatedNetwork, trades: Sequence[SimulatedTrade]
             for firm in trade.firms:
                 _check_fund(trade, firm, fund, figures)
     for one in network.custodians.list_live():
-        if one.uti not in agreed and not any(_is_shown_kept(trade, one) for trade in trades):
+        if one.uti not in agreed:
             network.story.fail("live without agreement", f"{one.reference} at {one.custodian}", one.uti)
 
 
 def _check_fund(trade: SimulatedTrade, firm: str, fund: str, agreed: AgreedFund) -> None:
     network, uti, side = trade.network, trade.utis.get(fund, ""), NATIVE_CLIENTS[firm]
     if live := network.custodians.list_live(firm, uti):
-        if not _has_figures(live[0], agreed) and not _is_shown_kept(trade, live[0]):
+        if not _has_figures(live[0], agreed):
             text = f"{live[0].reference} has {' '.join(live[0].figures)}, not {' '.join(map(str, agreed))}"
             network.story.fail("wrong figures", text, trade.name)
         return
     shown = _list_shown(trade, firm, uti)
-    if shown and all(one.reference in network.custodians.kept and one.standing == "kept" for one in shown):
-        return  # its cancellation arrived first, and a person must ask the custodian
     reasons = [reason for one in shown if one.state == "held" for reason in one.why]
     text = f"{fund} of the {side} is shown as {', '.join(one.state for one in shown) or 'nothing'}"
     has_custodian = side == "broker" or network.custody.get(fund, "always") is not None
@@ -58,14 +56,6 @@ def _list_shown(trade: SimulatedTrade, firm: str, uti: str) -> list[FundSettleme
     traces = filter(None, (trade.trace(sp, trade.reference) for sp in trade.network.list_providers(firm)))
     shown = (one for found in traces for one in found.settling if one.uti == uti)
     return [one for one in shown if one.institution.lower() == NATIVE_CLIENTS[firm]]
-
-
-def _is_shown_kept(trade: SimulatedTrade, instruction: Instruction) -> bool:
-    """Return whether the custodian has refused to cancel an instruction, and users see that."""
-    if instruction.reference not in trade.network.custodians.kept:
-        return False
-    shown = _list_shown(trade, CUSTODIANS[instruction.custodian], instruction.uti)
-    return {one.standing for one in shown} == {"kept"}
 
 
 def _has_figures(instruction: Instruction, agreed: AgreedFund) -> bool:

@@ -188,7 +188,10 @@ def delivery_states(connection: sqlite3.Connection, reference: str) -> list[int 
 
 
 def is_answered(connection: sqlite3.Connection, reference: str) -> bool:
-    """Return whether a response of the custodian or SWIFT shows that an instruction or cancellation left."""
+    """Return whether a response of the custodian or SWIFT rules out another copy of a message.
+
+    Any response to a cancellation counts for its instruction, which must not arrive after it.
+    """
     query = """SELECT 1 FROM instruction WHERE (reference = ?1 OR taken_back = ?1) AND EXISTS (
         SELECT 1 FROM custodian_answer WHERE custodian_answer.institution = instruction.institution
         AND (about IN (?1, taken_back) OR about = instruction.reference AND standing = 'cancelled'))"""

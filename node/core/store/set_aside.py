@@ -173,6 +173,12 @@ def dismiss(connection: sqlite3.Connection, item: WorkItem) -> None:
     _set_state(connection, item, "dismissed")
 
 
+def store_dismissed(connection: sqlite3.Connection, item: WorkItem) -> None:
+    """Dismiss an item that may have failed only on another host."""
+    connection.execute(_INSERT, (item.id, *item, "", "", epoch_microseconds()))
+    dismiss(connection, item)
+
+
 def remove(connection: sqlite3.Connection, item: WorkItem) -> bool:
     """Remove an item and its alarm before it is tried again; False if it is gone or dismissed."""
     clear_alarm(connection, f"{ALARM_PREFIX}{item.id}")

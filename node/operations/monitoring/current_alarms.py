@@ -17,6 +17,7 @@ KINDS = (
     "internal error",
     "client silent",
     "custodian silent",
+    "in transit",
     "custodian answer",
     "custodian missing",
     "instruction differs",

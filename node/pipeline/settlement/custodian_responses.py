@@ -20,7 +20,7 @@ from canonical.settlement.identifiers import release_reference
 from canonical.settlement.instruction import Function, QuantityType, SettlementInstruction
 from canonical.settlement.lifecycle import progress_of
 from canonical.settlement.markers import Marker, as_repairable, as_still_on_hold, has_marker
-from canonical.settlement.next_step import taking_back
+from canonical.settlement.next_step import Standing, taking_back
 from canonical.settlement.reconciliation import with_discrepancies
 from node.consortium.encryption.cipher import BadCiphertextError, decrypt_entry
 from node.consortium.encryption.institution_secrets import InstitutionSecrets
@@ -39,6 +39,7 @@ from node.pipeline.settlement.dispatch_reader import DispatchReader
 from node.pipeline.settlement.dispatch_record import decode_records
 from node.pipeline.settlement.due_messages import DueMessage, add_due, remove_due
 from node.pipeline.settlement.holds import clear_hold, find_hold, name_withdrawal
+from node.pipeline.settlement.in_transit import end_transit
 from node.pipeline.settlement.instructor import SettlementInstructor, store_instruction
 from node.pipeline.settlement.notes import (
     NOTE,
@@ -168,12 +169,16 @@ class CustodianResponseHandler:
     def _follow(self, connection: sqlite3.Connection, lei: str, answer: CustodianAnswer) -> None:
         record = find_instruction(connection, answer.about)
         if record is not None and record.institution == lei:
-            for reference in {answer.about, record.instruction.reference}:
+            own = record.instruction.reference
+            end_transit(
+                connection, own, is_needless=answer.about != own or record.standing is Standing.CANCELLED
+            )
+            for reference in {answer.about, own}:
                 remove_due(connection, reference)
                 if find_hold(connection, reference) is not None:
                     clear_failed_attempt(connection, (lei, record.trade, reference))
                     clear_hold(connection, reference)
-            instruction_table.set_standing(connection, record.instruction.reference, record.standing.value)
+            instruction_table.set_standing(connection, own, record.standing.value)
             self._instructing.advance(connection, lei, record.trade)
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:

@@ -24,7 +24,7 @@ from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.pipeline.clients.client import Client
 from node.pipeline.outbound.deliveries import DeliveryRouter, find_source
 from node.pipeline.publishing.outbox import find_key_day
-from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt
+from node.pipeline.settlement.attempts import attempt_message, clear_failed_attempt, is_dismissed
 from node.pipeline.settlement.dispatch_record import (
     Addressee,
     build_message,
@@ -42,6 +42,7 @@ from node.pipeline.settlement.due_messages import (
     remove_due,
 )
 from node.pipeline.settlement.holds import (
+    BEHIND_INSTRUCTION,
     UNRECORDED,
     HoldReason,
     InstructionHold,
@@ -51,6 +52,7 @@ from node.pipeline.settlement.holds import (
     record_hold,
     withdraw_unsent,
 )
+from node.pipeline.settlement.in_transit import would_overtake
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
 from node.pipeline.settlement.release_gate import ReleaseGate
@@ -155,7 +157,8 @@ class InstructionDispatcher:
             self.withdraw(connection, record)
             return
         text = instruction_table.latest_result(connection, record.instruction.reference)
-        if _is_wanted(record, message) and text is not None:
+        sent = instruction_table.read_dispatch(connection, record.instruction.reference).functions
+        if _is_wanted(record, message) and message.function not in sent and text is not None:
             told = OUTCOME.validate_json(text)
             assert isinstance(told, Result), "as asked for"
             if not self.send(connection, told, message, may_be_known=may_be_known):
@@ -198,6 +201,8 @@ class InstructionDispatcher:
         elif (hold := find_hold(connection, due.reference)) is not None:
             publish_record(connection, replace(record, hold=format_hold(hold)))
             record_hold(connection, due.institution, due.reference, hold)
+        elif is_dismissed(connection, due.institution, stored.trade, record.row.account):
+            hold_message(connection, message, InstructionHold(HoldReason.DISMISSED))
         elif message.function is Function.NEW and stored.is_taken_back and not may_be_known:
             self.withdraw(connection, stored)
         elif message.function is not Function.NEW or not may_be_settled_manually(
@@ -232,11 +237,13 @@ class InstructionDispatcher:
         addressees = tuple(
             Addressee(one.name, one.settings.bic or stated, tuple(one.instruct(ready))) for one in custodians
         )
+        record = replace(start_record(connection, ready), addressees=addressees, may_be_known=may_be_known)
         if ready.function is Function.NEW:
             instruction_table.set_recipients(
                 connection, ready.reference, {one.client: one.bic for one in addressees}
             )
-        record = replace(start_record(connection, ready), addressees=addressees, may_be_known=may_be_known)
+            delegations = self._register.now.by_lei[record.row.institution].delegations
+            record = replace(record, is_in_transit=any(one.sp != self._deliveries.sp for one in delegations))
         publish_record(connection, replace(record, outcome=told.id, source=find_source(told)))
         return None
 
@@ -249,7 +256,8 @@ class InstructionDispatcher:
     ) -> SettlementInstruction | InstructionHold:
         """Give a message its quantity type and run the release check, which a replay leaves to `recovery`."""
         if message.function is not Function.NEW:
-            return restore_quantity_type(message)
+            is_early = would_overtake(connection, name_instruction(message), self._deliveries.sp)
+            return BEHIND_INSTRUCTION if is_early else restore_quantity_type(message)
         lists = (one.settings.securities.quantity_type(message.terms.instrument) for one in custodians)
         evidence = self._find_evidence(connection, told, message.owner.lei or "")
         kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})

@@ -19,7 +19,8 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.pending_delivery import ANSWER
 from node.pipeline.publishing.standby_updates import discard_replayed
 from node.pipeline.settlement.attempts import clear_failed_attempt
-from node.pipeline.settlement.dispatch_record import DispatchRecord, list_messages
+from node.pipeline.settlement.dismissals import apply_dismissal
+from node.pipeline.settlement.dispatch_record import DELIVERED, DISMISSED, DispatchRecord, list_messages
 from node.pipeline.settlement.due_messages import DueMessage, add_due, is_due, remove_due
 from node.pipeline.settlement.holds import (
     awaits_release,
@@ -29,6 +30,7 @@ from node.pipeline.settlement.holds import (
     parse_hold,
     record_hold,
 )
+from node.pipeline.settlement.in_transit import end_transit, start_transit, would_overtake
 from node.pipeline.settlement.inherited_instructions import mark_inherited
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
@@ -50,20 +52,39 @@ class DispatchReader:
             known = instruction_table.read_dispatch(connection, record.row.reference)
             if record.row.institution != lei or known.institution not in ("", lei):
                 raise ValueError("a dispatch record names an instruction of another institution")
-            if record.function in known.functions:
-                continue
-            if not record.is_past and is_withdrawn(connection, lei, record.row.taken_back):
-                continue
-            if not self._is_applied(connection, author, record, known):
-                changed[self._adopt(connection, author, record)] = None
-            _mark_recorded(connection, author, record, known)
-            if record.addressees and author == self._deliveries.sp:
-                self._queue(connection, record)
-            elif record.addressees and record.function == Function.CANCEL:
-                # If the instruction still waits here, it would arrive after its cancellation.
-                delivery_table.skip_repetition(connection, record.row.reference)
+            if record.function == DELIVERED:
+                end_transit(connection, record.reference, is_needless=True)
+            elif record.function == DISMISSED:
+                apply_dismissal(connection, record)
+            elif record.function not in known.functions:
+                changed[self._apply_decision(connection, author, record, known)] = None
+            elif record.is_past and record.is_in_transit:  # for a provider that was added since
+                start_transit(connection, record.reference, author)
         for trade in filter(None, changed):
             self._instructor.advance(connection, lei, trade)
+
+    def _apply_decision(
+        self, connection: sqlite3.Connection, author: str, record: DispatchRecord, known: DispatchState
+    ) -> str | None:
+        """Apply the record of a message or hold; return the trade if its next step may differ."""
+        row = record.row
+        if not record.is_past and is_withdrawn(connection, row.institution, row.taken_back):
+            return None
+        if record.addressees and not record.is_past and would_overtake(connection, row.reference, author):
+            # Its author had dispatched the instruction too, but another provider's record came first.
+            add_due(connection, DueMessage(record.reference, row.reference, row.institution, author))
+            return None
+        is_applied = self._is_applied(connection, author, record, known)
+        changed = None if is_applied else self._adopt(connection, author, record)
+        _mark_recorded(connection, author, record, known)
+        if record.is_in_transit:
+            start_transit(connection, row.reference, author)
+        if record.addressees and author == self._deliveries.sp:
+            self._queue(connection, record)
+        elif record.addressees and record.function == Function.CANCEL:
+            # A repetition of the instruction would arrive after its cancellation.
+            delivery_table.skip_repetition(connection, row.reference)
+        return changed
 
     def forget(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
         """Delete a destroyed day's instructions that this node knows only from another provider's records."""

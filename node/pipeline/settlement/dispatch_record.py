@@ -16,17 +16,14 @@ from canonical.settlement.instruction import Function, SettlementInstruction
 from canonical.settlement.next_step import Standing, build_release, taking_back
 from node.core.store import decrypted_table, delivery_table, instruction_table
 from node.core.store.instruction_table import InstructionRow
-from node.core.store.set_aside import WorkItem, WorkKind
 from node.pipeline.publishing.outbox import queue_dispatch
 from node.pipeline.settlement.holds import (
-    HoldReason,
     InstructionHold,
-    awaits_release,
     find_hold,
     format_hold,
     record_hold,
 )
-from node.pipeline.settlement.records import InstructionRecord, find_instruction
+from node.pipeline.settlement.records import InstructionRecord
 
 MESSAGES: Final[Mapping[Function, Callable[[SettlementInstruction], SettlementInstruction]]] = {
     Function.NEW: lambda instruction: instruction,
@@ -34,6 +31,10 @@ MESSAGES: Final[Mapping[Function, Callable[[SettlementInstruction], SettlementIn
     Function.CANCEL: taking_back,
 }
 """Builds each message that a custodian can get about an instruction, in the order of sending."""
+DELIVERED: Final = "delivered"
+"""The function of a record that reports an instruction's delivery: see `in_transit`."""
+DISMISSED: Final = "dismissed"
+"""The function of a record whose row names only a trade and a fund: see `dismissals`."""
 
 
 class Addressee(NamedTuple):
@@ -49,7 +50,8 @@ class DispatchRecord:
     """The decision on one message. With neither addressees nor hold, it only states the instruction.
 
     row: the instruction as the sender had it. outcome, source: as in the table `delivery`. may_be_known: an
-    earlier release may have sent it. The other fields describe a past message. sender: its provider, unless
+    earlier release may have sent it. is_in_transit: a report of its delivery will follow. parties: broker and
+    investor of a dismissed trade. The other fields describe a past message. sender: its provider, unless
     that wrote the record. upto: see `inherited_instructions`.
     """
 
@@ -61,6 +63,8 @@ class DispatchRecord:
     outcome: str = ""
     source: str = ""
     may_be_known: bool = False
+    is_in_transit: bool = False
+    parties: tuple[str, ...] = ()
     is_past: bool = False
     is_delivered: bool = False
     sender: str = ""
@@ -107,14 +111,6 @@ def hold_message(
     record_hold(connection, message.owner.lei or "", message.reference, hold)
 
 
-def dismiss_hold(connection: sqlite3.Connection, item: WorkItem) -> None:
-    """Mark a held message as dismissed by an operator, so that it is never released."""
-    reference = item.key.rpartition("/")[2]
-    is_held = item.kind is WorkKind.INSTRUCTION and awaits_release(connection, reference)
-    if is_held and (stored := find_instruction(connection, reference)) is not None:
-        hold_message(connection, build_message(stored, reference), InstructionHold(HoldReason.DISMISSED))
-
-
 def build_message(stored: InstructionRecord, reference: str) -> SettlementInstruction:
     """Build the message about an instruction that has this reference."""
     return next(one for one in list_messages(stored) if one.reference == reference)
@@ -138,6 +134,9 @@ def describe_past(connection: sqlite3.Connection, stored: InstructionRecord) -> 
                 for name, bic in (known.recipients or {row.client: None for row in rows}).items()
             )
             record = replace(record, addressees=addressees, is_delivered=all(row.is_done for row in rows))
+            record = replace(
+                record, is_in_transit=message.function is Function.NEW and not record.is_delivered
+            )
             yield replace(record, outcome=rows[0].outcome, source=rows[0].source) if rows else record
         elif message.function is Function.NEW:
             is_held = stored.hold is not None and stored.standing is not Standing.CANCELLED

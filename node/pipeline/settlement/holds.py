@@ -16,6 +16,7 @@ from canonical.encoding import canonical_bytes
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.settlement.answer import CustodianAnswer, CustodianStatus, Reason, Stage
 from canonical.settlement.identifiers import cancellation_reference, released_instruction
+from canonical.settlement.instruction import Function
 from canonical.settlement.quantity_type import KindDoubt
 from node.consortium.network.network_file import Network
 from node.core.store.alarms import sync_alarms
@@ -42,6 +43,7 @@ class HoldReason(Term):
     OVERDUE = "overdue"  # it had findings, or no sender, until after its settlement date
     UNWRITABLE = "unwritable"  # writing it, or reading it back, has failed
     DISMISSED = "dismissed"  # dismissed by the operator: it is instructed manually
+    BEHIND_INSTRUCTION = "behind_instruction"  # a cancellation or release: see `in_transit`
 
 
 class InstructionHold(NamedTuple):
@@ -81,14 +83,18 @@ class InstructionHold(NamedTuple):
 
 UNRECORDED: Final = InstructionHold(HoldReason.NO_CUSTODIAN, ("unrecorded",))
 """The hold of a message that a release without dispatch records may have sent, with other files."""
+BEHIND_INSTRUCTION: Final = InstructionHold(HoldReason.BEHIND_INSTRUCTION)
 
-HOLD: Final = f"""COALESCE(
+HOLD: Final = f"""IIF(instr(instruction.dispatched, '{Function.NEW}'), NULL, COALESCE(
     (SELECT value FROM setting WHERE name = '{_REASON}' || instruction.reference),
     (SELECT '{HoldReason.NO_CUSTODIAN}' FROM setting WHERE name = '{_WAITS}' || instruction.reference),
     (SELECT '{HoldReason.UNWRITABLE}' FROM unwritten
         WHERE id >= instruction.reference AND id < instruction.reference || '.')
-)"""  # noqa: S608 - constants
-"""SQL for the hold of a row of `instruction`, for `parse_hold`. Earlier releases have filled `unwritten`."""
+))"""  # noqa: S608 - constants
+"""SQL for the hold of a row of `instruction`, for `parse_hold`. Earlier releases have filled `unwritten`.
+
+A dispatched instruction has no hold: it may be live, so it must be cancelled and cannot be withdrawn.
+"""
 
 _WAITING = f"""
     SELECT substr(waits.name, ?1), waits.value, COALESCE((

@@ -52,6 +52,7 @@ from node.pipeline.settlement.holds import (
     list_held_messages,
     raise_hold_alarms,
 )
+from node.pipeline.settlement.in_transit import report_deliveries, review_waiting
 from node.pipeline.settlement.inherited_instructions import withhold_replacement
 from node.pipeline.settlement.instructing_range import (
     InstructingRange,
@@ -349,6 +350,9 @@ class SettlementInstructor:
             self._release(connection, reference)
         self._looked_among = served
         self.decide_due(connection)
+        report_deliveries(connection, sp)
+        for reference in review_waiting(connection, self._deliveries):
+            self._release(connection, reference)
         raise_hold_alarms(connection, sp, self._register.now, self._deliveries.list_instructing_firms())
 
     def decide_due(self, connection: sqlite3.Connection) -> None:

@@ -9,6 +9,7 @@ from node.core.store import attempt_table
 from node.core.store.attempt_table import QueuedDelivery
 from node.core.store.delivery_table import queue_again
 from node.pipeline.outbound.attempt import record_delivered
+from node.pipeline.settlement.in_transit import confirm_transit
 from node.pipeline.settlement.instructor import is_fund_agreed
 from node.pipeline.settlement.records import find_instruction, load_instructions
 
@@ -40,7 +41,7 @@ def confirm_arrival(connection: sqlite3.Connection, client: str, reference: str)
     """Count a delivery that waits for a person as delivered; return False if there is none."""
     held = _find_held(connection, client, reference)
     record_delivered(connection, [(epoch_microseconds(), one) for one in held])
-    return bool(held)
+    return bool(held) or confirm_transit(connection, reference)
 
 
 def _find_held(connection: sqlite3.Connection, client: str, reference: str) -> list[QueuedDelivery]:

@@ -15,7 +15,13 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import take_dispatches
 from node.pipeline.publishing.standby_updates import discard_replayed
 from node.pipeline.settlement.attempts import attempt_message
-from node.pipeline.settlement.dispatch_record import decode_records, list_messages, publish_record
+from node.pipeline.settlement.dispatch_record import (
+    DELIVERED,
+    DISMISSED,
+    decode_records,
+    list_messages,
+    publish_record,
+)
 from node.pipeline.settlement.due_messages import DueMessage, add_due
 from node.pipeline.settlement.inherited_instructions import find_inherited, mark_inherited
 from node.pipeline.settlement.instructor import SettlementInstructor
@@ -94,7 +100,7 @@ def _revoke_unpublished(connection: sqlite3.Connection, sp: str) -> None:
     for record in decode_records(take_dispatches(connection)):
         row = record.row
         known = instruction_table.read_dispatch(connection, row.reference)
-        if record.is_past and not known.sender:
+        if record.function in (DELIVERED, DISMISSED) or (record.is_past and not known.sender):
             publish_record(connection, record)
         elif record.function not in known.functions and (record.addressees or record.hold):
             if record.function == Function.NEW:

@@ -4,8 +4,11 @@ import asyncio
 import re
 import shutil
 import sqlite3
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from break_views import AT
@@ -21,8 +24,10 @@ from network_setup import INVESTOR, SERVED, keys_of
 from scene import PACE, Node, Scene, in_folder, running, until
 from shredded_days import OLD, shred
 
+from node.core.base.requests import queue_request
 from node.core.ledger.block import parse_archived_block
 from node.core.ledger.entry import EntryKind, SealedEntry, decode_entry
+from node.daemon.operator_commands import ARRIVED, DISMISS, OperatorCommand
 from node.operations.recovery.restore import restore_store
 from node.pipeline.match_workers.recording_connection import RecordingConnection
 from node.pipeline.replica import lookahead, replica
@@ -53,6 +58,10 @@ async def restore(scene: Scene, **funds: list[str]) -> None:
     shutil.rmtree(scene.sp2.folder)
     restore_store(scene.sp2.folder)
     await with_custodians(scene.sp2, **funds)
+
+
+def command(node: Node, word: str, **arguments: str) -> None:
+    queue_request(node.folder, OperatorCommand(word=word, **arguments).model_dump_json().encode())
 
 
 def received(node: Node, name: str) -> list[str]:
@@ -132,8 +141,10 @@ async def test_a_second_provider_cancels_at_the_recorded_custodian_and_releases_
         assert (received(scene.sp2, "first"), scene.sp2.alarms()) == ([NEW], {})
 
 
-async def test_an_undelivered_instruction_does_not_follow_another_providers_cancellation(tmp_path: Path):
-    scene = build_scene(tmp_path, has_second_provider=True)
+@asynccontextmanager
+async def amended_in_transit(folder: Path) -> AsyncIterator[tuple[Scene, str]]:
+    """sp2 stops before it has delivered F1, which is then amended through sp3. Yields the reference too."""
+    scene = build_scene(folder, has_second_provider=True)
     scene.sp3.clients = scene.sp2.clients
     async with running(scene):
         scene.sp2.link.away.add("first")
@@ -141,14 +152,65 @@ async def test_an_undelivered_instruction_does_not_follow_another_providers_canc
         await scene.sp2.arrives("iso", split("block-and-two-funds"))
         await until(lambda: received(scene.sp2, "second"))
         await scene.sp2.stop()
+        scene.sp2.link.away.clear()
         await scene.sp1.arrives("broker", amended("B-2", "B-1"))
         await scene.settled()
         await scene.sp3.arrives("iso", response("X-1", "AFFI", ExctgPtyTxId="B-2"))
-        await scene.settled()
-        scene.sp2.link.away.clear()
+        await rest(scene)
+        assert received(scene.sp3, "first") == []
+        [reference] = re.findall(r"resend first --reference (\w+) --arrived", str(scene.sp3.alarms()))
+        yield scene, reference
         await scene.sp2.start()
         await rest(scene)
-        assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([], [CANCEL])
+        await rest(scene)
+        assert scene.sp2.alarms() == scene.sp3.alarms() == {}
+
+
+async def test_a_cancellation_waits_until_the_other_provider_has_delivered(tmp_path: Path):
+    async with amended_in_transit(tmp_path) as (scene, _):
+        pass
+    assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([NEW], [CANCEL])
+
+
+async def test_an_operator_confirms_the_delivery_of_a_provider_that_is_away(tmp_path: Path):
+    async with amended_in_transit(tmp_path) as (scene, reference):
+        command(scene.sp3, ARRIVED, client="first", reference=reference)
+        await until(lambda: received(scene.sp3, "first"))
+    assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([], [CANCEL])
+
+
+async def test_an_instruction_that_is_cancelled_in_transit_never_follows_its_replacement(tmp_path: Path):
+    async with amended_in_transit(tmp_path) as (scene, reference):
+        await scene.sp3.arrives("first", status(reference, "IPRC//CAND"))
+        await rest(scene)
+    assert (received(scene.sp2, "first"), received(scene.sp3, "first")) == ([], [NEW])
+
+
+async def test_a_dispatched_instruction_is_cancelled_despite_a_leftover_hold(tmp_path: Path):
+    async with running(build_scene(tmp_path)) as scene:
+        await agreed(scene, "B-1")
+        row = (f"{last_reference(scene.sp2, 'first')}-second", "second", "result", "", "too long", 0)
+        scene.sp2.change("INSERT INTO unwritten VALUES (?, ?, ?, ?, ?, ?)", *row)
+        await consented(scene, amended("B-2", "B-1"), "B-2")
+        assert received(scene.sp2, "first") == [NEW, CANCEL]
+
+
+@pytest.mark.parametrize(("failing", "left"), [("_write_down", [NEW]), ("_was_agreed_within", [])])
+async def test_a_fund_or_trade_dismissed_before_its_instruction_is_not_sent_after_a_restore(
+    tmp_path: Path, failing: str, left: list[str]
+):
+    scene = build_scene(tmp_path)
+    scene.sp2.clock = lambda: int(AT.timestamp()) * 1_000_000  # before the settlement date
+    async with running(scene):
+        with patch(f"node.pipeline.settlement.instructor.{failing}", side_effect=KeyError):
+            await agreed(scene, "B-1")
+        [(item,)] = scene.sp2.rows("SELECT id FROM set_aside WHERE key NOT LIKE '%F2'")
+        command(scene.sp2, DISMISS, reference=item)
+        await until(lambda: list_dispatch_entries(scene.sp2))
+        await restore(scene, first=["F1"], second=["F2"])
+        await rest(scene)
+        assert (received(scene.sp2, "first"), received(scene.sp2, "second")) == ([], left)
+        assert "by hand" in str(settled(scene.sp2)[0].why)
 
 
 async def test_a_trade_that_is_cancelled_before_its_record_sends_nothing(tmp_path: Path):
