@@ -1,5 +1,6 @@
 """An MQTT broker for tests: mosquitto where it is found, else a nats-server."""
 
+import os
 import shutil
 import signal
 import subprocess
@@ -44,6 +45,11 @@ class Broker:
         with (self.folder / "broker.log").open("wb") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log)
         until(self._listens)
+
+    def freeze(self) -> None:
+        """Let it hang with its connections open, until it is killed."""
+        self._process.send_signal(signal.SIGSTOP)
+        os.waitpid(self._process.pid, os.WUNTRACED)
 
     def end(self, number: signal.Signals = signal.SIGTERM) -> None:
         """End it, or kill it."""

@@ -8,6 +8,7 @@ from datetime import date, datetime, time, timedelta
 from functools import cache, partial
 from pathlib import Path
 
+from custodian_messages import ISO_READS, MT_READS
 from custodians import custodian_settings
 from inline_workers import judged_by
 from memory_ledger import MemoryLedger
@@ -117,12 +118,17 @@ class SimulatedNetwork:
             own = {"name": JSON_CLIENTS[firm], "institution": firm, "backup": backup, "link": clients[0].link}
             clients.append(ClientSettings.model_validate({"format": "canonical", **own}))
         custody = {**self.custody, "F1": "bank-a", "F2": "bank-b"}
-        reads = {"MT548": "MT548", "MT545": "MT545", "MT547": "MT545"}
         for name, firm in CUSTODIANS.items():
             if firm in firms:
                 funds = tuple(fund for fund in custody if custody[fund] == name)
-                clients.append(custodian_settings("mt", reads, name=name, institution=firm, funds=funds))
+                clients.append(self._build_custodian(name).model_copy(update={"funds": funds}))
         return tuple(clients)
+
+    def _build_custodian(self, name: str) -> ClientSettings:
+        if name != self.plan.unmarked:
+            return custodian_settings("mt", MT_READS, name=name, institution=CUSTODIANS[name])
+        settings = custodian_settings("iso", ISO_READS, name=name, institution=CUSTODIANS[name])
+        return settings.model_copy(update={"format": type(settings.format)(header=False)})
 
     def list_providers(self, firm: str) -> list[str]:
         """List the members that serve a firm."""

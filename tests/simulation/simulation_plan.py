@@ -23,6 +23,7 @@ class SimulationPlan:
 
     standby: the member with two hosts, if any. takeover_after: its setting. wrong_clock: the one member whose
     clocks may step. wait: the seconds until a result is provisional. backup: the clients' setting.
+    unmarked: the custodian whose format has no duplicate mark, if any.
     """
 
     seed: int
@@ -35,6 +36,7 @@ class SimulationPlan:
     ledger_faults: Faults | None = None
     wait: int | None = None
     backup: bool = False
+    unmarked: str | None = None
 
     @property
     def served(self) -> Mapping[str, tuple[str, ...]]:
@@ -72,4 +74,5 @@ def draw_plan(seed: int, faults: Sequence[str], matching: str = NEWEST) -> Simul
         ledger_faults=Faults(*rates[:3], delay=chance.choice([0.001, 0.2]), late=rates[3]),
         wait=chance.choice([None, 2, 20]),
         backup=chance.random() < 0.3,
+        unmarked=chance.choice([None, "agent", "bank-a", "bank-b"]),
     )

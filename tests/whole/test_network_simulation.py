@@ -30,10 +30,13 @@ EVERY_FAULT = (
 
 
 def test_every_fault_in_one_run():
-    story = simulate(SimulationPlan(1, EVERY_FAULT, "matching/6", topology=1, standby="sp2"))
+    story = simulate(
+        SimulationPlan(1, EVERY_FAULT, "matching/6", topology=1, standby="sp2", unmarked="agent")
+    )
     assert story.finding is None, story.format()
     assert set(story.faults) == set(FAULTS)
     assert story.traffic["instructions"] >= 10
+    assert story.traffic["doubts left to a person"]
 
 
 @pytest.mark.parametrize("topology", range(3))

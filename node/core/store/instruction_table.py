@@ -67,6 +67,12 @@ def find_row(connection: sqlite3.Connection, reference: str) -> InstructionRow |
     return InstructionRow(*rows[0][: len(InstructionRow._fields)]) if rows else None
 
 
+def find_cancelled(connection: sqlite3.Connection, cancellation: str) -> str | None:
+    """Return the reference of the instruction, not yet archived, that a message cancels."""
+    query = declare("SELECT reference FROM instruction WHERE taken_back = ?", "instruction")
+    return next((name for (name,) in fetch_all(connection, query, cancellation)), None)
+
+
 def store_row(connection: sqlite3.Connection, row: InstructionRow) -> None:
     """Store an instruction as its sender has it."""
     if not insert_unknown(connection, row):

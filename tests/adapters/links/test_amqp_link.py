@@ -4,6 +4,7 @@ import asyncio
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from uuid import UUID
@@ -14,7 +15,14 @@ from fix_certificates import identity
 from fix_peers import until
 from rabbitmq import ANSWER_BYTES_MAX, ODD_QUEUES, OTHER_HOST, RabbitMq, shared_broker
 
-from adapters.link import Arrival, ClientUnreachableError, Delivery, OversizedInput
+from adapters.link import (
+    Arrival,
+    ClientUnreachableError,
+    Delivery,
+    DeliveryInDoubtError,
+    DeliveryUnfinishedError,
+    OversizedInput,
+)
 from adapters.links.amqp.link import AmqpLink
 from adapters.links.amqp.settings import AmqpLinkSettings
 from adapters.messages import translate
@@ -427,3 +435,20 @@ async def test_a_stream_fails_the_check_and_raises_an_alarm(broker: RabbitMq, tm
         [finding] = await node.link.check_peer("a")
         assert (finding.verdict, "stream0.in is a stream" in finding.text) == ("error", True)
         await until(lambda: "is a stream" in node.fault)
+
+
+@pytest.mark.process
+async def test_an_answer_whose_confirmation_is_lost_is_in_doubt(broker: RabbitMq, tmp_path: Path):
+    link, delivery = broker.link(), Delivery("one", "a", "result", b"answer")
+    async with Relay() as relay, running(tmp_path, a=link | {"port": relay.port}) as node:
+        await until(lambda: any(one.connected for one in node.link.status()))
+        relay.stall("broker", DISPOSITION)
+        sending = asyncio.create_task(node.link.send(delivery))
+        await relay.stalled.wait()
+        await relay.cut()
+        with pytest.raises(DeliveryUnfinishedError):
+            await sending
+        await until(lambda: relay.connections > 1 and node.link.status()[0].connected)
+        with pytest.raises(DeliveryInDoubtError, match="ended before the broker confirmed"):
+            await node.link.send(replace(delivery, resumes=True))
+    assert [answer.id for answer in take(link)] == ["one"]

@@ -1,13 +1,15 @@
 """The folder link, out: a client finds each delivery whole, or it stays queued."""
 
+import errno
 import resource
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from folder_scene import FakeInbox, client_in, drop, names, never_too_large, running, until
 from structlog.testing import capture_logs
 
-from adapters.link import ClientUnreachableError, Delivery
+from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError
 from adapters.links.folder.link import FolderLink
 
 
@@ -112,3 +114,18 @@ async def test_an_id_that_leads_out_of_the_folder_is_never_written(tmp_path: Pat
     link = FolderLink([client_in(tmp_path)], never_too_large)
     with pytest.raises(ValueError, match="cannot be a file name"):
         await link.send(Delivery(delivery_id, "fund house", "result", b""))
+
+
+async def test_a_delivery_is_in_doubt_only_once_its_file_is_visible(tmp_path: Path) -> None:
+    client, delivery = client_in(tmp_path), Delivery("r-1", "fund house", "result", b"matched")
+    link = FolderLink([client], never_too_large)
+    with pytest.raises(ClientUnreachableError) as not_sent:
+        await link.send(delivery)
+    assert not_sent.type is ClientUnreachableError
+    client.out_folder.mkdir(parents=True)
+    with (
+        patch("adapters.durable_files.sync_folder", side_effect=OSError(errno.EIO, "I/O error")),
+        pytest.raises(DeliveryInDoubtError),
+    ):
+        await link.send(delivery)
+    assert names(client.out_folder) == ["r-1.csv"]

@@ -17,7 +17,7 @@ from paho.mqtt.client import MQTTMessage
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
-from adapters.link import Arrival, ClientUnreachableError, Delivery, OversizedInput
+from adapters.link import Arrival, ClientUnreachableError, Delivery, DeliveryInDoubtError, OversizedInput
 from adapters.links.mqtt.access import MqttEndpoint
 from adapters.links.mqtt.connection import MqttConnection
 from adapters.links.mqtt.link import MqttLink
@@ -346,3 +346,17 @@ async def test_the_broker_that_a_node_runs_itself(tmp_path: Path) -> None:
         await until(lambda: node.raw()[3:] == [b"another"])
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)
+
+
+async def test_an_unacknowledged_answer_is_in_doubt_and_one_without_a_connection_is_not(
+    tmp_path: Path, broker: Broker
+) -> None:
+    async with serving(Node(), tmp_path, broker) as link:
+        broker.freeze()
+        asyncio.get_running_loop().call_later(0.1, broker.end, signal.SIGKILL)
+        with pytest.raises(DeliveryInDoubtError):
+            await link.send(ANSWER)
+        await until(lambda: not link.connected("client"))
+        with pytest.raises(ClientUnreachableError) as not_sent:
+            await link.send(ANSWER)
+        assert not_sent.type is ClientUnreachableError

@@ -6,7 +6,9 @@ import io
 import os
 import signal
 import subprocess
+from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import asyncssh
 import psutil
@@ -18,6 +20,7 @@ from sftp_server_client import Client
 from sftp_server_scene import is_idle, logged_in, serving, upload
 
 from adapters import durable_files
+from adapters.link import Delivery, DeliveryInDoubtError, DeliveryUnfinishedError
 from adapters.links.sftp_server import inbox, mailbox
 
 
@@ -335,3 +338,21 @@ async def test_an_early_trigger_waits_for_a_while(client: Client, monkeypatch: p
         [b"a.txt", b"b.csv", b"b.txt", b"slow"],
         ["late.txt"],
     )
+
+
+async def test_an_unsynced_answer_is_in_doubt_and_a_missing_trigger_is_written_alone(client: Client):
+    delivery, out = Delivery("r1", "fund", "result", b"matched"), client.files / "out"
+    async with serving(RecordingNode(), client, out_trigger="{name}.ok") as link:
+        with (
+            patch("adapters.durable_files.sync_folder", side_effect=OSError(errno.EIO, "I/O error")),
+            pytest.raises(DeliveryInDoubtError) as unsynced,
+        ):
+            await link.send(delivery)
+        assert (unsynced.type, names(out)) == (DeliveryInDoubtError, ["r1.csv"])
+        (out / "r1.csv.ok").mkdir()
+        with pytest.raises(DeliveryUnfinishedError):
+            await link.send(delivery)
+        (out / "r1.csv.ok").rmdir()
+        (out / "r1.csv").unlink()  # the client has collected it
+        await link.send(replace(delivery, resumes=True))
+        assert names(out) == ["r1.csv.ok"]

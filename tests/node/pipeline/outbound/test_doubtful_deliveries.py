@@ -130,3 +130,13 @@ async def test_an_instruction_collected_under_its_temporary_name_is_not_repeated
         await agreed(scene, "B-1")
         reference = await held(scene.sp2)
         assert [reference.encode() in raw for raw in received(scene.sp2)] == [True, False]
+
+
+async def test_a_cancellation_in_doubt_is_named_as_its_custodian_knows_it(tmp_path: Path):
+    async with failing(tmp_path, "iso", *[DeliveryInDoubtError()] * 3) as scene:
+        await agreed(scene, "B-1")
+        await until(lambda: len(in_doubt(scene.sp2)) == 2)
+        await consented(scene, broker_cancellation("B-2", "B-1"), "B-2")
+        order = OperatorCommand(word=ARRIVED, client="custodian", reference=in_doubt(scene.sp2)[0])
+        queue_request(scene.sp2.folder, order.model_dump_json().encode())
+        await until(lambda: f"cancellation of instruction {order.reference}" in str(scene.sp2.alarms()))
