@@ -68,3 +68,12 @@ def block(reference: str, **said: str) -> str:
 def file(*blocks: str) -> bytes:
     """A file of an investor's blocks."""
     return (HEADER + "".join(blocks)).encode("cp932")
+
+
+def fragment(fund: str, quantity: int, *, is_last: bool) -> bytes:
+    """One of two fragments of the broker's report B-1."""
+    head, *funds = report("B-1").decode().rpartition("10=")[0].partition("\x0135=")[2].split("\x0179=")
+    [own] = [one for one in funds if one.startswith(fund) and f"80={quantity}" in one]
+    head = head.replace("\x0178=2", f"\x01892=2\x01893={'Y' if is_last else 'N'}\x0178=1")
+    fields = f"35={head}\x0179={own}".strip("\x01").split("\x01")
+    return fix(*(tuple(field.split("=", 1)) for field in fields))

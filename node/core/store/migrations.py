@@ -342,7 +342,8 @@ def _add_agreed_records(connection: sqlite3.Connection) -> None:
 
 
 def _add_dispatches(connection: sqlite3.Connection) -> None:
-    """Instructions name their sender and recipients, as the ledger records them."""
+    """Instructions name their sender and recipients, and records for a standby their arrivals."""
+    connection.execute("ALTER TABLE outbox ADD COLUMN arrivals TEXT DEFAULT NULL")
     for column in ("sender", "recipients", "dispatched"):
         connection.execute(f"ALTER TABLE instruction ADD COLUMN {column} TEXT NOT NULL DEFAULT ''")
     connection.execute(

@@ -65,15 +65,12 @@ _RULES: Final = {  # in the order in which they are applied
         "delivery", ("client", "id"), ("INSERT",), copied_if=f"{_UNMADE} AND sealed_key IS NULL"
     ),
 }
-_UNSENT_REJECTION: Final = """submission WHERE fate = 'answered' AND (source, client) IN (
-    SELECT source, client FROM delivery WHERE delivered IS NULL AND +kind = 'refusal' AND +outcome = '')"""
-"""The messages whose rejection still waits. They are unfinished: no other host may know of them."""
+_UNCOPIED: Final = "SELECT value ->> 0, value ->> 1 FROM outbox, json_each(arrivals)"
+"""Client and origin of the arrivals that the other host lacks, or still has as unfinished."""
 _OPEN: Final = {
     "arrival": "SELECT client, origin FROM raw WHERE state = 'stored'"  # noqa: S608 - a constant
-    " UNION ALL SELECT client, origin FROM raw WHERE state = 'held'"
-    f" UNION ALL SELECT client, origin FROM raw WHERE id IN (SELECT raw FROM {_UNSENT_REJECTION})",
-    "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)"  # noqa: S608 - a constant
-    f" UNION ALL SELECT client, source FROM {_UNSENT_REJECTION}",
+    f" UNION ALL SELECT client, origin FROM raw WHERE state = 'held' UNION ALL {_UNCOPIED}",
+    "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)",
     "part": "SELECT client, mapping, key, number FROM part",
     "attempt": "SELECT client, id FROM delivery_attempt",
     "delivery": "SELECT client, id FROM delivery WHERE delivered IS NULL ORDER BY client, number",
@@ -200,14 +197,13 @@ def discard_open_rows(connection: sqlite3.Connection, institution: str, clients:
 
     A host that was active before may hold messages that it never acknowledged, and must not publish later.
     """
-    query = "DELETE FROM outbox WHERE sender = ? AND kind IN ('submission', 'custodian', 'word', 'deed')"
+    _undo_uncopied(connection, institution)
+    query = """DELETE FROM outbox WHERE sender = ?
+        AND kind IN ('submission', 'custodian', 'word', 'deed', 'record')"""
     connection.execute(query, (institution,))
     for statement in (
         "DELETE FROM part WHERE {}",
         "DELETE FROM submission WHERE fate = 'under way' AND {} AND source NOT IN (SELECT source FROM said)",
-        "UPDATE raw SET state = 'stored' WHERE +state = 'answered' AND sealed_key IS NULL AND {}"  # noqa: S608 - a constant
-        f" AND id IN (SELECT raw FROM {_UNSENT_REJECTION})",
-        f"DELETE FROM {_UNSENT_REJECTION} AND {{}}",  # noqa: S608 - a constant
         # Without its origin, the arrival is taken anew if the client repeats it.
         "UPDATE raw SET state = 'answered', origin = 'discarded:' || id || ':' || origin"
         " WHERE state = 'stored' AND {} AND NOT EXISTS (SELECT 1 FROM submission WHERE raw = raw.id)",
@@ -218,6 +214,18 @@ def discard_open_rows(connection: sqlite3.Connection, institution: str, clients:
         connection.execute(
             declare(statement.format(_OF_CLIENTS), "submission said raw delivery"), (json.dumps(clients),)
         )
+
+
+def _undo_uncopied(connection: sqlite3.Connection, institution: str) -> None:
+    """Count the arrivals as unread whose processing has reached neither the ledger nor the other host."""
+    query = f"""UPDATE raw SET state = 'stored' WHERE (client, origin) IN ({_UNCOPIED} WHERE sender = ?)
+        AND sealed_key IS NULL AND NOT EXISTS (
+            SELECT 1 FROM submission AS own CROSS JOIN submission AS whole
+            ON whole.source = IFNULL(own.echo ->> '$."@whole"', own.source)
+            WHERE own.raw = raw.id AND whole.fate = 'ordered')
+        RETURNING id"""  # noqa: S608 - a constant
+    undone = fetch_all(connection, declare(query, "raw submission"), institution)
+    connection.executemany(declare("DELETE FROM submission WHERE raw = ?", "submission"), undone)
 
 
 def queue_replayed(connection: sqlite3.Connection, after: int, clients: list[str] | None) -> None:

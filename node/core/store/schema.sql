@@ -58,6 +58,7 @@ CREATE INDEX IF NOT EXISTS submission_reference ON submission (reference) WHERE 
 -- entry), submission (sealed with the secret of the day), attestation and standing (sealed with that of key_id),
 -- word (sealed as a submission), deed (sealed with a secret of the sender's SPs), dispatch (likewise, in batches, for the day of key_id).
 -- sender: the institution that speaks, empty for what the node says.
+-- arrivals: of a record for the standby, those that it copies or changes, as a JSON list of client and origin.
 CREATE TABLE IF NOT EXISTS outbox (
     id INTEGER PRIMARY KEY,
     kind TEXT NOT NULL,
@@ -65,7 +66,8 @@ CREATE TABLE IF NOT EXISTS outbox (
     sender TEXT NOT NULL,
     broker TEXT,
     investor TEXT,
-    key_id BLOB
+    key_id BLOB,
+    arrivals TEXT DEFAULT NULL
 ) STRICT;
 CREATE INDEX IF NOT EXISTS outbox_attestation ON outbox (id) WHERE kind = 'attestation';
 

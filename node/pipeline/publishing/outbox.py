@@ -231,6 +231,11 @@ def queue_record(connection: sqlite3.Connection, sender: str, entry: Entry) -> i
     return connection.execute(query, (encode_entry(entry), sender)).lastrowid or 0
 
 
+def name_arrivals(connection: sqlite3.Connection, row: int, arrivals: Collection[tuple[str, str]]) -> None:
+    """Note client and origin of the arrivals whose state the standby lacks until a record is published."""
+    connection.execute("UPDATE outbox SET arrivals = ? WHERE id = ?", (json.dumps(sorted(arrivals)), row))
+
+
 def remove_records(connection: sqlite3.Connection) -> None:
     """Remove the records for the standby that an old copy of the store holds: they are outdated."""
     connection.execute("DELETE FROM outbox WHERE kind = 'record'")

@@ -28,7 +28,7 @@ from node.core.store.store import Store, StoreError, fetch_all, read_setting, sa
 from node.pipeline.publishing.host_records import RECORD_BYTES_MAX, HostRecords
 from node.pipeline.publishing.host_state import RESTORING, is_following, read_active_host
 from node.pipeline.publishing.lease import HostLease
-from node.pipeline.publishing.outbox import remove_records
+from node.pipeline.publishing.outbox import name_arrivals, remove_records
 from node.pipeline.publishing.replicated_files import (
     PIECE_BYTES,
     FileGroup,
@@ -191,9 +191,9 @@ class StandbyReplication(Replication):
         self._recorder = ChangeRecorder(connection)
         self._store.before_commit = self.queue_changes
         if read_setting(connection, _COPIED_EPOCH) != str(epoch) or read_setting(connection, RESTORING):
+            self._recorder.note_open_rows(connection)
             remove_records(connection)
             save_setting(connection, _COPIED_EPOCH, str(epoch))
-            self._recorder.note_open_rows(connection)
             for lei in sorted(set(self._institutions.values())):
                 clients = [name for name, own in self._institutions.items() if own == lei]
                 self._queue(connection, lei, UpdateKind.RESTART, lei, clients)
@@ -211,23 +211,30 @@ class StandbyReplication(Replication):
             for change in self._recorder.take(connection):
                 changes[self._institution_of(change.client)].append(change)
             for lei, rows in changes.items():
-                self._queue(connection, lei, UpdateKind.ROWS, rows)
+                last = self._queue(connection, lei, UpdateKind.ROWS, rows)
+                arrivals = {(one.client, one.key["origin"]) for one in rows if "origin" in one.key}
+                if arrivals and last is not None:
+                    name_arrivals(connection, last, arrivals)
         except sqlite3.Error:
             raise
         except Exception as error:
             raise StoreError(f"changes cannot be queued for the standby: {type(error).__name__}") from error
 
-    def _queue(self, connection: sqlite3.Connection, lei: str, kind: UpdateKind, *arguments: Any) -> None:
-        """Queue an update, in as many records as it needs."""
+    def _queue(
+        self, connection: sqlite3.Connection, lei: str, kind: UpdateKind, *arguments: Any
+    ) -> int | None:
+        """Queue an update, in as many records as it needs; return the outbox row of the last."""
         update, size = cbor2.dumps([kind.value, *arguments]), RECORD_BYTES_MAX - HEAD.size
         name, count, day = secrets.token_bytes(8), -(-len(update) // size), self._today()
+        row = None
         for number in range(count):
             content = HEAD.pack(name, number, count) + update[number * size : (number + 1) * size]
-            if self._records.queue(connection, lei, day, TOPIC, content) is None:
+            if (row := self._records.queue(connection, lei, day, TOPIC, content)) is None:
                 log.warning("the standby gets no changes: this node lacks the day key", institution=lei)
-                return
+                return None
         with suppress(RuntimeError):  # the node has ended, and publishes it at its next start
             self._wake()
+        return row
 
     async def _copy_forever(self) -> None:
         announced: list[str] = []

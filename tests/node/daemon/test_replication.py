@@ -6,7 +6,7 @@ import random
 from pathlib import Path
 
 import pytest
-from messages import block, file, fix, report
+from messages import block, file, fragment, report
 from network_setup import BROKER, client
 from scene import until
 from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts, waiting
@@ -23,15 +23,6 @@ def on_ledger(hosts: TwoHosts) -> list[str]:
     """The broker's references, once for each entry."""
     query = "SELECT reference FROM reference WHERE reference LIKE 'B-_' GROUP BY position ORDER BY position"
     return [one for (one,) in hosts.scene.sp2.rows(query)]
-
-
-def fragment(fund: str, quantity: int, *, is_last: bool) -> bytes:
-    """One of two fragments of the broker's report B-1."""
-    head, *funds = report("B-1").decode().rpartition("10=")[0].partition("\x0135=")[2].split("\x0179=")
-    [own] = [one for one in funds if one.startswith(fund) and f"80={quantity}" in one]
-    head = head.replace("\x0178=2", f"\x01892=2\x01893={'Y' if is_last else 'N'}\x0178=1")
-    fields = f"35={head}\x0179={own}".strip("\x01").split("\x01")
-    return fix(*(tuple(field.split("=", 1)) for field in fields))
 
 
 async def test_a_message_is_acknowledged_only_once_it_is_on_the_ledger(tmp_path: Path):

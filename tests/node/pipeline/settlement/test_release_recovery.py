@@ -8,6 +8,7 @@ from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
+import virtual_time
 from break_views import AT
 from custodians import custodian_settings
 from dispatch_faults import losing_records
@@ -33,6 +34,7 @@ ONE_FUND = {"funds": ("F1",)}
 
 def build_scene(folder: Path) -> Scene:
     """The asset manager is at sp1, and it is before the settlement date."""
+    virtual_time.begin()
     asyncio.get_running_loop().virtual_time.begin_at(int(AT.timestamp()) * 1_000_000)
     scene = in_folder(folder, MemoryLedger(), {"sp1": ["iso"], "sp2": ["broker"]}, SERVED)
     scene.sp1.clients += (custodian_settings("mt", {}, institution=INVESTOR).model_copy(update=ONE_FUND),)
