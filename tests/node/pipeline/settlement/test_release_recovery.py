@@ -17,8 +17,8 @@ from messages import report
 from native_messages import split
 from network_setup import BROKER, INVESTOR, RIVAL, founded
 from page_users import person
-from scene import PACE, Node, Scene, in_folder, running
-from standby_hosts import enabled, take_over, two_hosts
+from scene import PACE, Node, Scene, in_folder, running, until
+from standby_hosts import enabled, take_over, two_hosts, waiting
 
 from adapters.links.http.call import HttpRequest
 from node.consortium.setup.page_settings import PageSettings
@@ -59,7 +59,7 @@ async def release(scene: Scene, reached: str) -> None:
         acts = json.loads((await get.handler(HttpRequest("system", {"name": "B-1"}), rights)).body)
         [body] = (json.dumps({"act": one["name"]}) for one in acts["further_acts"] if one["act"] == "release")
         await post.handler(HttpRequest("system", {"name": "B-1"}, body=body.encode()), rights)
-        await rest(scene)
+        await (until(lambda: waiting(node, "custodian")) if reached == "queued" else rest(scene))
 
 
 async def rest(scene: Scene) -> None:
