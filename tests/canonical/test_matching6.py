@@ -205,6 +205,62 @@ def test_equal_notices_of_one_order_count_once_and_are_cancelled_together():
     assert desk.broker(cancellation="X", cancels="R").change.cancels
 
 
+EXECUTION = {"client_order": "O1", "execution": "E"}
+
+
+def report(desk: Desk, reference: str, **words: object):
+    words = TRADE | {"funds": FUNDS} | words
+    return desk.send(BROKER, *(message(words | {kind: reference}) for kind in ("notice", "confirmation")))
+
+
+@pytest.mark.parametrize("cancelled", ["E", "R2"])
+def test_either_notice_cancels_an_amended_block(cancelled: str):
+    desk = Desk()
+    report(desk, "R")
+    desk.broker(notice="E", links=EXECUTION)
+    desk.investor(calculation="K", funds=FUNDS)
+    report(desk, "R2", replaces="R", price="1100")
+    assert nets(desk.investor(change_response="S", answers="R2", agreed=True)) == [660_726, 440_484]
+    desk.broker(cancellation="X", cancels=cancelled)
+    assert desk.investor(change_response="S2", answers="X", agreed=True).status == "CANA"
+
+
+def test_a_busted_execution_takes_its_confirmations_with_it():
+    desk = Desk()
+    desk.broker(notice="E", links=EXECUTION)
+    desk.agree_singly(FUNDS, has_notice=False)
+    assert desk.broker(cancellation="X", cancels="E").change.cancels
+    assert desk.investor(change_response="S", answers="X", agreed=True).status == "CANA"
+
+
+def test_a_report_after_equal_confirmations_is_no_second_trade():
+    desk = Desk()
+    desk.agree_singly(FUNDS, has_notice=True)
+    assert report(desk, "other", funds=["A 400", "B 600"]).kind == "receipt"
+    assert report(desk, "R").status == "MAGR"
+    assert desk.investor(affirmation="U", answers="R", affirmed=True).agreed is None
+    assert report(desk, "second").kind == "receipt"
+
+
+def test_a_confirmation_that_repeats_an_agreed_report_stands_for_its_fund():
+    desk = Desk()
+    report(desk, "R")
+    desk.investor(calculation="K", funds=FUNDS)
+    for number, fund in enumerate(FUNDS):
+        desk.broker(confirmation=f"C{number}", block=False, funds=[fund])
+    assert nets(desk.amend("C1", "B 400 commission=0")) == [600_660, 400_000]
+    desk.broker(cancellation="X", cancels="C0")
+    assert desk.investor(change_response="S", answers="X", agreed=True).status == "PEND"
+
+
+def test_cancelling_another_fund_is_no_consent():
+    desk = Desk()
+    desk.agree_singly(FUNDS, has_notice=True)
+    desk.broker(cancellation="X", cancels="C0")
+    assert "other funds" in desk.investor(cancellation="Y", cancels="K", account="B").problems[0].text
+    assert desk.investor(cancellation="Z", cancels="K", account="A").status == "PEND"
+
+
 def test_equal_isins_decide_whatever_the_local_codes():
     desk = Desk()
     desk.broker(confirmation="C", funds=FUNDS, links={}, isin="JP3633400001", code="7203")

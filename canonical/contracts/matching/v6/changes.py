@@ -96,9 +96,13 @@ class ChangeDesk:
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         if not self._carry_out(side, (pending, change)):
             return
+        theirs, ours = (self._collect_funds(side, one) for one in (pending, change))
+        if theirs and ours and theirs.isdisjoint(ours):
+            text = "the other side has asked to change other funds: answer that first"
+            raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         # A party that amends message by message answers only for what this one states.
         named = collect_accounts(change.messages)
-        has_block = any(isinstance(one, Stating) and one.block for one in change.messages)
+        has_block = _states_block(change)
         breaks = compare_trade(read_trade(self.book, self.context, side)).breaks
         if fields := sorted(
             {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
@@ -106,6 +110,14 @@ class ChangeDesk:
             names = ", ".join(fields[:5])
             text = f"the other side has asked for an amendment with another {names}: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+
+    def _collect_funds(self, side: TradeSide, change: Change) -> set[str]:
+        """Return the funds that an applied request has stated or cancelled; none if it states the block."""
+        own = self.book.find_by_role(side, change.by)
+        if own is None or _states_block(change):
+            return set()
+        cancelled = self.effects.cancelled_funds.get(own.id, ())
+        return collect_accounts(change.messages) | {line.account for line, _ in cancelled}
 
     def respond(self, incoming: Incoming) -> bool:
         """Apply a message that answers or cancels a pending request. Return False for any other."""
@@ -171,6 +183,10 @@ class ChangeDesk:
             book.register.retire(*list_in_force(one))
             book.remove(one)
         return False
+
+
+def _states_block(change: Change) -> bool:
+    return any(isinstance(one, Stating) and one.block for one in change.messages)
 
 
 def list_sources(change: Change) -> tuple[Source, ...]:

@@ -1,16 +1,18 @@
 """Finds the side of its author that a new statement belongs to."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.figures import format_line
 from canonical.contracts.matching.v6.pairing import ORDER_LINKS, break_tie, contradict, is_same_deal
 from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
+from canonical.contracts.matching.v6.repetition import repeats_singles
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly
-from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement
+from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement, collect_accounts, list_funds
 from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
     Card,
@@ -21,13 +23,13 @@ from canonical.contracts.matching.v6.storage import (
     link_key,
 )
 from canonical.identifiers import LinkKind
-from canonical.message import Kind, Role
+from canonical.message import Kind, Message, Role
 from canonical.problems import Rule
 
 
 @dataclass(slots=True)
 class SideSearch:
-    """The search for one statement. given: the links that it names. accounts: the funds of its whole entry.
+    """The search for one statement. given: the links that it names. messages: those of its whole entry.
 
     continues_block: it names a block whose earlier funds are agreed, and so goes to another trade.
     """
@@ -35,7 +37,7 @@ class SideSearch:
     book: Book
     statement: Statement
     given: LinksByKind
-    accounts: set[str]
+    messages: Sequence[Message]
     continues_block: bool = False
 
     def find_side(self) -> TradeSide | None:
@@ -124,16 +126,16 @@ class SideSearch:
     def _is_closed(self, side: TradeSide) -> bool:
         """Return whether a trade was agreed without the entry's funds, and no stated block covers them."""
         broker = self.book.find_by_role(side, Role.BROKER) if side.is_locked else None
-        if broker is None or not self.accounts.isdisjoint(side.accounts):
+        if broker is None or not (accounts := collect_accounts(self.messages)).isdisjoint(side.accounts):
             return False
         if broker.block is None and self.statement.lines:
             return True
-        return len(self.accounts) == 1 and sends_singly(self.book, broker)
+        return len(accounts) == 1 and sends_singly(self.book, broker)
 
     def _find_equal_notice(self) -> TradeSide | None:
         """Find the broker's side that has reported the same block of the same order already.
 
-        Two blocks stay two if they name different executions or blocks, or if each has its own confirmations.
+        Two blocks stay two if they name different executions or blocks, or if their confirmations differ.
         Two bare notices count once only if one names an execution: an order may have equal blocks.
         """
         new = self.statement.header
@@ -152,8 +154,8 @@ class SideSearch:
         return found[0] if len(found) == 1 else None
 
     def _complements(self, side: TradeSide) -> bool:
-        if self.accounts:
-            return not any(one.funds for one in side.headers)
+        if funds := [fund for one in self.messages for fund in list_funds(one)]:
+            return repeats_singles(map(format_line, funds), side)
         has_report = any(one.funds and one.block for one in side.headers)
         has_execution = LinkKind.EXECUTION in self.given or LinkKind.EXECUTION in side.names
         return has_execution or (has_report and not side.is_locked)

@@ -14,9 +14,14 @@ from canonical.contracts.matching.v6.admission import (
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.calculation import build_adoption
 from canonical.contracts.matching.v6.context import Context
-from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account, is_equal_notice
+from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
-from canonical.contracts.matching.v6.repetition import drop_confirmed, drop_from_reports, find_reported_side
+from canonical.contracts.matching.v6.repetition import (
+    drop_confirmed,
+    drop_from_reports,
+    find_reported_side,
+    note_repetition,
+)
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import is_split_up, total_investor_block
@@ -24,12 +29,12 @@ from canonical.contracts.matching.v6.statement import (
     Adjustment,
     Reason,
     Statement,
-    collect_accounts,
     list_given_links,
     read_statement,
 )
 from canonical.contracts.matching.v6.storage import (
     Change,
+    Header,
     Line,
     MessageRecord,
     Response,
@@ -38,7 +43,7 @@ from canonical.contracts.matching.v6.storage import (
     group_links,
 )
 from canonical.contracts.matching.v6.trade import read_trade
-from canonical.identifiers import FundAccount
+from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import CalculationRequest, Cancellation, Kind, Message, Role
 from canonical.problems import Rule
 from canonical.result import ChangeState
@@ -101,11 +106,12 @@ class Processor:
         if side is None and new.is_single and (side := find_reported_side(book, new, given)):
             statements, responses = drop_from_reports(side, new)
             if side.is_locked:
+                note_repetition(side, new)
                 self._effects.repetitions.append((side.id, new))
                 return side
             book.restate(side, statements)
         if side is None:
-            search = SideSearch(book, new, given, collect_accounts(self._messages))
+            search = SideSearch(book, new, given, self._messages)
             side = search.find_side() or book.open_side(incoming, message.terms)
             if search.continues_block:
                 self._effects.continued.append(side.id)
@@ -218,14 +224,14 @@ class Processor:
         return True
 
     def _cancel_remains(self, side: TradeSide) -> None:
-        """Cancel what cannot stand alone: an adoption, or the duplicate of an agreed trade's notice."""
+        """Cancel what cannot stand alone: an adoption, a block's other notice, or a busted trade."""
         remaining = set(side.sources)
         cancelled = [one for one in side.stored.statements if one.source not in remaining]
-        twins = cancelled if side.phase is Phase.AMENDING and any(one.funds for one in cancelled) else []
-        if cancelled and all(
-            one.source.kind is Kind.CALCULATION_REQUEST or any(is_equal_notice(one, twin) for twin in twins)
-            for one in side.headers
-        ):
+        kinds, dependent = {one.source.kind for one in cancelled}, {Kind.CALCULATION_REQUEST}
+        if side.phase is Phase.AMENDING and kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
+            dependent.add(Kind.EXECUTION_NOTICE)
+        is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
+        if is_bust or (cancelled and all(one.kind in dependent for one in remaining)):
             self._book.register.retire(*side.sources)
             self._book.restate(side, ())
 
@@ -250,6 +256,16 @@ class Processor:
         book.register.retire(*(one.source for one in own.statements if one.has_amounts))
         book.restate(own, (*(one for one in own.statements if not one.has_amounts), adoption))
         return own
+
+
+def _is_bust(side: TradeSide, cancelled: Header) -> bool:
+    """Return whether a side has lost its only execution, and its other messages would hide that."""
+    executions = group_links(cancelled.links).get(LinkKind.EXECUTION)
+    if cancelled.source.kind is not Kind.EXECUTION_NOTICE or not executions:
+        return False
+    if not all(one in executions for one in side.names.get(LinkKind.EXECUTION, ())):
+        return False
+    return side.phase is Phase.AMENDING or any(one.is_report for one in side.statements)
 
 
 def _check_unlocked(side: TradeSide, field: str, reference: str) -> None:

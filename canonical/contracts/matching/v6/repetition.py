@@ -82,6 +82,24 @@ def _is_repetition(line: Line, other: Line) -> bool:
     )
 
 
+def note_repetition(side: TradeSide, single: Statement) -> None:
+    """Note which agreed lines a single confirmation repeats, so that its amendment can replace them."""
+    side.set_statements(
+        one.adjust(Adjustment(reason=Reason.REPEATED, by=single.source, repeated=numbers))
+        if one.is_report and (numbers := tuple(_map_repeated(one, single)))
+        else one
+        for one in side.statements
+    )
+
+
+def repeats_singles(lines: Iterable[Line], side: TradeSide) -> bool:
+    """Return whether a side has no report yet, and a report's lines repeat all that it has confirmed."""
+    if any(one.is_report or (one.lines and not one.is_single) for one in side.statements):
+        return False
+    reported = {get_part_key(line): line for line in lines}
+    return all((line := reported.get(get_part_key(one))) and _is_repetition(line, one) for one in side.lines)
+
+
 def drop_confirmed(report: Statement, side: TradeSide) -> Statement:
     """Return a new report without the lines that the side's single confirmations have already."""
     singles = {

@@ -44,6 +44,7 @@ class Adjustment(Canonical):
     """The effect of the message `by` on an earlier statement. Lines are numbered as they came, from 0.
 
     dropped: the lines that no longer count. figures, terms, block: what applies instead of the stated.
+    repeated: the lines of an agreed trade that count only until `by` is withdrawn.
     """
 
     reason: Reason
@@ -52,6 +53,7 @@ class Adjustment(Canonical):
     figures: tuple[tuple[int, Values], ...] = ()
     terms: Terms | None = None
     block: Values | None = None
+    repeated: tuple[int, ...] | None = None
 
 
 class Statement:
@@ -73,7 +75,7 @@ class Statement:
         self.stated, self.stated_lines, self.adjustments = stated, lines, adjustments
         self.source, self.settlement = stated.source, settlement
         self.header, self.lines = stated, dict(enumerate(lines))
-        for one in adjustments:
+        for one in (each for each in adjustments if not each.repeated):
             for number, values in one.figures:
                 self.lines[number] = lines[number]._replace(figures=pack_figures(values))
             for number in one.dropped:
@@ -85,11 +87,12 @@ class Statement:
         """Return this statement with one more adjustment."""
         return Statement(self.stated, self.stated_lines, (*self.adjustments, adjustment), self.settlement)
 
-    def revert(self, affirmation: Source) -> "Statement":
-        """Return this statement without the effect of a withdrawn affirmation."""
-        kept = tuple(
-            one for one in self.adjustments if (one.reason, one.by) != (Reason.AFFIRMED, affirmation)
-        )
+    def revert(self, withdrawn: Source) -> "Statement":
+        """Return this statement without an affirmation's effect, or without a repetition's lines."""
+        repeated = (n for one in self.adjustments if one.by == withdrawn for n in one.repeated or ())
+        if dropped := tuple(n for n in repeated if n in self.lines):
+            return self.adjust(Adjustment(reason=Reason.REPEATED, by=withdrawn, dropped=dropped))
+        kept = tuple(one for one in self.adjustments if (one.reason, one.by) != (Reason.AFFIRMED, withdrawn))
         return (
             self
             if kept == self.adjustments
