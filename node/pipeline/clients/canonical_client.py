@@ -116,6 +116,7 @@ class CanonicalClient(Client):
             reference=messages[0].reference if messages else read_reference(first),
             trade_date=next(filter(None, map(_trade_date, messages)), None),
             kinds=tuple(m.kind for m in messages) or tuple(_kinds(first)),
+            document={"replaces": first.get("replaces")},
         )
 
     @override

@@ -6,7 +6,7 @@ Each sentence of the text is written where the fault is found; problem_text join
 from dataclasses import dataclass
 
 from adapters.format import NativeMessage
-from adapters.mapping.mapping import MappingResult
+from adapters.mapping.mapping import MappingResult, read_reference
 from adapters.mapping.paths import without_exclusions
 from canonical.answer import Answer, AnswerStatus
 from canonical.answer_text import problem_text
@@ -14,7 +14,7 @@ from canonical.message import Kind
 from canonical.problems import Problem
 from canonical.result import Source
 from node.pipeline.clients.client import Client
-from node.pipeline.history.message_state import MessageState
+from node.pipeline.history.message_state import REPLACES, MessageState
 
 NO_REFERENCE = "UNKNOWN"
 
@@ -53,6 +53,8 @@ def build_rejection(
         problems=problems,
         text=problem_text(problems),
     )
+    if replaced := read_reference({"reference": said.document.get("replaces")}):
+        echo = {**echo, REPLACES: replaced}
     fits_no_answer = unread or not said.reference
     return DirectReply("" if client.format.last_refusal and fits_no_answer else name, echo, answer)
 

@@ -48,6 +48,7 @@ _FILE = re.compile(
 )
 WHOLE = "@whole"  # echo key: the source of the message that this one is a part of
 CHANGE = "@change"  # echo key: the change of an agreed trade that this message partly consents to
+REPLACES = "@replaces"  # echo key: the reference that a rejected message was to replace
 _FUNDS = "@funds"  # echo key: the funds consented to, as JSON
 
 _CONSENTED = """
@@ -153,6 +154,14 @@ def find_local_states(connection: sqlite3.Connection, client: str, reference: st
             connection, declare(_ANSWERED_ALONE, "submission", reference=2), client, reference
         )
     )
+
+
+def list_replaced_by_rejected(connection: sqlite3.Connection, client: str, reference: str) -> list[str]:
+    """List the references that a client's messages were to replace, which this node has rejected."""
+    query = """SELECT json_extract(echo, '$."@replaces"') FROM submission
+        WHERE client = ? AND reference = ? AND reference <> '' AND fate = 'answered'"""
+    rows = fetch_all(connection, declare(query, "submission", reference=2), client, reference)
+    return [name for (name,) in rows if name]
 
 
 def build_consent_echo(change: str, funds: Iterable[str]) -> dict[str, str]:

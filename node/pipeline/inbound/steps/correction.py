@@ -8,6 +8,7 @@ import sqlite3
 from collections.abc import Iterable
 
 from canonical.answer import Answer, AnswerStatus
+from canonical.contracts.facade import relationship
 from canonical.identifiers import FundAccount
 from canonical.message import Cancellation, Message
 from canonical.problems import Problem, Rule, shortened
@@ -28,15 +29,26 @@ from node.pipeline.history.message_state import (
     MessageState,
     find_legacy_answered,
     find_local_states,
+    list_replaced_by_rejected,
     withdraw_consent,
 )
+from node.pipeline.history.sides import find_message_records, load_side
 from node.pipeline.inbound.part_assembly import CancellationRequest
 
 
 def without_rejected_references(
-    connection: sqlite3.Connection, client: Client, submission: Submission, parser: MessageParser
-) -> Submission:
-    """Clear `replaces` wherever it names a message that was rejected or only recorded."""
+    connection: sqlite3.Connection,
+    client: Client,
+    submission: Submission,
+    parser: MessageParser,
+    *,
+    is_cumulative: bool,
+) -> Submission | Problem:
+    """Clear `replaces` wherever it names a message that was rejected or only recorded.
+
+    If that message was itself the correction of a trade, a new one would double the trade, and is rejected.
+    is_cumulative: the report replaces its order's notice, whatever it names.
+    """
     named = {message.replaces for message in submission.messages if message.replaces}
     rejected = {
         reference
@@ -46,11 +58,35 @@ def without_rejected_references(
     }
     if not rejected:
         return submission
+    for name in () if is_cumulative else sorted(rejected):
+        if original := _find_original(connection, client, submission, name):
+            text = f"that correction was rejected, and has changed nothing: replace {original} instead"
+            return Problem(
+                field="replaces", value=name, rule=Rule.UNKNOWN_REFERENCE, text=text, path="replaces"
+            )
     messages = tuple(
         message.model_copy(update={"replaces": None}) if message.replaces in rejected else message
         for message in submission.messages
     )
     return submission.model_copy(update={"messages": messages})
+
+
+def _find_original(
+    connection: sqlite3.Connection, client: Client, submission: Submission, rejected: str
+) -> str | None:
+    """Follow rejected corrections back to a message that is pending, or whose trade still stands."""
+    first, sender, names = submission.messages[0], submission.sender, [rejected]
+    between = relationship(first.broker.lei or "", first.investor.lei or "")
+    for name in names:  # grows
+        records = find_message_records(connection, between, client.institution.role, name)
+        is_pending = any(find_pending_messages(connection, name, sender))
+        if is_pending or any(load_side(connection, one.half) for one in records):
+            return name
+        sent = (one for messages in find_submissions(connection, name, sender, first) for one in messages)
+        earlier = [one.replaces for one in sent if one.replaces and one.reference == name]
+        earlier += list_replaced_by_rejected(connection, client.name, name)
+        names.extend(one for one in earlier if one not in names)
+    return None
 
 
 def is_reference_known(

@@ -77,11 +77,18 @@ def _on_the_way(connection: sqlite3.Connection, message: Message, order: str) ->
 
 
 def _notices_on_ledger(connection: sqlite3.Connection, message: Message, order: str) -> Iterator[BlockNotice]:
-    """The notices in force about an order, the oldest first."""
+    """Yield the notices in force about an order, the oldest first.
+
+    If an allocation report repeats a notice, its figures may be the later ones, but it is never replaced.
+    """
     between = relationship(message.broker.lei or "", message.investor.lei or "")
     for half in find_linked_sides(connection, between, LinkKind.BROKER_ORDER, order):
+        reports = {one.source.raw for one in half.statements if one.source.kind is Kind.CONFIRMATION}
+        bare = [one for one in half.statements if one.block and one.source.raw not in reports]
         for statement in half.statements if half.role is Role.BROKER else ():
             if statement.source.kind is Kind.EXECUTION_NOTICE and statement.block is not None:
-                yield BlockNotice(
-                    statement.source.reference, statement.terms, without_internals(statement.block)
-                )
+                own = bare[-1] if bare and statement.source.raw in reports else statement
+                block = own.block or {}
+                is_equal = all(block[name] == statement.block[name] for name in ("quantity", "price"))
+                latest = own if is_equal else statement
+                yield BlockNotice(own.source.reference, latest.terms, without_internals(latest.block or {}))

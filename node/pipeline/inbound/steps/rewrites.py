@@ -145,7 +145,13 @@ def _stating_the_block(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 
 def _correcting_what_was_rejected(sent: RewriteContext, said: Submission) -> RewriteResult:
-    return without_rejected_references(sent.connection, sent.client, said, sent.parser)
+    return without_rejected_references(
+        sent.connection,
+        sent.client,
+        said,
+        sent.parser,
+        is_cumulative=sent.client.is_cumulative(sent.ready.name),
+    )
 
 
 def _under_earlier_names(sent: RewriteContext, said: Submission) -> RewriteResult:

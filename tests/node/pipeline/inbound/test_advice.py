@@ -54,6 +54,19 @@ async def test_a_correction_of_what_was_rejected(tmp_path: Path):
         assert last(scene)[0] == "matched"
 
 
+async def test_a_correction_of_a_rejected_correction_does_not_double_the_trade(tmp_path: Path):
+    scene = two_nodes(tmp_path, MemoryLedger())
+    async with running(scene):
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        await scene.sp2.arrives("investor", corrected("A-2", "A-1").replace(b"56910", b"many"))
+        for name, replaced in (("A-3", "A-2"), ("A-4", "A-3")):
+            await scene.sp2.arrives("investor", corrected(name, replaced))
+            await scene.settled()
+        status, text = last(scene)
+        assert status == "refused"
+        assert "replace A-1 instead" in text
+
+
 async def test_a_correction_that_names_the_first_message_again(tmp_path: Path):
     """What was replaced before is named no more. The rejection says which message stands in its place."""
     scene = two_nodes(tmp_path, MemoryLedger())

@@ -57,6 +57,12 @@ async def test_an_older_network_rejects_a_second_currency(tmp_path: Path):
         assert await failures_of(scene, [ScriptedConversation(BEFORE_BONDS, 0)], CLIENTS) == {}
 
 
+async def test_an_execution_and_its_report_are_corrected_separately(tmp_path: Path):
+    talk = ScriptedConversation(FOLDER / "matching6" / "execution-and-report-corrected.talk", 0)
+    async with running(scene_of(tmp_path, "matching/6")) as scene:
+        assert await failures_of(scene, [talk], CLIENTS) == {}
+
+
 def test_each_conversation_promises_something():
     """A conversation without an expectation tests nothing."""
     assert len(PATHS) > 30
