@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "807c23fd3207d7abbc3c41b7c9ef62e170452f8b19940f8bc25acf8c020ac37e"
+JUDGED = "396f8b71ec8efb101e6254de337a9140502f7db4edbec655ff64e1fdde3ff4cc"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -58,9 +58,9 @@ async def test_an_older_network_rejects_a_second_currency(tmp_path: Path):
 
 
 async def test_an_execution_and_its_report_are_corrected_separately(tmp_path: Path):
-    talk = ScriptedConversation(FOLDER / "matching6" / "execution-and-report-corrected.talk", 0)
+    talks = [ScriptedConversation(one, n) for n, one in enumerate(sorted(FOLDER.glob("matching6/*.talk")))]
     async with running(scene_of(tmp_path, "matching/6")) as scene:
-        assert await failures_of(scene, [talk], CLIENTS) == {}
+        assert await failures_of(scene, talks, CLIENTS) == {}
 
 
 def test_each_conversation_promises_something():
