@@ -3,6 +3,8 @@
 import csv
 import json
 import re
+import sqlite3
+import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -18,6 +20,14 @@ from node.core.store.history import include_archived
 from node.core.store.store import STORE_FILE, close_store, open_store, read_store
 
 COUNT = "SELECT COUNT(*) FROM instruction WHERE standing = ?"
+RUN_AT = """
+import dataclasses, sys
+from adapters.clock import SYSTEM_CLOCK as real, use_clock
+from node.__main__ import main
+offset = int(sys.argv.pop(1)) - real.microseconds()
+with use_clock(dataclasses.replace(real, microseconds=lambda: real.microseconds() + offset)):
+    main()
+"""
 pytestmark = pytest.mark.xdist_group("running node")
 
 
@@ -46,7 +56,7 @@ def test_live_and_archived_records_are_whole(node: Path, tmp_path: Path):
 async def test_settlement_and_uploads_continue(node: Path, tmp_path: Path):
     sent = read_instructions(node)
     async with ClientSession(cookie_jar=DummyCookieJar(), headers={"Connection": "close"}) as session:
-        with Daemon(node) as daemon:
+        with continue_on_recorded_day(node) as daemon:
             user = await open_invitation(session, yakujo("page", "invite", "trial", node).stdout)
             approver = await open_invitation(session, yakujo("page", "invite", "approver", node).stdout)
             assert "SAFE-F1" in (await user.get("/settlement")).text
@@ -72,6 +82,13 @@ async def test_settlement_and_uploads_continue(node: Path, tmp_path: Path):
     [released] = set(read_instructions(node)) - set(sent)
     for field in (":36B::SETT//UNIT/3000,", ":97A::SAFE//SAFE-F2", ":19A::SETT//JPY8460000,"):
         assert field in released
+
+
+def continue_on_recorded_day(node: Path) -> Daemon:
+    """Run the node from the time of its last block. On later days an SSI releases no overdue instruction."""
+    with closing(sqlite3.connect(node / "data" / STORE_FILE)) as connection:
+        [last] = connection.execute("SELECT MAX(time) FROM archive").fetchone()
+    return Daemon(node, program=(sys.executable, "-c", RUN_AT, str(last)))
 
 
 async def check_fund_export(user: Browser, node: Path) -> None:
