@@ -118,9 +118,7 @@ class NatsProcess:
         """
         if self._process is not None and self.pid is not None:
             self._process.send_signal(signal.SIGUSR2)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(HAND_OVER_SECONDS):
-                    await self._process.wait()
+            await self._exits_within(HAND_OVER_SECONDS)
 
     async def stop(self) -> None:
         """Terminate the server so that it closes its store, and kill it after STOP_SECONDS."""
@@ -128,12 +126,18 @@ class NatsProcess:
         if process is None or process.returncode is not None:
             return
         process.terminate()
-        try:
-            async with asyncio.timeout(STOP_SECONDS):
-                await process.wait()
-        except TimeoutError:
+        if not await self._exits_within(STOP_SECONDS):
             process.kill()
             await process.wait()
+
+    async def _exits_within(self, seconds: float) -> bool:
+        """Wait for the exit. In a cancelled task, `asyncio.timeout` raises CancelledError before 3.11.3."""
+        ended = asyncio.create_task(self.wait())
+        try:
+            await asyncio.wait({ended}, timeout=seconds)
+        finally:
+            ended.cancel()
+        return self.pid is None
 
     async def wait_for_greeting(self, name: str, port: int) -> None:
         """Wait until `port` greets with the server name `name`, and not as another server on that port."""
