@@ -55,6 +55,19 @@ async def test_damage_in_the_only_replica_is_for_a_person(tmp_path: Path, at: in
     assert guard.server.pid is None
 
 
+async def test_a_member_starts_again_if_another_holds_the_only_replica(tmp_path: Path) -> None:
+    """A store without the stream is damaged only in a network of one."""
+    settings = single_settings(tmp_path)
+    async with EmbeddedServer(settings):
+        pass
+    of_two = WatchdogSettings(STREAM, 1, lambda: MEMBERS[:2], tmp_path, NEVER_LOW)
+    guard = EmbeddedWatchdog(settings, of_two, archived=lambda: 50)
+    async with guard.server:
+        assert guard.state.fenced == 0
+    with pytest.raises(LedgerDamagedError, match="ends at block 0"):
+        await _guard(settings, 50).server.__aenter__()
+
+
 async def test_a_hole_in_the_only_replica_stops_server_and_node(tmp_path: Path) -> None:
     """What shows while it runs ends the node too; the server is down before that."""
     guard = _guard(single_settings(tmp_path), 0)

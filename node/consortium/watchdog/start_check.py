@@ -133,6 +133,8 @@ class StartCheck:
             return StoreDamage(reason, whole=False)
         last = found.copy.last if found.copy is not None else 0
         self._report.sequence = last
+        if found.copy is None and len(self._members()) > 1:
+            return None  # another member may hold the stream, which the node compares with its archive
         if self._replicas == 1 and last < archived:
             return StoreDamage(f"it ends at block {last}, but this node has archived {archived}", whole=False)
         return None
