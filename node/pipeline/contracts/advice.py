@@ -149,7 +149,7 @@ def _instead(connection: sqlite3.Connection, working: Working, outcome: Rejectio
         if newer := find_replacement(connection, stated, sides, problem.value):
             return f": your {newer} has taken its place: name that"
         if any(source.kind in CONSENTS for source in stated):
-            text = ": you have consented to what the other side has in its place, and the trade is agreed"
+            text = ": you have consented to what the other side has in its place"
             return f"{text}: {ASK_OTHER}"
     is_correction = problem.field == "replaces"
     return ": if that was rejected or cancelled, send this as a new message" if is_correction else ""
