@@ -162,9 +162,11 @@ class ReleaseCheck:
 
     def _compare_inputs(self, part: AgreedPart, role: Role) -> Iterator[Deviation]:
         """Yield the inputs that a side has not stated, where the calculation speaks for it unasked."""
-        yield from self._compare_stated_terms(part, role)
+        accepted = self._evidence.list_accepted_blocks(role) if self._rules.follows_amendments else []
+        if all(list(compare_terms(part.terms, one.terms)) for one in accepted):
+            yield from self._compare_stated_terms(part, role)
         figures, factor = part.figures, _get_factor(part.terms)
-        statements = self._evidence.list_statements(role)
+        statements = self._evidence.list_statements(role) + accepted
         if factor != 1 and all(_get_factor(one.terms) != factor for one in statements):
             yield _unstated("factor", factor)
         has_coupon = self._calculation is not None and self._calculation.days_accrued is not None

@@ -125,6 +125,21 @@ class Evidence:
             and (Role.INVESTOR, one.reference) in self._acceptances
         ]
 
+    def list_accepted_blocks(self, role: Role) -> list[Statement]:
+        """List the counterparty's replacing statements that a side has accepted for the block."""
+        accepted = {
+            one.answers
+            for key, one in self._block.items()
+            if key[0] is role
+            and isinstance(one, _Response)
+            and (one.affirmed if isinstance(one, Affirmation) else one.agreed)
+        }
+        return [
+            one
+            for key, one in (self._messages.items() if accepted else ())
+            if key[0] is not role and key[2] in accepted and isinstance(one, Statement) and one.replaces
+        ]
+
     def find_adoption(self, role: Role, account: FundAccount) -> CalculationRequest | None:
         """Return the request by which a side has adopted the calculation for a fund."""
         messages = self._in_force(role, account).values()

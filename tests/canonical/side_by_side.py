@@ -20,6 +20,7 @@ from canonical.agreed.revisions import is_locked
 from canonical.calendar import Calendar
 from canonical.contracts.matching.v6.side import History
 from canonical.contracts.matching.v6.statement import Reason, list_funds
+from canonical.contracts.matching.v6.storage import StoredSide
 from canonical.contracts.state import Entry
 from canonical.message import Affirmation, Cancellation, Confirmation, ExecutionNotice, Kind, Message
 from canonical.result import AnyOutcome, Difference, Rejection, Result, TradeStatus
@@ -53,6 +54,7 @@ class Pair:
     """Both versions with the same input. old, new: their outcomes of the last entry.
 
     request, was_agreed: the pending change, and whether a trade was agreed, before that entry.
+    superseded: the references that have stood for a consent. has_lapsed: affirmed figures have ended.
     """
 
     five: Replica
@@ -62,6 +64,8 @@ class Pair:
     new: tuple[AnyOutcome, ...] = ()
     request: Any = None
     was_agreed: bool = False
+    superseded: set[str] = field(default_factory=set)
+    has_lapsed: bool = False
 
     def apply(self, entry: Submission) -> bool:
         """Apply an entry. Return whether outcomes and agreed figures are equal."""
@@ -69,7 +73,14 @@ class Pair:
         self.request = next((one for key, one in before.items() if key.startswith("change/")), None)
         self.was_agreed = any(getattr(one, "agreed", False) for one in before.values())
         self.sent.append(entry)
+        consents = filter(
+            None, (one.superseded for one in self.six.state.values() if isinstance(one, History))
+        )
+        self.superseded.update(source.reference for one in consents for source in one.messages)
+        affirmed = count_affirmed(self.six)
         self.old, self.new = self.five.apply(entry), self.six.apply(entry)
+        if count_affirmed(self.six) < affirmed:
+            self.has_lapsed |= any(isinstance(one, Confirmation) for one in list_withdrawn(self))
         if list(map(normalize, self.old)) != list(map(normalize, self.new)):
             return False
         for one in self.new:
@@ -255,12 +266,63 @@ def compares_waived_field(pair: Pair) -> bool:
     return pair.statuses[1] == "MISM" and set() < list_changed_fields(pair) <= waived & {"net", *ESSENTIAL}
 
 
+def list_withdrawn(pair: Pair) -> list[Message]:
+    """List the messages that the last entry, or the request that it answers, replaces or cancels."""
+    last = (*pair.sent[-1].messages, *(pair.request.messages if pair.request else ()))
+    names = {one.cancels if isinstance(one, Cancellation) else one.replaces for one in last}
+    return [one for one in pair.messages if one.reference in names]
+
+
+def withdraws_superseded(pair: Pair) -> bool:
+    names = {one.reference for one in list_withdrawn(pair)}
+    return pair.statuses[0] == "rejection" and not names.isdisjoint(pair.superseded)
+
+
+def restores_own_figures(pair: Pair) -> bool:
+    """Return whether version 6 has dropped an affirmation's figures along with a confirmation."""
+    return pair.has_lapsed and bool(list_changed_fields(pair) or pair.statuses[0] != pair.statuses[1])
+
+
+def count_affirmed(replica: Replica) -> int:
+    kept = (each for one in replica.state.values() if isinstance(one, History) for each in one.statements)
+    return sum(
+        1 + len(each.figures) for one in kept for each in one.adjustments if each.reason is Reason.AFFIRMED
+    )
+
+
+def keeps_tolerated_amount(pair: Pair) -> bool:
+    is_equal = list(map(normalize, pair.old)) == list(map(normalize, pair.new))
+    return is_equal and pair.request is not None and pair.six.rules.compare.fund.net.allows_deviation
+
+
+def withdraws_repetition(pair: Pair) -> bool:
+    is_single = any(isinstance(one, Confirmation) and not one.block for one in list_withdrawn(pair))
+    return pair.was_agreed and is_single and has_adjustment(pair, Reason.REPEATED)
+
+
+def cancels_execution(pair: Pair) -> bool:
+    notices = (one for one in list_withdrawn(pair) if isinstance(one, ExecutionNotice))
+    return isinstance(pair.last, Cancellation) and any(
+        link.kind == "execution" for one in notices for link in one.links
+    )
+
+
+def joins_equal_notice(pair: Pair) -> bool:
+    def count_sides(replica: Replica) -> int:
+        return sum(isinstance(one, StoredSide) for one in replica.state.values())
+
+    has_notice = any(isinstance(one, ExecutionNotice) for one in pair.sent[-1].messages)
+    return has_notice and pair.statuses[1] != "rejection" and count_sides(pair.six) < count_sides(pair.five)
+
+
 CORRECTIONS: dict[str, Callable[[Pair], object]] = {
     "inconsistent trade": lambda p: (
         p.statuses == ("MAGR", "MISM") and any(one.expected for one in list_differences(p.new))
     ),
-    "repetition": lambda p: p.is_rejected("on another date"),
-    "crossing amendments": lambda p: p.statuses[0] == "MISM" and p.is_rejected("answer that first"),
+    "repetition": lambda p: p.is_rejected("on another date") or withdraws_repetition(p),
+    "crossing amendments": lambda p: (
+        (p.statuses[0] == "MISM" and p.is_rejected("answer that first")) or p.is_rejected("other funds")
+    ),
     "amendment by message": amends_one_message,
     "cancellation after adoption": cancels_after_adoption,
     "routine affirmation": lambda p: (
@@ -282,6 +344,25 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         and any(
             one.holds not in ("", one.investor)
             for one in set(list_differences(p.old)) - set(list_differences(p.new))
+        )
+    ),
+    "cancelled execution": cancels_execution,
+    "equal notices": joins_equal_notice,
+    "unchanged fund": keeps_tolerated_amount,
+    "change after consent": withdraws_superseded,
+    "overtaken affirmation": restores_own_figures,
+    "overtaken dispute": lambda p: (
+        "response" in {one.field for one in set(list_differences(p.old)) - set(list_differences(p.new))}
+    ),
+    "amendment with a trust bank": lambda p: (
+        p.statuses[1] in ("CREQ", "rejection")
+        and any(getattr(one, "is_binding", None) for one in p.six.state.values())
+    ),
+    "calculated trade": lambda p: (
+        p.six.rules.agreeing.confirm_by_calculation
+        and (
+            has_adjustment(p, Reason.CONSENTED)
+            or (p.last.kind is Kind.CONFIRMATION and p.statuses == ("rejection", "MAGR"))
         )
     ),
 }

@@ -4,6 +4,7 @@ from dataclasses import replace
 from decimal import Decimal
 
 import pytest
+from amended_trades import CONVERSATIONS
 from pydantic import TypeAdapter
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
@@ -386,3 +387,33 @@ def test_one_module_imports_earlier_versions():
         for one in sources
         if any(name.startswith(earlier) for name in imported_names(one.read_text()))
     ] == ["storage.py"]
+
+
+@pytest.mark.parametrize("name", CONVERSATIONS)
+def test_later_messages_change_only_what_they_mean(name: str):
+    rules, steps = CONVERSATIONS[name]
+    desk, amounts = Desk(**rules), []
+    for step in steps:
+        outcome = desk.send(BROKER if step.party == "broker" else INVESTOR, *map(message, step.messages))
+        amounts = nets(outcome) if getattr(outcome, "agreed", None) else amounts
+        assert step.status in (None, getattr(outcome, "status", outcome.kind)), step
+        assert step.status != "MAGR" or tuple(amounts) == step.nets, step
+
+
+def test_a_superseded_confirmation_of_one_fund_cannot_cancel_the_block():
+    desk = Desk()
+    desk.agree_singly(FUNDS, has_notice=True)
+    desk.investor(calculation="K2", replaces="K", funds=["A 600", "B 400 commission=0"])
+    desk.broker(change_response="S", answers="K2", agreed=True)
+    assert desk.broker(cancellation="X", cancels="C0").kind == "rejection"
+    assert desk.broker(cancellation="Y", cancels="N", account="A").kind == "rejection"
+    assert desk.broker(cancellation="Z", cancels="N").change.cancels
+
+
+def test_an_affirmation_does_not_follow_the_investor_to_another_trade():
+    desk = Desk()
+    desk.broker(confirmation="C", links={}, funds=["A 600 commission=1", "B 400 commission=2"])
+    desk.investor(calculation="K", funds=FUNDS)
+    desk.investor(affirmation="U", answers="C", account="A", affirmed=True)
+    outcomes = desk.replica.apply(submission(BROKER, message(TRADE | {"confirmation": "D", "funds": FUNDS})))
+    assert [nets(one) for one in outcomes[1:] if one.agreed] == [[600_660, 400_440]]

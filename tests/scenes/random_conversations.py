@@ -172,8 +172,10 @@ class Conversation:
         if status is None:
             return
         request, self.request = self.request, step if status == "CREQ" else None
+        restated = set[Part]()
         if step.kind == "consent":
             assert request is not None
+            restated.update(self.last_stated(request.party).values() if self.contract >= "matching/6" else ())
             self._consent(request, step)
         elif self.agreed:
             if step.kind == "affirm":
@@ -183,8 +185,11 @@ class Conversation:
             self._apply(step)
         self.is_over = status == "CANA"
         before, self.agreed = self.agreed, self._agree() if status == "MAGR" else ()
-        if request is not None and request.kind in ("single", "notice", "cancel"):
-            named = {one.fund for one in request.parts}
+        if request is not None and (
+            request.kind in ("single", "notice", "cancel")
+            or (restated and request.kind in ("report", "figures"))
+        ):
+            named = {one.fund for one in request.parts if one[:4] not in {old[:4] for old in restated}}
             kept = {(*one[:3], one.day): one for one in before if one.fund not in named}
             self.agreed = tuple(kept.get((*one[:3], one.day), one) for one in self.agreed)
 
@@ -215,10 +220,10 @@ class Conversation:
         else:
             self.steps = [one for one in self.steps if one.reference != step.about]
             own = {one.kind for one in self.steps if one.party == MANAGER}
-            # An affirmation outlasts its confirmation if own figures or a consent have taken it over.
+            # Before matching/6, an affirmation outlasts its confirmation if own figures have taken it over.
             is_consented = step.kind == "split" and any(one.kind == "consent" for one in self.steps)
             if (step.party == MANAGER and not is_consented) or (
-                step.party == BROKER and own <= {"split", "affirm"}
+                step.party == BROKER and (own <= {"split", "affirm"} or self.contract >= "matching/6")
             ):
                 in_force = {one.reference for one in self.steps}
                 self.steps = [one for one in self.steps if one.kind != "affirm" or one.about in in_force]

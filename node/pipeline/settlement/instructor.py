@@ -17,12 +17,12 @@ from canonical.contracts.facade import Half, account_key, half_key
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
 from canonical.message import Role
-from canonical.result import OUTCOME, Result, TradeStatus
+from canonical.result import Result, TradeStatus
 from canonical.settlement.agreed import AgreedFund, add_settlement_details
 from canonical.settlement.identifiers import instruction_reference, unique_trade_identifier
 from canonical.settlement.instruction import Function, Movement, SettlementInstruction
 from canonical.settlement.lifecycle import State
-from canonical.settlement.next_step import Instructed, Standing, next_instruction, taking_back
+from canonical.settlement.next_step import Instructed, Standing, list_changes, next_instruction, taking_back
 from canonical.settlement.quantity_type import KindEvidence
 from canonical.settlement.standing_details import StandingDetail
 from canonical.settlement.would_fail import lacking
@@ -37,7 +37,6 @@ from node.core.store.shared_ids import find_stored_id, list_qualified
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.history.agreed_trades import load_agreed
-from node.pipeline.history.trade_results import gives_trade_state
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.settlement.attempts import attempt_instruction, attempt_message
@@ -45,6 +44,12 @@ from node.pipeline.settlement.contradictions import review_ssi_change
 from node.pipeline.settlement.dispatch import InstructionDispatcher
 from node.pipeline.settlement.dispatch_record import hold_message, publish_record, start_record
 from node.pipeline.settlement.due_messages import find_recording_start, list_due
+from node.pipeline.settlement.final_results import (
+    awaits_trust_bank,
+    is_agreed,
+    last_final_result,
+    was_agreed_within,
+)
 from node.pipeline.settlement.holds import (
     HoldReason,
     awaits_release,
@@ -69,8 +74,6 @@ from node.pipeline.settlement.release_gate import ReleaseGate
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
 
 _DUE_AT_ONCE = 500  # messages in one transaction
-_STANDS = (TradeStatus.CHANGE_REQUESTED,)
-"""Statuses that leave the agreed trade in force."""
 
 
 class SettlementInstructor:
@@ -131,15 +134,16 @@ class SettlementInstructor:
     def _go_on_with_trade(
         self, connection: sqlite3.Connection, lei: str, trade: str, span: InstructingRange
     ) -> None:
-        told = _last_final_result(connection, trade)
+        told = last_final_result(connection, trade)
         if told is None or lei not in (told.broker, told.investor):
             return
         before = load_instructions(connection, lei, trade)
-        if not before and not _was_agreed_within(connection, trade, span):
+        if not before and not was_agreed_within(connection, trade, span):
             return
         if told.position < instruction_table.latest_position(connection, lei, trade):
             return  # read late: custodians already have later instructions
-        funds = self._parties.load_funds(connection, told) if _is_agreed(told) else ()
+        has_record = is_agreed(told) or (before and awaits_trust_bank(told))
+        funds = self._parties.load_funds(connection, told) if has_record else ()
         if funds is None:
             return  # depends on a destroyed day: the sent instructions stay in force
         due = dict(self._due(lei, told, funds))
@@ -163,13 +167,28 @@ class SettlementInstructor:
             if earlier.standing is Standing.INSTRUCTED:  # it was replaced, and is live after all
                 self._issue(connection, told, key, taking_back(earlier.instruction))
         last = records[-1] if records else None
-        if last is not None and due is not None:
+        if last is not None and due is not None and told.waiting is None:
             last = self._parties.review(connection, told, due, last, self._register.now.time_zone)
         if last is not None:
             known[-1] = self._follow_earlier_release(connection, told, last)
             # A record may have come before this node could read the fund's earlier instructions.
             known[:0] = [Instructed(last.instruction, Standing.CANCELLED)] * (last.number - len(records))
         agreed = enrich_instruction(connection, due, known, self._register.now.time_zone) if due else None
+        if told.waiting and agreed and last and not list_changes(agreed, last.instruction):
+            return
+        # Until the trust bank affirms, an outdated instruction is only cancelled.
+        self._issue_next(connection, told, key, None if told.waiting else agreed, (known, last))
+
+    def _issue_next(
+        self,
+        connection: sqlite3.Connection,
+        told: Result,
+        key: str,
+        agreed: SettlementInstruction | None,
+        earlier: tuple[Sequence[Instructed], InstructionRecord | None],
+    ) -> None:
+        """Issue a fund's next message, if one is due. earlier: its instructions, and the last record."""
+        known, last = earlier
         if last and withhold_replacement(
             connection, told, agreed, last, self._register.now.time_zone, gate=self.gate
         ):
@@ -440,45 +459,6 @@ def _has_settled_otherwise(due: SettlementInstruction | None, last: Instructed) 
 
 def _movement(role: Role, side: Side) -> Movement:
     return Movement.RECEIVE if (role is Role.INVESTOR) is (side is Side.BUY) else Movement.DELIVER
-
-
-def _last_final_result(connection: sqlite3.Connection, trade: str) -> Result | None:
-    """Return the last result that gives a trade's state; None while a later one is not final."""
-    for outcome, finality in outcome_table.results_with_finality(connection, trade):
-        if finality != "final":
-            return None
-        result = OUTCOME.validate_json(outcome)
-        assert isinstance(result, Result), "as asked for"
-        if result.status not in _STANDS and gives_trade_state(result):
-            return result
-    return None
-
-
-def is_fund_agreed(connection: sqlite3.Connection, trade: str, key: str) -> bool:
-    """Return whether a fund is in the agreed trade; True while its result is not final. key: account_key."""
-    result = _last_final_result(connection, trade)
-    if result is None:
-        return True
-    return _is_agreed(result) and any(
-        account_key(fund.account) == key and fund.status.is_matched for fund in result.funds
-    )
-
-
-def _was_agreed_within(connection: sqlite3.Connection, trade: str, span: InstructingRange) -> bool:
-    """Return whether a trade was first agreed within an institution's instructing range."""
-    if span.until is not None and not _was_agreed_before(connection, trade, span.until):
-        return False
-    return not _was_agreed_before(connection, trade, span.since)
-
-
-def _was_agreed_before(connection: sqlite3.Connection, trade: str, position: int) -> bool:
-    found = outcome_table.agreed_texts_before(connection, trade, position)
-    results = [OUTCOME.validate_json(text) for text in found]
-    return any(isinstance(one, Result) and _is_agreed(one) for one in results)
-
-
-def _is_agreed(result: Result) -> bool:
-    return result.status is TradeStatus.MATCH_AGREED and result.waiting is None
 
 
 def _submissions(connection: sqlite3.Connection, result: Result) -> tuple[Submission, ...] | None:

@@ -9,8 +9,8 @@ from node.core.store import attempt_table
 from node.core.store.attempt_table import QueuedDelivery
 from node.core.store.delivery_table import queue_again
 from node.pipeline.outbound.attempt import record_delivered
+from node.pipeline.settlement.final_results import is_fund_agreed
 from node.pipeline.settlement.in_transit import confirm_transit
-from node.pipeline.settlement.instructor import is_fund_agreed
 from node.pipeline.settlement.records import find_instruction, load_instructions
 
 

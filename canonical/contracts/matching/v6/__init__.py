@@ -1,7 +1,7 @@
 """matching/6, as specified in docs/matching.md. In the order in which an entry passes through it:
 
     contract, admission                  the entry points; who may send what, and references
-    processing, changes                  the effect of each message; amendments and cancellations by consent
+    processing, changes, lapses          the effect of each message; amendments and cancellations by consent
     grouping, pairing, single_funds      which messages make one side, and which sides make one trade
     trade, calculation                   the trade as derived from both sides; the shared calculation
     comparison, fields, details          statuses and differences

@@ -7,7 +7,7 @@ from decimal import Decimal
 from canonical.amounts import plain
 from canonical.contracts.matching.v6.admission import Incoming, Register, reject
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
-from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.side import Revision, TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import (
     NEAR_MAX,
@@ -72,7 +72,9 @@ class Book:
 
     def _read_phase(self, stored: StoredSide) -> Phase:
         if not stored.agreed:
-            return Phase.OPEN
+            names = (stored.id, stored.other) if stored.other or stored.words else ()
+            revisions = (self.state.get(revision_key(name), Revision) for name in names if name)
+            return Phase.REVISED if any(one and one.is_binding for one in revisions) else Phase.OPEN
         other = self.state.get(side_key(stored.other), StoredSide) if stored.other else None
         return Phase.CHANGE_REQUESTED if stored.waits or (other and other.waits) else Phase.AGREED
 

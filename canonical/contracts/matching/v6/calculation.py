@@ -21,6 +21,7 @@ from canonical.contracts.matching.v6.figures import (
     format_line,
     parse_settlement_amount,
 )
+from canonical.contracts.matching.v6.lifecycle import Phase
 from canonical.contracts.matching.v6.parts import Part, Parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
@@ -176,6 +177,19 @@ def build_calculated_parts(calculation: Calculation, side: TradeSide) -> Parts:
             Part(account, figures, None, None, has_amounts=True, sources=sources)
         )
     return parts
+
+
+def is_left_to_calculation(trade: Trade) -> bool:
+    """Return whether the calculation confirms the funds that the broker has not.
+
+    Before the match, a broker that confirms one fund must confirm all. A withdrawn fund stays unconfirmed.
+    """
+    broker, side = trade.broker, trade.broker.side
+    if not trade.rules.agreeing.confirm_by_calculation or side is None or broker.block is None:
+        return False
+    return not broker.parts or not (
+        broker.is_complete or side.phase is Phase.OPEN or side.has_withdrawn_funds()
+    )
 
 
 def iter_unconfirmable(trade: Trade, calculation: Calculation) -> Iterator[Problem]:

@@ -19,16 +19,24 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
 from canonical.contracts.matching.v6.consent import accept_amendment, list_in_force
 from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_broker_blocks
 from canonical.contracts.matching.v6.statement import collect_accounts
-from canonical.contracts.matching.v6.storage import Change, account_key, change_key, discard, security_key
-from canonical.contracts.matching.v6.trade import read_trade
+from canonical.contracts.matching.v6.storage import (
+    Change,
+    Values,
+    account_key,
+    change_key,
+    discard,
+    security_key,
+)
+from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
-from canonical.message import Cancellation, ChangeResponse, Role, TrustBankAffirmation
+from canonical.message import CalculationRequest, Cancellation, ChangeResponse, Role, TrustBankAffirmation
 from canonical.problems import Rule
 from canonical.result import ChangeState
 from canonical.source import Source
@@ -166,11 +174,18 @@ class ChangeDesk:
         preserve_revision(before)
         book.advance(side, Event.CONSENT)
         discard(book.state, change_key(before.id), *(security_key(one.id) for one in sides))
+        held = [_read_amounts(before, one.by) for one in changes]
         for change in changes:
             self._apply(change)
         if all(one.headers for one in sides):
             total_broker_blocks(book, ())
-            self.effects.amendments[before.id] = tuple(one for change in changes for one in change.messages)
+            after = read_trade(book, self.context, side)
+            self.effects.amendments[before.id] = {
+                account
+                for change, old in zip(changes, held, strict=True)
+                for account, amounts in _read_amounts(after, change.by).items()
+                if amounts != old.get(account) or _is_adoption(change)
+            }
             return True
         book.advance(side, Event.EMPTY)
         requests = (source for change in changes for source in list_sources(change))
@@ -183,6 +198,19 @@ class ChangeDesk:
             book.register.retire(*list_in_force(one))
             book.remove(one)
         return False
+
+
+def _read_amounts(trade: Trade, role: Role) -> dict[str, list[Values]]:
+    """Return a party's figures for each fund that has amounts, without settlement details."""
+    return {
+        account: [select_amounts(one.figures.values) for one in parts]
+        for account, parts in (trade.broker if role is Role.BROKER else trade.investor).parts.items()
+        if any(one.has_amounts for one in parts)
+    }
+
+
+def _is_adoption(change: Change) -> bool:
+    return any(isinstance(one, CalculationRequest) for one in change.messages)
 
 
 def _states_block(change: Change) -> bool:

@@ -13,6 +13,7 @@ from canonical.contracts.matching.v6.calculation import (
     calculate_trade,
     find_calendar,
     find_part,
+    is_left_to_calculation,
     iter_unconfirmable,
 )
 from canonical.contracts.matching.v6.consistency import check_record
@@ -37,6 +38,7 @@ from canonical.contracts.matching.v6.figures import (
 from canonical.contracts.matching.v6.parts import Part, PartPair, Parts, flatten, get_either
 from canonical.contracts.matching.v6.record import build_record
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.statement import Reason
 from canonical.contracts.matching.v6.storage import Values, account_of
 from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, pair_positions
 from canonical.diagnosis import Sides, diagnose
@@ -117,10 +119,15 @@ class _Comparer:
         self.calculation, self.calculated = found, build_calculated_parts(found, self.trade.sides[0])
         broker, investor = self.broker, self.investor
         is_allocated = investor.is_complete and not investor.is_overallocated
-        if self.rules.agreeing.confirm_by_calculation and is_allocated and broker.block and not broker.parts:
+        if is_allocated and is_left_to_calculation(self.trade):
             self.problems = tuple(iter_unconfirmable(self.trade, found))
             if not self.problems:
-                self.broker = replace(broker, parts=self.calculated, quantity=investor.quantity)
+                notices = tuple(one.source for one in self.trade.sides[0].headers if one.block)
+                parts = {
+                    account: [one._replace(sources=notices) for one in own]
+                    for account, own in self.calculated.items()
+                }
+                self.broker = replace(broker, parts=parts | broker.parts, quantity=investor.quantity)
 
     def compare(self) -> Comparison:
         """Compare parts and block, check what they would agree, and explain any break."""
@@ -128,7 +135,7 @@ class _Comparer:
         funds = (*map(self._compare_pair, pairs), *map(_compare_stepped_out, trade.stepped_out))
         block = self._compare_blocks(funds)
         found = Comparison(self._derive_status(block, funds), block, funds, problems=self.problems)
-        if self.broker is not trade.broker:
+        if self.broker is not trade.broker and not trade.broker.parts:
             found.calculation = self.calculation
         if found.status is TradeStatus.MATCH_AGREED:
             self._agree(found, pairs)
@@ -232,6 +239,7 @@ class _Comparer:
         sources = [one.source for one in headers if one.block] or [one.source for one in headers]
         if broker.is_implied and not status.is_matched:
             sources = [*self.trade.sides[0].sources, *sources]
+        sources += _list_consents(self.trade)
         return BlockState(
             status=status, differences=found, sources=(*sources, *(one.source for one in responses))
         )
@@ -298,6 +306,12 @@ class _Comparer:
         blocks = trade.read_block(self.broker), trade.read_block(investor)
         master = MasterFacts(trade.security, trade.context.entry.calendars)
         return diagnose(Sides(*blocks, funds, self.rules, REMAINDER, find_calendar(trade), master=master))
+
+
+def _list_consents(trade: Trade) -> list[Source]:
+    """List the consents by which a party's block applies with other terms or another price."""
+    adjustments = (each for side in trade.sides for one in side.statements for each in one.adjustments)
+    return list({one.by: None for one in adjustments if one.reason is Reason.CONSENTED})
 
 
 def _compare_stepped_out(pair: PartPair) -> FundState:

@@ -1,15 +1,17 @@
 """Makes the amended figures the statement of the party that consents to them."""
 
 from collections.abc import Iterator
+from dataclasses import fields
 from decimal import Decimal
 
 from canonical.amounts import Price
-from canonical.contracts.matching.v6.calculation import find_part
+from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
 from canonical.contracts.matching.v6.figures import format_block, parse_conditions, parse_price
 from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten
-from canonical.contracts.matching.v6.responses import keep_own_details
-from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
+from canonical.contracts.matching.v6.side import Superseded, TradeSide
 from canonical.contracts.matching.v6.single_funds import total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
@@ -26,20 +28,18 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
     theirs, ours = (
         (trade.broker, trade.investor) if change.by is Role.BROKER else (trade.investor, trade.broker)
     )
-    if theirs.side is None or not theirs.has_amounts or (change.by is Role.INVESTOR and trade.allocated):
+    if theirs.side is None or (change.by is Role.INVESTOR and trade.allocated):
+        return
+    is_calculated = is_left_to_calculation(trade)
+    if not theirs.has_amounts:
+        if is_calculated and ours.side is not None:
+            _accept_block(book, ours.side, theirs.side, consent)
         return
     block = theirs.side.block
     if change.by is Role.BROKER:
         block = _follow_amendment(trade, theirs.side, change, consent)
-    if ours.side is None:
-        stated = [one for one in theirs.side.statements if one.lines]
-        book.add_responses(
-            theirs.side,
-            (
-                Response(source=consent, answers=one.source, lines=tuple(one.lines), agreed=True)
-                for one in stated
-            ),
-        )
+    if ours.side is None or (is_calculated and change.by is Role.BROKER):
+        _affirm_lines(book, ours.side, theirs.side, consent)
         return
     own = ours.side
     model = next((one.terms.matching_model for one in own.headers if one.terms.matching_model), None)
@@ -56,9 +56,65 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
     book.register.retire(*(one for one in list_in_force(own) if one not in kept))
     own.content.summed_quantity = None
     header = Header(source=consent, terms=terms, block=block, funds=len(lines), links=own.links)
+    own.content.superseded = Superseded(messages=_list_whole(own), consent=consent)
     book.restate(own, (Statement(header, lines),))
     book.add_responses(own, affirmations)
     total_investor_block(book, own)
+
+
+def _accept_block(book: Book, own: TradeSide, requester: TradeSide, consent: Source) -> None:
+    """Let amended terms and prices apply to a party that leaves all amounts to the calculation."""
+    old, new = own.block, requester.block
+    if (
+        not old
+        or not new
+        or old["quantity"] != new["quantity"]
+        or any(one.has_amounts for one in own.statements)
+    ):
+        return
+    before = next((one for one in reversed(requester.stored.statements) if one.block), None)
+    if before is None or (before.terms, before.block) == (requester.terms, new):
+        return
+    price = {name: new[name] for name in ("price", "currency")}
+
+    def adjust(one: Statement) -> Statement:
+        lines = ((number, line.figures.values) for number, line in one.lines.items())
+        adjustment = Adjustment(
+            reason=Reason.CONSENTED,
+            by=consent,
+            figures=tuple((n, values | price) for n, values in lines if values.get("price") == old["price"]),
+            terms=_take_changes(one.header.terms, before.terms, requester.terms),
+            block=one.header.block and new,
+        )
+        return one.adjust(adjustment)
+
+    book.restate(own, map(adjust, own.statements))
+
+
+def _take_changes(own: Terms, old: Terms, new: Terms) -> Terms:
+    """Apply the terms that an amendment changes. The others stay, as a tariff may depend on them."""
+    values = ((one.name, getattr(new, one.name)) for one in fields(new))
+    return own.model_copy(update={name: one for name, one in values if one != getattr(old, name)})
+
+
+def _affirm_lines(book: Book, investor: TradeSide | None, broker: TradeSide, consent: Source) -> None:
+    """Let a consent affirm the broker's lines, where they cannot replace the investor's statements."""
+    stated = (one for one in broker.statements if one.lines)
+    book.add_responses(
+        broker,
+        (Response(source=consent, answers=one.source, lines=tuple(one.lines), agreed=True) for one in stated),
+    )
+    if investor is not None:
+        accept_figures(book, investor, broker, broker.lines, consent, takes_block=False)
+
+
+def _list_whole(side: TradeSide) -> tuple[Source, ...]:
+    """List a side's messages about its whole block, with those that an earlier consent has superseded."""
+    if side.content.superseded is not None:
+        return side.content.superseded.messages
+    count = len(flatten(derive_parts(side.statements)))
+    partial = {one.source.raw for one in side.statements if 0 < len(one.stated_lines) < count}
+    return tuple(one.source for one in side.headers if one.block and one.source.raw not in partial)
 
 
 def list_in_force(side: TradeSide) -> tuple[Source, ...]:

@@ -20,6 +20,7 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.changes import ChangeDesk
 from canonical.contracts.matching.v6.context import Context, find_market
 from canonical.contracts.matching.v6.disclosure import update_disclosure
+from canonical.contracts.matching.v6.lapses import lapse_after_pairing
 from canonical.contracts.matching.v6.pairing import pair_sides
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
 from canonical.contracts.matching.v6.reminders import note_markets, remind
@@ -85,6 +86,7 @@ def _decide(book: Book, context: Context) -> Decision:
     pair_sides(book)
     merge_by_funds(book)
     merge_by_quantity(book)
+    lapse_after_pairing(book)
     results += reporter.report_late_figures()
     results += reporter.report_changed()
     results += reporter.report_calculations()

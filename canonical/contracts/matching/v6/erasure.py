@@ -71,6 +71,8 @@ def _erase(book: Book, side: TradeSide) -> None:
     discard(state, change_key(book.get_trade_id(side)))
     if side.phase is Phase.CHANGE_REQUESTED:
         book.advance(side, Event.DECLINE)
+    elif side.phase is Phase.REVISED:  # the trust bank can no longer affirm it
+        book.advance(side, Event.VETO)
     book.unpair(side)
     if other is not None and other.is_locked:  # it stays agreed, so that it is not agreed a second time
         other.is_orphaned = False

@@ -231,3 +231,9 @@ def parse_conditions(values: Values) -> Conditions | None:
 def without_internals(values: Values) -> Values:
     """Return the values that are compared, and can be shown, as text."""
     return {name: value for name, value in values.items() if not name.startswith("_")}
+
+
+def select_amounts(values: Values) -> Values:
+    """Return the figures that decide what a line pays. Some formats omit the gross amount."""
+    names = ("quantity", "price", "currency", "commission", "consumption_tax", "fees", "accrued", "net")
+    return {name: values[name] for name in (*names, PAID_AMOUNT) if name in values}

@@ -15,6 +15,7 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.calculation import build_adoption
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account
+from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.repetition import (
     drop_confirmed,
@@ -29,6 +30,7 @@ from canonical.contracts.matching.v6.statement import (
     Adjustment,
     Reason,
     Statement,
+    list_funds,
     list_given_links,
     read_statement,
 )
@@ -72,7 +74,7 @@ class Effects:
     continued: list[str] = field(default_factory=list)
     # By trade:
     changes: dict[str, tuple[Change, ChangeState]] = field(default_factory=dict)
-    amendments: dict[str, tuple[Message, ...]] = field(default_factory=dict)
+    amendments: dict[str, set[str]] = field(default_factory=dict)  # the funds with other amounts
     cancelled_trades: dict[str, tuple[Terms, tuple[Source, ...]]] = field(default_factory=dict)
 
 
@@ -135,6 +137,8 @@ class Processor:
         """Withdraw all that the replaced raw message stated. Return the side for its replacement."""
         if reference not in self._replaced:
             records = self._book.register.list_in_force(by.author, reference)
+            if any(isinstance(one, Stating) and one.block and list_funds(one) for one in self._messages):
+                records = records or self._list_superseded(by.author, reference)
             kinds = [one.kind for one in self._messages if one.replaces == reference]
             if not (raws := [one.source.raw for one in records if one.source.kind in kinds]):
                 raise _reject_not_in_force("replaces", reference)
@@ -145,11 +149,24 @@ class Processor:
         sides = self._replaced[reference]
         return sides.get(by.kind) or next(iter(sides.values()))
 
+    def _list_superseded(
+        self, author: Role, reference: str, only: FundAccount | None = None
+    ) -> list[MessageRecord]:
+        """List the messages with a reference that stand for a consent. only: it must have no other fund."""
+        return [
+            one
+            for one in self._book.register.list_records(author, reference)
+            if (side := self._book.find(one.half))
+            and side.resolve(one.source) != one.source
+            and (only is None or side.accounts == {account_key(only)})
+        ]
+
     def _withdraw(self, record: MessageRecord, by: Source, field: str) -> None:
         book, source = self._book, record.source
         side = book.find(record.half)
         if side is not None:
             _check_unlocked(side, field, source.reference)
+            source = side.resolve(source)
         book.register.retire(source)
         if side is None:
             return
@@ -164,6 +181,8 @@ class Processor:
                 book.restate(one, kept)
                 total_investor_block(book, one)
                 self._effects.withdrawn_by[one.id] = by
+        if statement is not None:
+            lapse_affirmed_lines(book, side, statement.lines.values())
 
     def _cancel(self, message: Cancellation, by: Source) -> str:
         """Cancel the author's messages of every kind with a reference, or one fund of them."""
@@ -173,7 +192,7 @@ class Processor:
         in_force = self._book.register.list_in_force(by.author, message.cancels)
         records = [
             one
-            for one in in_force
+            for one in in_force or self._list_superseded(by.author, message.cancels, message.account)
             if one.source.kind is not Kind.CANCELLATION and self._cancel_one(one, message.account, by)
         ]
         if not records and message.account is not None:
@@ -192,7 +211,7 @@ class Processor:
         """Cancel a message or one of its funds. Return False if it has no such fund."""
         book = self._book
         side = book.find(record.half)
-        statement = side.find_statement(record.source) if side is not None else None
+        statement = side.find_statement(side.resolve(record.source)) if side is not None else None
         stated = statement.lines if statement is not None else {}
         lines = {
             n: line for n, line in stated.items() if account is None or line.account == account_key(account)
@@ -214,6 +233,7 @@ class Processor:
                 side, [one.adjust(adjustment) if one is statement else one for one in side.statements]
             )
             total_investor_block(book, side)
+            lapse_affirmed_lines(book, side, lines.values())
         self._effects.cancelled_funds.setdefault(record.half, []).extend(
             (line, by) for line in lines.values()
         )

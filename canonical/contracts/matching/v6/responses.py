@@ -18,7 +18,7 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.disclosure import check_disclosed
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
-from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT
+from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
 from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.revisions import is_awaiting_trust_bank
@@ -61,9 +61,8 @@ def apply_response(book: Book, context: Context, message: Responding, source: So
     """Apply a response, and return the side that it answers. Raises RejectedError."""
     side, answered, number = _find_answered(book, message, source)
     accepts = is_acceptance(message)
-    if isinstance(message, TrustBankAffirmation) and not needs_trust_bank(read_trade(book, context, side)):
-        text = "the agreed rules ask for no affirmation of this trade by a trust bank: nothing to do"
-        raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
+    if isinstance(message, TrustBankAffirmation):
+        _check_trust_bank(book, context, side, message.answers)
     if answered is None:  # it only repeated funds of an agreed trade
         if not side.is_locked or isinstance(message, AllocationResponse):
             raise _reject_unknown(message)
@@ -83,8 +82,17 @@ def apply_response(book: Book, context: Context, message: Responding, source: So
         own = book.find(side.counterpart)
         if own is not None and not side.is_locked and not is_awaiting_trust_bank(book, side):
             takes_block = message.account is None and number is None and _is_all_affirmed(side, own)
-            _accept_figures(book, own, side, lines, source, takes_block=takes_block)
+            accept_figures(book, own, side, lines, source, takes_block=takes_block)
     return side
+
+
+def _check_trust_bank(book: Book, context: Context, side: TradeSide, reference: str) -> None:
+    if not needs_trust_bank(read_trade(book, context, side)):
+        text = "the agreed rules ask for no affirmation of this trade by a trust bank: nothing to do"
+        raise reject("answers", reference, Rule.NOT_ALLOWED, text)
+    if side.phase is Phase.CHANGE_REQUESTED and is_awaiting_trust_bank(book, side):
+        text = "a further change of this trade waits for consent: answer again once it is decided"
+        raise reject("answers", reference, Rule.NOT_ALLOWED, text)
 
 
 def _find_answered(
@@ -154,7 +162,7 @@ def _is_all_affirmed(broker: TradeSide, investor: TradeSide) -> bool:
     )
 
 
-def _accept_figures(
+def accept_figures(
     book: Book, investor: TradeSide, broker: TradeSide, lines: list[Line], by: Source, *, takes_block: bool
 ) -> None:
     """Let affirmed figures apply instead of the investor's own. takes_block: also terms and block."""

@@ -24,7 +24,12 @@ from canonical.contracts.matching.v6.pairing import (
 )
 from canonical.contracts.matching.v6.parts import derive_parts, flatten
 from canonical.contracts.matching.v6.processing import Effects
-from canonical.contracts.matching.v6.revisions import assess_locked, assess_open, preserve_revision
+from canonical.contracts.matching.v6.revisions import (
+    advance_trade,
+    assess_locked,
+    assess_open,
+    preserve_revision,
+)
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.storage import (
     Change,
@@ -174,11 +179,11 @@ class Reporter:
             if any(one.holds for fund in found.funds for one in fund.differences):
                 preserve_revision(trade)
         else:
-            found, record = assess_open(trade, self.effects.amendments.get(trade.id, ()))
-        self.book.advance(side, Event.MATCH if found.status is TradeStatus.MATCH_AGREED else Event.DIFFER)
+            found, record = assess_open(trade, self.effects.amendments.get(trade.id))
+        advance_trade(trade, side, found)
         side.is_orphaned = False
         if side.phase is Phase.CHANGE_REQUESTED:
-            found.status = TradeStatus.CHANGE_REQUESTED
+            found.status, found.waiting = TradeStatus.CHANGE_REQUESTED, None
         report, cancellations = _summarize(found, side), self._list_cancellations(self.book.list_pair(side))
         self.book.state.put(report_key(trade.id), report)
         if trade.id in self.effects.changes:
@@ -244,7 +249,7 @@ def report_at_deadline(trade: Trade, deadline: Deadline) -> Result:
     side, found = trade.sides[0], _assess(trade)
     if side.phase is Phase.CHANGE_REQUESTED:
         change = trade.book.state.must(change_key(trade.id), Change)
-        found.status = TradeStatus.CHANGE_REQUESTED
+        found.status, found.waiting = TradeStatus.CHANGE_REQUESTED, None
         result = _build_change_result(trade, found, change, ChangeState(by=change.by, cancels=change.cancels))
         return result.model_copy(update={"deadline": deadline})
     alleged = (

@@ -1,18 +1,16 @@
 """Decides when a trade gets a new revision of its record. An agreed record changes only by consent."""
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
 from canonical.amounts import Money
-from canonical.base import Canonical
 from canonical.conditions import Conditions
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import Comparison, State, compare_trade
 from canonical.contracts.matching.v6.fields import derive_status
 from canonical.contracts.matching.v6.figures import CONDITIONS, format_line, without_internals
-from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.statement import collect_accounts
+from canonical.contracts.matching.v6.lifecycle import Event
+from canonical.contracts.matching.v6.side import Revision, TradeSide
 from canonical.contracts.matching.v6.storage import (
     AgreedSecurity,
     Line,
@@ -24,24 +22,14 @@ from canonical.contracts.matching.v6.storage import (
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.contracts.matching.v6.trust_bank import include_trust_bank, is_trust_banks, needs_trust_bank
 from canonical.encoding import digest, digest_of_bytes
-from canonical.message import AllocationInstruction, CalculationRequest, Kind, Message
+from canonical.message import Kind
 from canonical.result import TradeStatus
 
 
-class Revision(Canonical):
-    """The funds of a trade's last revision, stored only where its statements may come to give others.
-
-    awaited: while the trust bank's affirmation is missing, the digest of the figures that the sides match on.
-    """
-
-    funds: tuple[AgreedFund, ...]
-    awaited: str | None = None
-
-
-def assess_open(trade: Trade, amendment: Sequence[Message]) -> tuple[Comparison, AgreedTrade | None]:
+def assess_open(trade: Trade, amended: set[str] | None) -> tuple[Comparison, AgreedTrade | None]:
     """Compare a trade that is not locked. Return the finding, and the record if a revision begins.
 
-    amendment: the messages that both sides have consented to in this entry.
+    amended: if the entry carries out an amendment, the funds whose amounts its requester has changed.
     """
     found, state, key = compare_trade(trade), trade.book.state, revision_key(trade.id)
     is_tripartite = needs_trust_bank(trade)
@@ -53,14 +41,16 @@ def assess_open(trade: Trade, amendment: Sequence[Message]) -> tuple[Comparison,
         if last.awaited == matched:
             record = None
         else:
-            record = _keep_unamended(record, last, amendment) if amendment else record
+            record = _keep_unamended(record, last, amended) if amended is not None else record
             _lapse_affirmations(trade, record, last)
     found = include_trust_bank(trade, found)
     if found.waiting is None and found.status is not TradeStatus.MATCH_AGREED:
         record = None
+    is_binding = found.waiting is not None and amended is not None
     if (last is not None or found.waiting) and (latest := record or last):
-        state.put(key, Revision(funds=latest.funds, awaited=matched if found.waiting else None))
-    if found.status is TradeStatus.MATCH_AGREED and trade.security is not None:
+        awaited = matched if found.waiting else None
+        state.put(key, Revision(funds=latest.funds, awaited=awaited, is_binding=is_binding or None))
+    if (found.status is TradeStatus.MATCH_AGREED or is_binding) and trade.security is not None:
         for side in trade.sides:
             state.put(security_key(side.id), AgreedSecurity(terms=trade.security))
     return found, record
@@ -83,19 +73,20 @@ def _describe_deal(part: AgreedPart) -> str:
     return f"{terms.side} {amount} {security} {terms.trade_date} {terms.settlement_date} {conditions}"
 
 
-def _keep_unamended(record: AgreedTrade, last: Revision, amendment: Sequence[Message]) -> AgreedTrade:
-    """Keep the amounts of the funds that an amendment does not name, which a tolerance could move."""
-    if any(isinstance(one, CalculationRequest) for one in amendment):
-        return record
-    named = collect_accounts(one for one in amendment if not isinstance(one, AllocationInstruction))
-    unnamed = {one.account: one for one in last.funds if account_key(one.account) not in named}
+def _keep_unamended(record: AgreedTrade, last: Revision, amended: set[str]) -> AgreedTrade:
+    """Keep the amounts of the funds that an amendment does not change, which a tolerance could move."""
+    unchanged = {one.account: one for one in last.funds if account_key(one.account) not in amended}
 
     def choose(fund: AgreedFund) -> AgreedFund:
-        old = unnamed.get(fund.account, fund)
+        old = unchanged.get(fund.account, fund)
         if old is fund or any(part.origin is None for part in fund.parts):  # a calculation spans all funds
             return fund
         is_same_deal = sorted(map(_describe_deal, old.parts)) == sorted(map(_describe_deal, fund.parts))
-        return old if is_same_deal and _list_paid(old) != _list_paid(fund) else fund
+        if not is_same_deal or _list_paid(old) == _list_paid(fund):
+            return fund
+        # A trust bank affirms a part through the messages that are now in force.
+        parts = (replace(one, sources=new.sources) for one, new in zip(old.parts, fund.parts, strict=True))
+        return replace(old, parts=tuple(parts))
 
     return record.model_copy(update={"funds": tuple(map(choose, record.funds))})
 
@@ -133,15 +124,37 @@ def assess_locked(trade: Trade) -> Comparison:
     So a trade that an earlier version agreed stays agreed, even if this version would not agree it.
     """
     found = include_trust_bank(trade, compare_trade(trade))
-    if found.status is TradeStatus.MATCH_AGREED:
+    if found.status is TradeStatus.MATCH_AGREED or _is_revised(trade):
         if trade.states(CONDITIONS) and _list_conditions(found) != _list_conditions(_compare_before(trade)):
-            return replace(found, status=TradeStatus.MISMATCHED)
+            return replace(found, status=TradeStatus.MISMATCHED, waiting=None)
         return found
     before = _compare_before(trade)
     is_unchanged = (before.status, len(before.funds)) == (found.status, len(found.funds))
     if not found.funds or not is_unchanged or not found.breaks <= before.breaks:
         return found
     return Comparison(TradeStatus.MATCH_AGREED, _waive(found.block), tuple(map(_waive, found.funds)))
+
+
+def _is_revised(trade: Trade) -> bool:
+    """Return whether an amendment of an agreed trade waits for the trust bank."""
+    if not trade.rules.agreeing.trust_bank_affirms:
+        return False
+    last = trade.book.state.get(revision_key(trade.id), Revision)
+    return last is not None and bool(last.is_binding)
+
+
+def advance_trade(trade: Trade, side: TradeSide, found: Comparison) -> None:
+    """Move a trade to the phase that its comparison calls for. Raises RejectedError."""
+    book, event = trade.book, Event.MATCH if found.status is TradeStatus.MATCH_AGREED else Event.DIFFER
+    if _is_revised(trade):
+        if found.waiting is not None:
+            event = Event.AWAIT
+        else:
+            key, messages = revision_key(trade.id), trade.context.entry.submission.messages
+            book.state.put(key, Revision(funds=book.state.must(key, Revision).funds))
+            if event is Event.DIFFER and all(one.kind is Kind.TRUST_BANK_AFFIRMATION for one in messages):
+                event = Event.VETO
+    book.advance(side, event)
 
 
 def _list_conditions(found: Comparison) -> dict[str, Conditions]:

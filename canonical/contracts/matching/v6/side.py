@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
+from canonical.agreed.record import AgreedFund
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.lifecycle import LOCKED, Phase
 from canonical.contracts.matching.v6.statement import OWN_BLOCK, Adjustment, Statement
@@ -28,6 +29,13 @@ from canonical.source import Source
 from canonical.trade import Settlement
 
 
+class Superseded(Canonical):
+    """A party's messages about the whole block, whose references now stand for its consent."""
+
+    messages: tuple[Source, ...]
+    consent: Source
+
+
 class Original(Canonical):
     """A statement as it came. lines: None unless it has adjustments."""
 
@@ -37,11 +45,24 @@ class Original(Canonical):
     settlement: Settlement | None = None
 
 
+class Revision(Canonical):
+    """The funds of a trade's last revision, stored only where its statements may come to give others.
+
+    awaited: while the trust bank's affirmation is missing, the digest of the figures that the sides match on.
+    is_binding: the awaited revision amends an agreed trade, which still changes only by consent.
+    """
+
+    funds: tuple[AgreedFund, ...]
+    awaited: str | None = None
+    is_binding: bool | None = None
+
+
 class History(Canonical):
     """A side's statements as they came. It is stored only if `StoredSide`, which is derived, says less."""
 
     statements: tuple[Original, ...]
     summed_quantity: str | None = None
+    superseded: Superseded | None = None
 
 
 @dataclass(slots=True)
@@ -51,6 +72,7 @@ class Content:
     statements: tuple[Statement, ...] = ()
     responses: tuple[Response, ...] = ()
     summed_quantity: str | None = None
+    superseded: Superseded | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
@@ -106,7 +128,9 @@ class TradeSide:
         """Its statements with their lines, and the responses."""
         if self._content is None:
             self._loaded = loaded = _load_content(self._state, self.stored)
-            self._content = Content(loaded.statements, loaded.responses, loaded.summed_quantity)
+            self._content = Content(
+                loaded.statements, loaded.responses, loaded.summed_quantity, loaded.superseded
+            )
         return self._content
 
     @property
@@ -148,11 +172,23 @@ class TradeSide:
         """Find the statement of a message."""
         return next((one for one in self.statements if one.source == source), None)
 
+    def resolve(self, source: Source) -> Source:
+        """Return the consent that a superseded message stands for, or else the message itself."""
+        superseded = self.content.superseded
+        return superseded.consent if superseded and source in superseded.messages else source
+
+    def has_withdrawn_funds(self) -> bool:
+        """Return whether it lacks a fund that it named before the entry."""
+        now = self.accounts
+        return any(line.account not in now for one in self._loaded.statements for line in one.lines.values())
+
     def set_statements(self, statements: Iterable[Statement]) -> None:
         """Replace its statements. Responses lapse with the statements and lines that they answer."""
         content = self.content
         content.statements = tuple(statements)
         self._summarize(content.derive_headers())
+        if content.superseded and content.superseded.consent not in self.sources:
+            content.superseded = None
         self.keep_responses(lambda _response, _line: True)
 
     def keep_responses(self, applies: Callable[[Response, Line], bool]) -> None:
@@ -173,7 +209,7 @@ class TradeSide:
             "statements": self.headers,
             "other": self.counterpart,
             "candidates": self.candidates,
-            "agreed": self.is_locked,
+            "agreed": self.is_locked and self.phase is not Phase.REVISED,  # it stays among the open trades
             "stirred": self.is_orphaned,
             "waits": waits,
             "mentions": self.mentions,
@@ -195,7 +231,7 @@ class TradeSide:
             ):
                 self._state.put(key, encode_lines(tuple(statement.lines.values())))
         discard(self._state, *before)
-        if content.summed_quantity is None and not any(
+        if not (content.summed_quantity or content.superseded) and not any(
             one.adjustments or one.settlement for one in content.statements
         ):
             discard(self._state, history_key(self.id))
@@ -210,7 +246,10 @@ class TradeSide:
             for one in content.statements
         )
         self._state.put(
-            history_key(self.id), History(statements=originals, summed_quantity=content.summed_quantity)
+            history_key(self.id),
+            History(
+                statements=originals, summed_quantity=content.summed_quantity, superseded=content.superseded
+            ),
         )
 
 
@@ -231,7 +270,7 @@ def _load_content(state: Working, stored: StoredSide) -> Content:
             )
             for one, now in zip(history.statements, current, strict=True)
         )
-        content = Content(statements, stored.words, history.summed_quantity)
+        content = Content(statements, stored.words, history.summed_quantity, history.superseded)
         if content.derive_headers() == stored.statements and all(map(_has_same_lines, statements, current)):
             return replace(content, responses=_renumber(content, to_stored=False))
     return Content(tuple(current), stored.words)

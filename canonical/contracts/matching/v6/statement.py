@@ -38,6 +38,7 @@ class Reason(Term):
     REPEATED = "repeated"  # a confirmation of single funds stands for lines of this report
     AFFIRMED = "affirmed"  # its author affirmed the broker's figures instead
     AMENDED = "amended"  # both sides agreed on another date or average price
+    CONSENTED = "consented"  # its author accepted the counterparty's block for the shared calculation
 
 
 class Adjustment(Canonical):
@@ -93,6 +94,10 @@ class Statement:
         if dropped := tuple(n for n in repeated if n in self.lines):
             return self.adjust(Adjustment(reason=Reason.REPEATED, by=withdrawn, dropped=dropped))
         kept = tuple(one for one in self.adjustments if (one.reason, one.by) != (Reason.AFFIRMED, withdrawn))
+        return self.with_adjustments(kept)
+
+    def with_adjustments(self, kept: tuple[Adjustment, ...]) -> "Statement":
+        """Return this statement with other adjustments; itself if they are equal."""
         return (
             self
             if kept == self.adjustments

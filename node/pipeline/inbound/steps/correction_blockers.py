@@ -11,8 +11,13 @@ from node.pipeline.history.sides import find_message_records, find_pending_chang
 from node.pipeline.outbound.after_consent import ASK_OTHER
 
 
-def find_correction_blocker(connection: sqlite3.Connection, said: Submission) -> Problem | None:
-    """Return the problem if a pending change or a consent blocks a correction or cancellation."""
+def find_correction_blocker(
+    connection: sqlite3.Connection, said: Submission, *, cancels_consent: bool = False
+) -> Problem | None:
+    """Return the problem if a pending change or a consent blocks a correction or cancellation.
+
+    cancels_consent: the matching takes the cancellation of a consent as a request to cancel the trade.
+    """
     first = said.messages[0]
     field = "cancels" if isinstance(first, Cancellation) else "replaces"
     name = getattr(first, field) or ""
@@ -22,7 +27,8 @@ def find_correction_blocker(connection: sqlite3.Connection, said: Submission) ->
         return None  # a resend
     for record in find_message_records(connection, between, role, name):
         text = _asks(connection, record, first, said.sender) if record.live else ""
-        text = text or _consents(connection, record)
+        if not (cancels_consent and isinstance(first, Cancellation) and first.account is None):
+            text = text or _consents(connection, record)
         if text:
             return Problem(field=field, value=shortened(name), rule=Rule.NOT_ALLOWED, text=text, path=field)
     return None

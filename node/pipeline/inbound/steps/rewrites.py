@@ -108,7 +108,7 @@ def _taking_new_terms(sent: RewriteContext, said: Submission) -> RewriteResult:
 
 
 def _with_nothing_in_the_way(sent: RewriteContext, said: Submission) -> RewriteResult:
-    return find_correction_blocker(sent.connection, said) or said
+    return find_correction_blocker(sent.connection, said, cancels_consent=_attests_trades(sent)) or said
 
 
 def _check_repeated_date(sent: RewriteContext, said: Submission) -> RewriteResult:
