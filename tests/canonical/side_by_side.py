@@ -280,7 +280,8 @@ def withdraws_superseded(pair: Pair) -> bool:
 
 def restores_own_figures(pair: Pair) -> bool:
     """Return whether version 6 has dropped an affirmation's figures along with a confirmation."""
-    return pair.has_lapsed and bool(list_changed_fields(pair) or pair.statuses[0] != pair.statuses[1])
+    old, new = ((get_status(one), getattr(one[-1], "allocated", None)) for one in (pair.old, pair.new))
+    return pair.has_lapsed and bool(list_changed_fields(pair) or old != new)
 
 
 def count_affirmed(replica: Replica) -> int:

@@ -75,6 +75,7 @@ def _accept_block(book: Book, own: TradeSide, requester: TradeSide, consent: Sou
     before = next((one for one in reversed(requester.stored.statements) if one.block), None)
     if before is None or (before.terms, before.block) == (requester.terms, new):
         return
+    new = old if before.block == new else new  # a tolerated price stays, unless it is amended
     price = {name: new[name] for name in ("price", "currency")}
 
     def adjust(one: Statement) -> Statement:
