@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "396f8b71ec8efb101e6254de337a9140502f7db4edbec655ff64e1fdde3ff4cc"
+JUDGED = "6b3ec104891d72625c46eee6d8c51f0b0f268cf1a1e0abdf0eb4d766d5488f0d"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
