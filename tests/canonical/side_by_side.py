@@ -281,7 +281,8 @@ def withdraws_superseded(pair: Pair) -> bool:
 def restores_own_figures(pair: Pair) -> bool:
     """Return whether version 6 has dropped an affirmation's figures along with a confirmation."""
     old, new = ((get_status(one), getattr(one[-1], "allocated", None)) for one in (pair.old, pair.new))
-    return pair.has_lapsed and bool(list_changed_fields(pair) or old != new)
+    only_record = list(map(normalize, pair.old)) == list(map(normalize, pair.new))  # as in its gross amount
+    return pair.has_lapsed and bool(list_changed_fields(pair) or old != new or only_record)
 
 
 def count_affirmed(replica: Replica) -> int:
