@@ -294,7 +294,11 @@ class DrillNetwork(Demo):
         for key in repeated:
             if (expected := self.verdict.expected.get(key)) is not None:
                 heard = Counter(answer.status for answer in self.verdict.heard.get(key, ()))
-                received = min(max(heard[RECEIVED], expected.received and 1), 2)
+                files = (
+                    one.raw for block in self.blocks for one in block.sendings if one.name == f"{key[1]}.fin"
+                )
+                messages = max((raw.count(b"{1:") for raw in files), default=1)  # each MT is answered
+                received = min(max(heard[RECEIVED], expected.received and 1), 1 + messages)
                 again = int(received < heard[CANCELLED])
                 self.verdict.expected[key] = replace(expected, received=received, again=again)
 
