@@ -23,7 +23,7 @@ from adapters.clock import epoch_seconds
 from adapters.file_errors import describe_os_error
 from adapters.messages import CodedText
 from node.core.store.alarms import sync_alarms
-from node.core.store.replicated_rows import ChangeRecorder, stop_recording
+from node.core.store.replicated_rows import ChangeRecorder, RowChange, stop_recording
 from node.core.store.store import Store, StoreError, fetch_all, read_setting, save_setting
 from node.pipeline.publishing.host_records import RECORD_BYTES_MAX, HostRecords
 from node.pipeline.publishing.host_state import RESTORING, is_following, read_active_host
@@ -194,9 +194,7 @@ class StandbyReplication(Replication):
             self._recorder.note_open_rows(connection)
             remove_records(connection)
             save_setting(connection, _COPIED_EPOCH, str(epoch))
-            for lei in sorted(set(self._institutions.values())):
-                clients = [name for name, own in self._institutions.items() if own == lei]
-                self._queue(connection, lei, UpdateKind.RESTART, lei, clients)
+            self._queue_rows(connection, self._recorder, restarted=sorted(set(self._institutions.values())))
 
     def queue_changes(self, connection: sqlite3.Connection) -> None:
         """See Replication. It also ends each transaction, even after `run`, whose tasks may leave jobs."""
@@ -206,11 +204,20 @@ class StandbyReplication(Replication):
             stop_recording(connection)
             self._store.before_commit = None
             return
+        self._queue_rows(connection, self._recorder, restarted=[])
+
+    def _queue_rows(
+        self, connection: sqlite3.Connection, recorder: ChangeRecorder, restarted: list[str]
+    ) -> None:
+        """Queue the recorded changes. restarted: the institutions whose unfinished work they replace."""
         try:
-            changes = defaultdict(list)
-            for change in self._recorder.take(connection):
+            changes = defaultdict[str, list[RowChange]](list, {lei: [] for lei in restarted})
+            for change in recorder.take(connection):
                 changes[self._institution_of(change.client)].append(change)
             for lei, rows in changes.items():
+                if lei in restarted:
+                    clients = [name for name, own in self._institutions.items() if own == lei]
+                    self._queue(connection, lei, UpdateKind.RESTART, lei, clients)
                 last = self._queue(connection, lei, UpdateKind.ROWS, rows)
                 arrivals = {(one.client, one.key["origin"]) for one in rows if "origin" in one.key}
                 if arrivals and last is not None:

@@ -48,6 +48,8 @@ UNCERTAIN_SECONDS: Final = 30
 _RECORDS: Final = "replication record/"
 CLIENTS: Final = "replicated clients"
 """The setting with the names of the clients that the active host serves."""
+_RESTART: Final = "replication restart"
+"""A restart takes effect with the next update, which has the rows: its host may die between the two."""
 _RELEASED: Final = "replication released"  # the last delivery that `_queue_new_answers` has seen
 
 
@@ -75,6 +77,9 @@ class StandbyUpdates:
         if not is_following(connection) or (update := _join(connection, record)) is None:
             return
         _queue_new_answers(connection)
+        if (restart := read_setting(connection, _RESTART)) is not None:
+            discard_open_rows(connection, *json.loads(restart))
+            drop_setting(connection, _RESTART)
         kind, *arguments = cbor2.loads(update)
         if kind == UpdateKind.ROWS:
             for change in arguments[0]:
@@ -84,7 +89,7 @@ class StandbyUpdates:
         elif kind == UpdateKind.CLIENTS:
             save_setting(connection, CLIENTS, json.dumps(arguments[0]))
         elif kind == UpdateKind.RESTART:
-            discard_open_rows(connection, *arguments)
+            save_setting(connection, _RESTART, json.dumps(arguments))
 
     def _write(self, connection: sqlite3.Connection, group: str, pieces: list[Any]) -> None:
         if (folder := self._folder_of(group)) is None:
@@ -168,6 +173,7 @@ def prepare_takeover(connection: sqlite3.Connection, sp: str, repeating: Collect
     if read_setting(connection, _RELEASED) is not None:
         _queue_new_answers(connection)
     _take_records(connection, _RECORDS)
+    drop_setting(connection, _RESTART)
     takeover = read_active_host(connection, sp).epoch * EPOCH_SPAN
     arrivals = [
         one for one in list_last_arrivals(connection, sp, takeover, UNCERTAIN_SECONDS) if one[0] in repeating
