@@ -286,18 +286,14 @@ class DrillNetwork(Demo):
         found = check_alarms(self.providers.values(), own)
         self.account.check("no node has raised an alarm", found)
 
-    def allow_repetitions(self, repeated: Iterable[tuple[str, str]]) -> None:
+    def allow_repetitions(self, repeated: Iterable[tuple[str, str]], messages: int = 1) -> None:
         """Allow one extra answer for each resent message: a receipt, or "cancelled" if it already is.
 
-        repeated: clients and references.
+        repeated: clients and references. messages: how many were resent under each reference.
         """
         for key in repeated:
             if (expected := self.verdict.expected.get(key)) is not None:
                 heard = Counter(answer.status for answer in self.verdict.heard.get(key, ()))
-                files = (
-                    one.raw for block in self.blocks for one in block.sendings if one.name == f"{key[1]}.fin"
-                )
-                messages = max((raw.count(b"{1:") for raw in files), default=1)  # each MT is answered
                 received = min(max(heard[RECEIVED], expected.received and 1), 1 + messages)
                 again = int(received < heard[CANCELLED])
                 self.verdict.expected[key] = replace(expected, received=received, again=again)

@@ -171,7 +171,9 @@ class RecoveryNetwork(DrillNetwork):
         await self.level()
         providers = tuple(self.providers.values())
         self.collect_answers()
-        self.allow_repetitions(self.repeated)
+        files = {one.name: one.raw for block in self.blocks for one in block.sendings}
+        for key in self.repeated:  # each message of a resent MT file is answered
+            self.allow_repetitions([key], files.get(f"{key[1]}.fin", b"").count(b"{1:") or 1)
         for found in (
             (
                 f"{' '.join(key)}: {text}"
