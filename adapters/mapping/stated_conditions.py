@@ -68,7 +68,7 @@ def _add_codes(conditions: Conditions | None, name: str, codes: tuple[str, ...])
     every = tuple(dict.fromkeys((*list_codes(conditions, name), *codes)))
     if not name or (len(every) > 1 and name not in CODE_LISTS):
         return None
-    value: Any = every if name in CODE_LISTS else every[0]
+    value: Any = every if name in CODE_LISTS else next(iter(every))
     try:
         return replace(conditions or NO_CONDITIONS, **{name: value})
     except ValidationError:

@@ -75,7 +75,8 @@ def derive_conditions(fund: AgreedFund, stated: Sequence[StatedConditions], role
         )
     if len(fund.parts) > 1 and not all(one and one.do_not_instruct for one in ours):
         values["do_not_instruct"] = None
-    agreed = fund.parts[0].conditions if len({one.conditions for one in fund.parts}) == 1 else None
+    distinct = list(dict.fromkeys(one.conditions for one in fund.parts))
+    agreed = distinct[0] if len(distinct) == 1 else None
     found = (agreed or NO_CONDITIONS).model_copy(update=values)
     return None if found == NO_CONDITIONS else found
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "6b3ec104891d72625c46eee6d8c51f0b0f268cf1a1e0abdf0eb4d766d5488f0d"
+JUDGED = "dff1507edd8eca7833059f20fd425cf82fcb11093c6b692ba46037e079b9d813"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

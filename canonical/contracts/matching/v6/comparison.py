@@ -205,7 +205,7 @@ class _Comparer:
         }
         tolerances = drop_relabelled_charges(account, broker, calculated, tolerances)
         yield from (one for one in compare_fields(tolerances, broker, calculated, {}) if not one.within)
-        ours, theirs = (one.block and one.block["price"] for one in (self.broker, self.investor))
+        ours, theirs = (one.block["price"] if one.block else None for one in (self.broker, self.investor))
         if ours and theirs and ours != theirs and not self.rules.compare.block.price.compares:
             yield Difference(field="price", broker=ours, investor=theirs)
         bond = get_stated_bond(self.investor.side)

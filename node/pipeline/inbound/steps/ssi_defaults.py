@@ -113,7 +113,9 @@ def _filled(part: _Part, currency: str, terms: Terms, role: Role, choose: _Choos
         if has_agent:
             return part
         raise
-    if has_agent and not (found and found.own and found.own.chain and is_part_of_chain(own, found.own)):
+    if has_agent and not (
+        own and found and found.own and found.own.chain and is_part_of_chain(own, found.own)
+    ):
         return part
     if found is None or (said.place and found.place and not is_same_place(said.place, found.place)):
         return part
