@@ -23,7 +23,7 @@ from node.core.store.store import (
     read_store,
 )
 
-BYTES = 8 * 2**20
+BYTES = 16 * 2**20  # room for the schema and the log of 200 transactions
 
 
 @pytest.fixture
