@@ -84,7 +84,7 @@ def test_what_replaces_it_is_new(released: sqlite3.Connection, name: str, raw: b
     for replaces, left in ((earlier, None), ("another", "another")):
         messages = tuple(one.model_copy(update={"replaces": replaces}) for one in found.submission.messages)
         said = found.submission.model_copy(update={"messages": messages})
-        said = without_rejected_references(released, sender, said, PARSER)
+        said = without_rejected_references(released, sender, said, PARSER, is_cumulative=False)
         assert {message.replaces for message in said.messages} == {left}
 
 
