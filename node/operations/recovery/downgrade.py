@@ -28,6 +28,7 @@ ADDED: Final = {
     "raw": ("sealed_key",),
     "submission": ("fate", "reference"),
     "part": ("reference", "awaits_head"),
+    "outbox": ("arrivals",),
     "delivery": ("sealed_key",),
 }
 """Columns that later releases have added to these tables."""
