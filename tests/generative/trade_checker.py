@@ -232,6 +232,8 @@ def _fitted(step, party, *, is_first=True):
 def _is_ordinary(statement):
     """Whether a statement is free of mistakes, and leaves out nothing that its figures rest on."""
     needed = {*CHARGES, "accrued", *(["price_type"] if statement.is_bond else [])}
+    if statement.is_bond and any(fund.accrued is None for fund in statement.funds):
+        needed.add("net")  # without a coupon in master data, the node does not assume that no interest is due
     return statement.mistake is None and not statement.absent & needed
 
 
