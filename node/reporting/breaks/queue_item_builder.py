@@ -54,10 +54,10 @@ class QueueItemBuilder:
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found | fields)
 
     def without_trade(self, arose: datetime, cause: QueueCause, **fields: Any) -> QueueItem:
-        """Build an item that is due by the end of the day on which it arose."""
+        """Build an item that is due by the end of the day on which it arose, or else at `deadline`."""
         clock = self._clock(None, arose.date())
         day = clock.at(arose).date()
-        deadline = clock.moment(day, END_OF_DAY).astimezone(UTC)
+        deadline = fields.pop("deadline", clock.moment(day, END_OF_DAY)).astimezone(UTC)
         found: dict[str, Any] = {"group": cause.value, "day": day} | fields
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
 

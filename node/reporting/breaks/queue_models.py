@@ -64,7 +64,8 @@ class QueueItem(OutputModel):
     others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
     reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
     it off the queue. recurring: a change of the rules would end this difference. message, file: the
-    reference of a rejected message, and the name of the file that held it.
+    reference of a rejected message, and the name of the file that held it. summary: a long title in one
+    line. link: the path of the page's screen that resolves the item, if that is not its trade's.
     """
 
     key: str
@@ -90,6 +91,8 @@ class QueueItem(OutputModel):
     reminded: datetime | None = None
     dismissible: str | None = None
     recurring: bool = False
+    summary: Words | None = None
+    link: str | None = None
 
 
 class WorkQueue(OutputModel):

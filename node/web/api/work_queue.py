@@ -3,7 +3,7 @@
 The caller must check access: only those who may read all of the institution's trades, no third parties.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import Annotated, Final
 
@@ -14,6 +14,7 @@ from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import outcome_table
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_items import SettlementItems, list_break_items
@@ -33,6 +34,8 @@ from node.web.action_handlers.notes import NoteThread, load_note_thread
 from node.web.api.queue_approvals import ApprovalItems
 
 ITEMS_MAX: Final = 1_000  # in one response
+ITEM_SOURCES: Final[tuple[Callable[[QueueItemBuilder], Iterable[QueueItem]], ...]] = ()
+"""The listers of further kinds of item. Each runs whenever the store has changed, so it must be quick."""
 
 
 class WorkQueueQuery(QueueFilter):
@@ -67,6 +70,9 @@ class WorkQueueReader:
         items = {one.key: one for one in list_break_items(builder, self._listed, self._facts, rejected)}
         items |= {one.key: one for one in self._approvals.list_items(builder, items)}
         items |= {one.key: one for one in self._settlement.list_items(builder, failing, rejected)}
+        further = [one for list_items in ITEM_SOURCES for one in list_items(builder)]
+        dismissed = filter_dismissed(view.connection, institution, (one.dismissible or "" for one in further))
+        items |= {one.key: one for one in further if one.dismissible not in dismissed}
         trades = {one.id: one for one in listed}
         for thread in list_open_threads(view, institution, halves):
             if thread.trade in trades and (item := _with_notes(builder, trades[thread.trade], thread, items)):

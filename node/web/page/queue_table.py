@@ -234,6 +234,8 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str) -> Queu
 
 
 def _link(item: QueueItem, back: str, *, can_approve: bool) -> str:
+    if item.link is not None:
+        return item.link
     if item.trade is not None:
         notes = "#notes" if item.cause is QueueCause.REMINDER else ""
         return f"/trades/{quote(item.trade.id, safe='')}?{urlencode({'back': back})}{notes}"
