@@ -138,7 +138,15 @@ class PageSite:
 
     def _first_of(self, reader: Viewer) -> str:
         """Return a user's home path: the first tab that they may open."""
-        return next((one.path for one in self.views if one.tab and one.is_open_to(reader.person)), "/")
+        return next((one.path for one in self._list_tabs(reader)), "/")
+
+    def _list_tabs(self, reader: Viewer) -> list[PageView]:
+        """Return a user's tabs. The last one, Settings, leads to the first section that they may open."""
+        tabs = [one for one in self.views if one.tab and one.is_open_to(reader.person)]
+        return [*tabs, *(replace(one, tab="settings") for one in self._list_sections(reader)[:1])]
+
+    def _list_sections(self, reader: Viewer) -> list[PageView]:
+        return [one for one in self.views if one.section and one.is_open_to(reader.person)]
 
     async def shown(self, view: PageView, call: HttpRequest, reader: Viewer) -> HttpResponse:
         """Run a view's handler for an authorised user, and render its result."""
@@ -151,10 +159,12 @@ class PageSite:
         self, found: ViewResult, call: HttpRequest, reader: Viewer, here: str = ""
     ) -> HttpResponse:
         """Render a view's template in the common layout, with an ETag. here: the view's path."""
-        tabs = [one for one in self.views if one.tab and one.is_open_to(reader.person)]
+        tabs, sections = self._list_tabs(reader), self._list_sections(reader)
         frame: dict[str, Any] = {
             "reader": reader,
             "tabs": tabs,
+            "sections": sections,
+            "section": next((one.path for one in sections if call.path.startswith(one.path)), ""),
             "path": call.path,
             "here": here,
             "market": self._sources.time_zone,

@@ -75,7 +75,7 @@ class PendingSsiChange:
 
 def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the view of the SSI screen."""
-    return (PageView(PATH, Permission.INSTITUTION, partial(_details, sources), tab="details"),)
+    return (PageView(PATH, Permission.INSTITUTION, partial(_details, sources), section="details"),)
 
 
 def routes(

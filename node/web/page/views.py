@@ -49,6 +49,7 @@ class PageView:
     """A GET path of the page and its handler. right: needed to open it; None for any signed-in user.
 
     tab: the text key of its navigation tab; empty for none. seconds_max: the handler's time limit.
+    section: the text key of its link in the Settings area, whose templates extend settings.html.
     """
 
     path: str
@@ -56,6 +57,7 @@ class PageView:
     handler: Callable[[HttpRequest, Viewer], Awaitable[ViewResult | HttpResponse]]
     tab: str = ""
     seconds_max: float = 30.0
+    section: str = ""
 
     def is_open_to(self, person: User) -> bool:
         """Return whether a user may open the view."""
