@@ -1,0 +1,25 @@
+"""Reject trades with a counterparty that has left the network or ended the relationship."""
+
+from collections.abc import Sequence
+
+from adapters.bounded_problem import build_problem
+from canonical.message import Message, Role
+from canonical.problems import Problem, Rule
+from canonical.trade import Terms
+from node.consortium.network_state.state import NetworkState
+
+
+def check_counterparty(state: NetworkState, messages: Sequence[Message], sender: Role) -> tuple[Problem, ...]:
+    """Return the problem of resolved messages that state a trade which can no longer be confirmed.
+
+    Cancellations, affirmations and responses state no terms. They pass, so that open trades can be closed.
+    """
+    for message in messages:
+        terms: Terms | None = getattr(message, "terms", None)
+        broker, investor = message.broker.lei, message.investor.lei
+        if terms is None or broker is None or investor is None:
+            continue
+        field, other = ("investor", investor) if sender is Role.BROKER else ("broker", broker)
+        if text := state.departures.find_obstacle(state.now, (broker, investor), other, terms.trade_date):
+            return (build_problem(field=field, value=other, rule=Rule.NOT_ALLOWED, text=text, path=field),)
+    return ()
