@@ -65,10 +65,10 @@ groups:
           description: "Make room, or give the node a larger disk."
 
       - alert: YakujoExpiresSoon
-        expr: yakujo_alarms{kind=~"expiring|certificate"} > 0
+        expr: yakujo_alarms{kind=~"expiring|certificate|calendar"} > 0
         labels: {severity: info}
         annotations:
-          summary: "Delegations, keys or certificates of {{ $labels.instance }} end soon"
+          summary: "Delegations, keys, certificates or calendars of {{ $labels.instance }} end soon"
           description: "`yakujo status` names them. Have them renewed."
 
       - alert: YakujoAnswersWait
@@ -110,7 +110,7 @@ groups:
 
       - alert: YakujoOtherAlarm
         expr: >-
-          yakujo_alarms{kind!~"unmatched|client silent|member silent|diverged|disk|expiring|certificate|undelivered",
+          yakujo_alarms{kind!~"unmatched|client silent|member silent|diverged|disk|expiring|certificate|calendar|undelivered",
           kind!~"internal error|contract|watchdog|own blocks|rules|isolated|publishing",
           kind!~"routes|port|membership|scrub|old days|block|two blocks|standing|not destroyed"} > 0
         labels: {severity: warning}

@@ -68,8 +68,8 @@ def add(
 ) -> None:
     """Create keys for another institution and add them to the SP's card, so that it can delegate.
 
-    Then restart the node so that it has the keys. After that the institution runs `yakujo delegate`, and any
-    member runs `yakujo submit`.
+    Then the institution runs `yakujo delegate`, and any member runs `yakujo submit`. A running node loads the
+    keys with that delegation, or with `yakujo reload`.
     """
     refuse_on_standby(folder)
     settings = load_owner_settings(folder)

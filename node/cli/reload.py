@@ -32,7 +32,7 @@ def reload(
     ] = False,
     as_json: AsJson = False,
 ) -> None:
-    """Apply changed settings without a restart: clients, mappings, certificates and tokens.
+    """Apply changed settings without a restart: clients, mappings, new keys, certificates and tokens.
 
     The node reloads clients/, people/ and mappings, and the certificates, passwords, tokens and other files
     that the settings name. From node.toml it reloads `provider_bic`, the settings of the page, and

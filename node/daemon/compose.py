@@ -206,7 +206,7 @@ async def serve(
     Only tests replace make_*, today and pace. others, taken_over: get reloaded settings. desk: for actions.
     """
     changed = EventFanout(to_publish := asyncio.Event())
-    workers, records = make_workers(settings, network, ring.keys), record_handlers(settings)
+    workers, records = make_workers(settings, network), record_handlers(settings)
     apply = partial(build_replica, settings, network, ring, store, ledger, changed=changed, records=records)
     clients, deliveries, handlers, replica = await apply(make_handlers=make_handlers, judges=workers.judges)
     parser, accepts, state = _parser(handlers), _accepts(guarded), handlers.register

@@ -25,6 +25,7 @@ from node.consortium.setup.toml_folder import find_listing_error
 from node.consortium.setup.user_files import read_user_files
 from node.core.base.output_model import OutputModel
 from node.core.keys.keyring import KeyRing
+from node.core.keys.node_keys import InstitutionKeys
 from node.core.store import delivery_table
 from node.daemon.ports import ListeningPort
 from node.daemon.preflight import find_folder_problems
@@ -68,6 +69,7 @@ class _LoadedFiles:
     files: dict[str, str]
     people: Entries = field(default_factory=dict)
     mistakes: list[str] = field(default_factory=list)
+    added_keys: dict[str, InstitutionKeys] = field(default_factory=dict[str, InstitutionKeys])
 
 
 class SettingsReloader:
@@ -130,6 +132,7 @@ class SettingsReloader:
                 await self._serving.abort_change()
                 await self._remove_people({one.name for one in changes})
             else:
+                self._ring.add(read.added_keys)
                 await self._serving.commit_change(read.clients, self._leaving(read))
                 await self._keyrings.refresh()
                 if read.settings.page is not None:
@@ -171,6 +174,10 @@ class SettingsReloader:
         if self._settings.file is None:
             return _LoadedFiles(self._settings, dict(self._serving.clients), {}), []
         read = await asyncio.to_thread(self._read)
+        try:
+            read.added_keys.update(await asyncio.to_thread(self._ring.read_added))
+        except (YakujoError, OSError) as error:
+            read.mistakes.append(str(error))
         before = self._serving.clients
         exposed = self._serving.store.read(load_exposed_clients)
         faults = {name: exposed.fault(client.settings) for name, client in read.clients.items()}
@@ -186,7 +193,7 @@ class SettingsReloader:
             *diff_users(self._sign_ins.roster.entries if read.settings.page else {}, read.people),
             *diff_mappings(before, read.clients),
             *diff_files(read.settings, changed),
-            *diff_keys(read.clients, self._ring.keys.institutions),
+            *diff_keys(read.clients, self._ring.keys.institutions, read.added_keys),
             *diff_node_settings(self._settings, read.settings),
         ]
 

@@ -101,15 +101,15 @@ def _changed_file(what: Literal["mapping", "file"], file: str, clients: list[str
     return SettingsChange(what=what, name=file, change="changed", clients=tuple(clients), text=text)
 
 
-def diff_keys(clients: Clients, institutions: Collection[str]) -> Iterator[SettingsChange]:
-    """Yield the clients that need a restart, because their keys are not among those loaded at start."""
-    for name, client in sorted(clients.items()):
-        lei = client.settings.institution
-        if lei not in institutions:
-            text = f"the keys of {lei}, for {name}, were not there when the node started: needs a restart"
-            yield SettingsChange(
-                what="keys", name=lei, change="added", clients=(name,), needs_restart=True, text=text
-            )
+def diff_keys(clients: Clients, loaded: Collection[str], added: Collection[str]) -> Iterator[SettingsChange]:
+    """Yield the institutions whose keys are added, and those that have a client but no keys."""
+    missing = {client.settings.institution for client in clients.values()}.difference(loaded)
+    for lei in sorted({*added, *missing}):
+        names = tuple(sorted(name for name, one in clients.items() if one.settings.institution == lei))
+        text = f"the keys of {lei} are added"
+        if lei not in added:
+            text = f"the keys of {lei}, for {', '.join(names)}, are missing: see `yakujo keys add`"
+        yield SettingsChange(what="keys", name=lei, change="added", clients=names, text=text)
 
 
 def diff_node_settings(before: NodeSettings, after: NodeSettings) -> Iterator[SettingsChange]:

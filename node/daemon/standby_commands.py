@@ -9,6 +9,7 @@ from adapters.errors import YakujoError
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings, SettingsError, load_settings
 from node.core.base.private_file import write_private
+from node.core.keys.files import KeyFileError
 from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger
 from node.core.store.store import Store
@@ -50,7 +51,7 @@ class StandbyCommands:
         async with self._turn:
             try:
                 result = await self._carry_out(OperatorCommand.model_validate_json(question).word)
-            except (SettingsError, OSError) as error:
+            except (SettingsError, KeyFileError, OSError) as error:
                 result = OperatorResult(refused=tuple(str(error).splitlines()))
         return result.model_dump_json().encode()
 
@@ -72,7 +73,12 @@ class StandbyCommands:
         clients = await asyncio.to_thread(
             _build_clients, after, register, self.store.read(load_exposed_clients)
         )
-        changes = (*diff_keys(clients, self.ring.keys.institutions), *diff_node_settings(before, after))
+        added = await asyncio.to_thread(self.ring.read_added)
+        self.ring.add(added)
+        changes = (
+            *diff_keys(clients, self.ring.keys.institutions, added),
+            *diff_node_settings(before, after),
+        )
         self.apply_settings(merge_reloadable(before, after).model_copy(update={"clients": after.clients}))
         self._running = asyncio.Future()
         self.reloaded.set()

@@ -7,7 +7,6 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.named_tasks import NamedTask
 from node.core.base.worker_process import Worker, WorkerProcess
-from node.core.keys.node_keys import NodeKeys
 from node.pipeline.inbound import parse_worker
 from node.pipeline.match_workers import match_worker
 
@@ -28,13 +27,13 @@ class NodeWorkers(NamedTuple):
             yield "reader", self.reader.run()
 
 
-MakeWorkers = Callable[[NodeSettings, Network, NodeKeys], NodeWorkers]
+MakeWorkers = Callable[[NodeSettings, Network], NodeWorkers]
 
 
-def build_workers(settings: NodeSettings, network: Network, keys: NodeKeys) -> NodeWorkers:
+def build_workers(settings: NodeSettings, network: Network) -> NodeWorkers:
     """Create the match workers and, from four processes on, one reader, which saves the writer less."""
     others = settings.process_count - 1
-    judged = match_worker.build_worker_setup(settings, network, keys)
+    judged = match_worker.build_worker_setup(settings, network)
     reads = (
         WorkerProcess(parse_worker.__name__, parse_worker.build_parser_setup(settings, network))
         if others >= READS_BESIDE

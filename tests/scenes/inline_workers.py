@@ -8,7 +8,6 @@ from typing import Any
 
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
-from node.core.keys.node_keys import NodeKeys
 from node.daemon.workers import MakeWorkers, NodeWorkers
 from node.pipeline.inbound import parse_worker
 from node.pipeline.inbound.parse_worker import ParseWorker
@@ -62,8 +61,8 @@ def _passed(said: Any) -> Any:
 def judged_by(count: int, *, reads: bool = False, takes: Callable[[], float] = lambda: 0.0) -> MakeWorkers:
     """What gives a node so many judges. reads: and a reader. takes: see InlineWorker."""
 
-    def make(settings: NodeSettings, network: Network, keys: NodeKeys) -> NodeWorkers:
-        setup = match_worker.build_worker_setup(settings, network, keys)
+    def make(settings: NodeSettings, network: Network) -> NodeWorkers:
+        setup = match_worker.build_worker_setup(settings, network)
         judges = (
             InlineWorker(partial(MatchWorker, _passed(setup)), MatchWorker.match_batch, takes)
             for _ in range(count)

@@ -17,6 +17,7 @@ from node.consortium.network.act_statements import (
     Delegate,
     DestroyDay,
     DocumentAgreement,
+    EndRelationship,
     InstitutionStatement,
     JointStatement,
     ReplaceIdentity,
@@ -57,6 +58,7 @@ __all__ = [
     "DestroyDay",
     "DocumentAgreement",
     "EnableTakeover",
+    "EndRelationship",
     "GovernanceAct",
     "InstalledContracts",
     "InstitutionAct",
@@ -112,6 +114,7 @@ InstitutionAct = (
     | AgreeRules
     | WithdrawStatement
     | StartRelationship
+    | EndRelationship
     | DeclareCodes
     | DeclareFunds
     | CorrectEntry

@@ -10,6 +10,7 @@ from node.consortium.network.act_statements import (
     DeclareFunds,
     Delegate,
     DestroyDay,
+    EndRelationship,
     InstitutionStatement,
     ReplaceIdentity,
     Revoke,
@@ -157,6 +158,11 @@ def _joint(act: InstitutionStatement) -> str:
             return f"rules of {between}, version {act.version}, for trades from {act.from_trade_date} on"
         case StartRelationship():
             return f"{act.broker} and {act.investor} confirm trades with one another"
+        case EndRelationship():
+            other = act.investor if act.institution == act.broker else act.broker
+            return (
+                f"{act.institution} ends its relationship with {other} after trade date {act.last_trade_date}"
+            )
         case CorrectEntry():
             between = f"{act.broker} and {act.investor}"
             return f"{between} correct entry {act.position}: document {act.document[:SHORT_DIGITS]}"

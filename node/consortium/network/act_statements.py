@@ -123,6 +123,15 @@ class StartRelationship(JointStatement):
     act: Literal["relate"] = "relate"
 
 
+class EndRelationship(InstitutionStatement):
+    """One side's statement that it confirms no trades with the other after a trade date."""
+
+    act: Literal["end_relationship"] = "end_relationship"
+    broker: Lei
+    investor: Lei
+    last_trade_date: datetime.date
+
+
 class CorrectEntry(DocumentAgreement):
     """A joint statement that records an agreed correction to a ledger entry, which itself stays unchanged."""
 

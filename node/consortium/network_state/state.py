@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from canonical.base import Model
+from canonical.contracts import WITH_AGREED_TRADE
 from canonical.encoding import canonical_bytes
 from canonical.rules import Rules
 from canonical.rules.timetable import Deadlines
@@ -32,6 +33,7 @@ from node.consortium.network.act import (
     Delegate,
     DestroyDay,
     EnableTakeover,
+    EndRelationship,
     GovernanceAct,
     InstalledContracts,
     InstitutionAct,
@@ -55,6 +57,7 @@ from node.consortium.network.act_votes import DEFAULT_QUORUMS, Quorum
 from node.consortium.network.network_file import Delegation, Institution, Network
 from node.consortium.network_state.announced_keys import AnnouncedKeys
 from node.consortium.network_state.contract_history import ContractHistory
+from node.consortium.network_state.departures import Departures
 from node.consortium.network_state.master_data import apply_master_data, apply_vote, check_not_retroactive
 from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members
 from node.consortium.network_state.proposals import ActRejectedError, Proposals
@@ -64,6 +67,7 @@ from node.consortium.network_state.vote_checks import (
     check_activation,
     check_feature,
     check_quorum,
+    check_releases,
     check_stop,
     check_takeover,
     list_needed_features,
@@ -103,6 +107,7 @@ class NetworkState:
         self._past_keys = PastKeys(genesis)
         self._announced = AnnouncedKeys(genesis)
         self.beginnings = RelationshipStarts(genesis, self.delegation)
+        self.departures = Departures(genesis)
         self._digest: bytes | None = None
         self._history: list[tuple[int, Network]] = [(-1, genesis)]
 
@@ -328,8 +333,13 @@ class NetworkState:
                 self._shred(act, position, day)
             case DeclareCodes() | DeclareFunds():
                 self._set_network(apply_master_data(self.now, act))
+            case EndRelationship():
+                check_releases("ending a relationship", WITH_AGREED_TRADE, self.installed, self.now)
+                self.departures.end(self.now, act)
             case StartRelationship():
-                apply_master_data(self.now, act)
+                sides = (act.broker, act.investor)
+                if act.institution not in sides or sides not in self.departures.endings:
+                    apply_master_data(self.now, act)
                 return self._apply_joint(act, position)
             case CorrectEntry():
                 self._check_correction(act, position)
@@ -357,8 +367,9 @@ class NetworkState:
         if isinstance(act, CorrectEntry):
             self.corrections.setdefault(act.position, []).append((position, act))
         elif isinstance(act, StartRelationship):
-            self.beginnings.record_relationship(act.broker, act.investor, position)
-            self._set_network(apply_master_data(self.now, act))
+            if self.departures.endings.pop((act.broker, act.investor), None) is None:  # else it resumes
+                self.beginnings.record_relationship(act.broker, act.investor, position)
+                self._set_network(apply_master_data(self.now, act))
         else:
             self.agreed.agree(act, position)
             self._review(position)
@@ -393,6 +404,8 @@ def _register_digest(register: NetworkState) -> bytes:
     ]
     if register.is_takeover_enabled:  # until then, the same digest as releases without it
         state.append("takeover")
+    if endings := register.departures.endings:  # likewise
+        state.append(sorted(map(act_digest, endings.values())))
     text = json.dumps(state, sort_keys=True, separators=(",", ":"))
     return hashlib.sha256(b"yakujo register 2\n" + text.encode()).digest()
 

@@ -81,7 +81,7 @@ def check_feature(
         needed = min(versions)
         remedy = f"vote on it first (yakujo propose contract {needed})"
         raise ActRejectedError(f"{feature} need {needed}: {remedy}")
-    _check_releases(feature, versions, installed, network)
+    check_releases(feature, versions, installed, network)
 
 
 def check_takeover(installed: Mapping[str, tuple[str, ...]], network: Network, *, is_enabled: bool) -> None:
@@ -97,12 +97,13 @@ def check_takeover(installed: Mapping[str, tuple[str, ...]], network: Network, *
             f"takeover needs at least {TAKEOVER_MEMBERS_MIN} members, so that the ledger outlives a host: "
             f"this network has {len(network.members)}"
         )
-    _check_releases("takeover", WITH_BONDS, installed, network)
+    check_releases("takeover", WITH_BONDS, installed, network)
 
 
-def _check_releases(
+def check_releases(
     feature: str, versions: frozenset[str], installed: Mapping[str, tuple[str, ...]], network: Network
 ) -> None:
+    """Raise ActRejectedError unless every member has announced one of these matching versions."""
     for member in network.members:
         names = {each.partition(":")[0] for each in installed.get(member.sp, ())}
         if not names & versions:

@@ -41,6 +41,7 @@ __all__ = [
     "add_institution",
     "create_keys",
     "destroy_day",
+    "list_institutions",
     "load_keys",
     "rewrap",
 ]
@@ -140,6 +141,11 @@ def rewrap(directory: Path, old: Protection, new: Protection) -> NodeKeys:
             wipe_temp_files(_path(directory, owner))
             replace(_path(directory, owner), owner, content, after)
     return load_keys(directory, after)
+
+
+def list_institutions(directory: Path) -> list[str]:
+    """List the LEIs that have a key file in `directory`."""
+    return [owner for owner in _owners(directory) if owner != SP_OWNER]
 
 
 def _owners(directory: Path) -> list[str]:

@@ -80,6 +80,11 @@ _DRAFTS = {
 }
 
 
+def can_draft(name: str) -> bool:
+    """Return whether `draft_calendar` knows a calendar's holidays."""
+    return name in _DRAFTS
+
+
 def draft_calendar(name: str, first_year: int, last_year: int) -> CalendarDraft:
     """Draft the named market's calendar for a range of whole years. Raises CalendarDraftError."""
     draft = _DRAFTS.get(name)

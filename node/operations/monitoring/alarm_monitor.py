@@ -18,6 +18,7 @@ from node.core.store.alarms import active_alarms, clear_alarm, raise_alarm, rewo
 from node.core.store.file import StoreError
 from node.core.store.store import Store
 from node.operations.monitoring import connectivity
+from node.operations.monitoring.calendar_alarms import check_calendars
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.custodian_answers import check_custodian_answers
 from node.operations.monitoring.deadline_alarms import check_deadlines
@@ -26,7 +27,15 @@ from node.operations.monitoring.silent_clients import SilentClientDetector
 from node.operations.monitoring.swift_alarms import check_swift_reports
 from node.pipeline.replica.entry_applier import EntryHandlers
 
-_KINDS: Final = ("unmatched", "client silent", "custodian answer", "certificate", "swift", "in doubt")
+_KINDS: Final = (
+    "unmatched",
+    "client silent",
+    "custodian answer",
+    "certificate",
+    "swift",
+    "in doubt",
+    "calendar",
+)
 
 log = structlog.get_logger(__name__)
 
@@ -118,6 +127,7 @@ class AlarmMonitor:
         before = datetime.timedelta(seconds=settings.alarms.before_deadline_seconds)
         found = {
             **known,
+            **check_calendars(self._handlers.register.now, now.date()),
             **check_deadlines(connection, self._handlers, now, before),
             **check_custodian_answers(connection, settings.clients, epoch_microseconds()),
             **check_swift_reports(connection, settings.clients, epoch_microseconds()),

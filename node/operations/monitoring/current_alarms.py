@@ -34,6 +34,7 @@ KINDS = (
     "watchdog",
     "expiring",
     "certificate",
+    "calendar",
     "routes",
     "standby",
     "undelivered",

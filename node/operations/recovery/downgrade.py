@@ -43,6 +43,7 @@ _DEALT_WITH = """
     AND id NOT IN (SELECT raw FROM main.submission WHERE fate = 'under way')
 """
 _TAKEOVER_ENABLED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"enable_takeover"%'"""
+_RELATIONSHIP_ENDED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"end_relationship"%'"""
 
 
 def downgrade(data_folder: Path) -> Path:
@@ -55,6 +56,8 @@ def downgrade(data_folder: Path) -> Path:
         with closing(read_store(store)) as reading:  # also checks that it is intact and current
             if reading.execute(_TAKEOVER_ENABLED).fetchone():
                 raise StoreError("the members have enabled takeover, which no earlier release can follow")
+            if reading.execute(_RELATIONSHIP_ENDED).fetchone():
+                raise StoreError("a firm has ended a relationship, which no earlier release can follow")
         new.unlink(missing_ok=True)
         try:
             _write(new, store)

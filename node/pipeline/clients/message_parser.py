@@ -32,6 +32,7 @@ from node.core.base.lockstep import Steps, run_in_lockstep
 from node.pipeline.clients.bonds import WAS_PERCENT
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.clients.departed_firms import check_counterparty
 from node.pipeline.clients.direct_replies import DirectReply, build_recorded_receipt, build_rejection
 from node.pipeline.clients.known_fields import (
     cancels_one_fund,
@@ -313,6 +314,7 @@ class MessageParser:
                 problems = (*problems, _WHOLE_ALONE)
         problems = problems or fit_to_version(messages, self._contract()).problems
         problems = problems or tuple(_unknown_parties(messages, client.institution))
+        problems = problems or check_counterparty(self._directory.state, messages, client.institution.role)
         return messages, client.locate_problems(name, parts, given, problems) if problems else ()
 
     def _is_firm(self, message: Message, role: Role, name: str) -> bool:

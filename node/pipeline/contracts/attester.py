@@ -7,7 +7,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.encryption.day_secrets import DaySecrets
 from node.consortium.network_state.state import NetworkState
-from node.core.keys.node_keys import NodeKeys
+from node.core.keys.keyring import KeyRing
 from node.core.store import decided_table
 from node.pipeline.contracts.attestation import ITEMS_MAX, build_attestation
 from node.pipeline.publishing.outbox import queue_attestation
@@ -16,11 +16,11 @@ from node.pipeline.publishing.outbox import queue_attestation
 class Attester:
     """Signs and queues attestations of this node's matching results. Writer thread only."""
 
-    def __init__(self, sp: str, register: NetworkState, secrets: DaySecrets, keys: NodeKeys) -> None:
+    def __init__(self, sp: str, register: NetworkState, secrets: DaySecrets, ring: KeyRing) -> None:
         self._sp = sp
         self._register = register
         self._secrets = secrets
-        self._signing = {lei: own.signing for lei, own in keys.institutions.items()}
+        self._ring = ring
 
     def attest(self, connection: sqlite3.Connection) -> bool:
         """Queue attestations of results not yet attested, and return whether there were any."""
@@ -40,9 +40,7 @@ class Attester:
 
     def _keys_for(self, secret: DaySecret) -> dict[str, Ed25519PrivateKey]:
         """Return the signing keys of the parties that this node currently serves."""
-        served = self._register.served_by(self._sp)
+        served, own = self._register.served_by(self._sp), self._ring.keys.institutions
         return {
-            lei: self._signing[lei]
-            for lei in (secret.broker, secret.investor)
-            if lei in served and lei in self._signing
+            lei: own[lei].signing for lei in (secret.broker, secret.investor) if lei in served and lei in own
         }

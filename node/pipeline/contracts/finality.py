@@ -10,7 +10,7 @@ rejection goes to its sender at once.
 
 import datetime
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from adapters.messages import CodedText
@@ -63,12 +63,12 @@ class FinalityTracker:
         sp: str,
         register: NetworkState,
         secrets: DaySecretLookup,
-        institutions: frozenset[str],
+        has_keys: Callable[[str], bool],
         deliveries: DeliveryRouter,
         records: MatchStateCache,
         instructing: SettlementInstructor,
     ) -> None:
-        """institutions: those whose keys this node has."""
+        """has_keys: whether this node has the keys of an institution, by LEI."""
         self._sp = sp
         self._released = 0  # releases made without a ledger attestation
         self._register = register
@@ -76,7 +76,7 @@ class FinalityTracker:
         self._deliveries = deliveries
         self._records = records
         self._answering = OutcomeReporter(sp, register, deliveries, records, instructing)
-        self._institutions = institutions
+        self._has_keys = has_keys
 
     def record_decision(
         self,
@@ -167,9 +167,7 @@ class FinalityTracker:
                 self._answering.queue(connection, secret, [outcome], finality)
 
     def _is_attested_here(self, secret: DaySecret) -> bool:
-        return not self._institutions.isdisjoint(
-            {secret.broker, secret.investor} & self._register.served_by(self._sp)
-        )
+        return any(map(self._has_keys, {secret.broker, secret.investor} & self._register.served_by(self._sp)))
 
     def was_acting(self, secret: DaySecret, position: int) -> bool:
         """Return whether this provider acted for either party at a ledger position."""

@@ -19,15 +19,13 @@ from node.pipeline.match_workers.recording_connection import Statement
 class MatchWorkerSetup(NamedTuple):
     """Start-up parameters of a match worker.
 
-    network: the network file as JSON. institutions: whose keys the node has. first_day: see
-    DeliveryRouter.begin.
+    network: the network file as JSON. first_day: see DeliveryRouter.begin.
     """
 
     sp: str
     store: Path
     network: str
     provider_bic: str | None
-    institutions: frozenset[str]
     first_day: datetime.date
 
 
@@ -57,6 +55,7 @@ class MatchBatch(NamedTuple):
 
     upto: the sequence of their last ledger block. An empty batch clears the worker's cached secrets and
     trades: the writer has matched something itself or discarded worker output, or a day was destroyed.
+    institutions: the LEIs whose keys the node has.
     """
 
     entries: Sequence[PositionedEntry]
@@ -64,6 +63,7 @@ class MatchBatch(NamedTuple):
     secrets: Sequence[DaySecretFields]
     rules: Mapping[str, RulesDocument]
     served: ServedSettings | None
+    institutions: frozenset[str] = frozenset()
 
 
 class MatchOutput(NamedTuple):

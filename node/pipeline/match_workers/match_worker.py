@@ -17,7 +17,6 @@ from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.log_throttle import ThrottledLog
 from node.core.base.worker_process import run_worker
-from node.core.keys.node_keys import NodeKeys
 from node.core.ledger.entry import EntryKind
 from node.core.store.internal_errors import describe_error
 from node.core.store.store import STORE_FILE
@@ -51,6 +50,7 @@ class MatchWorker:
         self._connection = open_recording(setup.store)
         self._register = NetworkState(network)
         self._learned = -1
+        self._institutions = frozenset[str]()
         self._knows_clients = False
         self._secrets: dict[bytes, DaySecret] = {}
         self._versions = VersionSelector(self._register.contracts, installed_contracts())
@@ -62,7 +62,7 @@ class MatchWorker:
             sp=setup.sp,
             register=self._register,
             secrets=_NoSecrets(),
-            institutions=setup.institutions,
+            has_keys=lambda lei: lei in self._institutions,
             deliveries=self._deliveries,
             records=self._records,
             instructing=SettlementInstructor(self._register, self._deliveries),
@@ -103,6 +103,7 @@ class MatchWorker:
 
     def _learn(self, lot: MatchBatch) -> None:
         self._learned = replay_acts(self._register, self._connection, self._learned)
+        self._institutions = lot.institutions
         for secret in map(DaySecret, *zip(*lot.secrets, strict=True)) if lot.secrets else ():
             self._secrets[secret.key_id] = secret
         for name, document in lot.rules.items():
@@ -187,14 +188,13 @@ class _NoSecrets:
         raise LeftToWriterError("all secrets of an institution")
 
 
-def build_worker_setup(settings: NodeSettings, network: Network, keys: NodeKeys) -> MatchWorkerSetup:
+def build_worker_setup(settings: NodeSettings, network: Network) -> MatchWorkerSetup:
     """Build the start-up parameters of a node's match workers."""
     return MatchWorkerSetup(
         sp=settings.sp,
         store=settings.data_folder.absolute() / STORE_FILE,
         network=network.model_dump_json(),
         provider_bic=settings.provider_bic,
-        institutions=frozenset(keys.institutions),
         first_day=to_local_time(epoch_microseconds(), network.time_zone).date(),
     )
 

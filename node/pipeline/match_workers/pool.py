@@ -8,6 +8,7 @@ from node.consortium.encryption.cipher import DaySecret
 from node.consortium.encryption.day_secrets import PartyPair
 from node.consortium.network_state.state import NetworkState
 from node.core.base.worker_process import Worker
+from node.core.keys.keyring import KeyRing
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.match_workers.batch import FORGET, MatchBatch, MatchOutput, PositionedEntry, pack_secret
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -16,8 +17,10 @@ from node.pipeline.outbound.deliveries import DeliveryRouter
 class MatchWorkerPool:
     """Distributes ledger entries to the match workers by relationship. Event loop only."""
 
-    def __init__(self, judges: Sequence[Worker], register: NetworkState, deliveries: DeliveryRouter) -> None:
-        self._seats = [_Seat(judge, register, deliveries) for judge in judges]
+    def __init__(
+        self, judges: Sequence[Worker], register: NetworkState, deliveries: DeliveryRouter, ring: KeyRing
+    ) -> None:
+        self._seats = [_Seat(judge, register, deliveries, ring) for judge in judges]
         self._seat_of: dict[PartyPair, int] = {}
 
     async def match_entries(
@@ -52,8 +55,11 @@ class MatchWorkerPool:
 class _Seat:
     """A match worker, and the state sent to it since it started."""
 
-    def __init__(self, judge: Worker, register: NetworkState, deliveries: DeliveryRouter) -> None:
+    def __init__(
+        self, judge: Worker, register: NetworkState, deliveries: DeliveryRouter, ring: KeyRing
+    ) -> None:
         self._judge = judge
+        self._ring = ring
         self._register = register
         self._deliveries = deliveries
         self._begin()
@@ -77,7 +83,8 @@ class _Seat:
         rules = self._register.agreed.known(but=self._rules)
         served = self._deliveries.served
         news = served.settings if served is not self._served else None
-        lot = MatchBatch([one for one, _ in share], upto, [*map(pack_secret, secrets.values())], rules, news)
+        packed, own = [*map(pack_secret, secrets.values())], frozenset(self._ring.keys.institutions)
+        lot = MatchBatch([one for one, _ in share], upto, packed, rules, news, own)
         self._secrets |= secrets.keys()
         self._rules |= rules.keys()
         self._served, self._holds_ready = served, True

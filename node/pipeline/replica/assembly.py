@@ -75,6 +75,7 @@ async def build_replica(
     await store.write(partial(separate_client_data, clients=clients))
     deliveries = DeliveryRouter(settings.sp, clients, register.id.hex())
     handlers = (make_handlers or build_handlers)(settings.sp, register, ring, deliveries)
+    handlers.governance.ring = ring
     application = EntryApplier(handlers, looks_ahead=True)
     await store.write(clear_other_alarms)
     await store.write(application.load_stored)
@@ -90,7 +91,7 @@ async def build_replica(
         application=application,
         changed=changed,
         progress=CatchUpReporter(watcher),
-        judges=MatchWorkerPool(judges, register, deliveries) if judges else None,
+        judges=MatchWorkerPool(judges, register, deliveries, ring) if judges else None,
     )
     today = business_date(network)
     midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
@@ -111,7 +112,6 @@ def build_handlers(
     contracts: Mapping[str, MatchingVersion] | None = None,
 ) -> EntryHandlers:
     """Build the handlers of ledger entries. contracts: by id; defaults to those of this release."""
-    keys = ring.keys
     secrets = DaySecrets(sp, register, ring)
     records = MatchStateCache()
     deliveries.set_record_source(records.get)
@@ -120,7 +120,7 @@ def build_handlers(
         sp=sp,
         register=register,
         secrets=secrets,
-        institutions=frozenset(keys.institutions),
+        has_keys=ring.has_institution,
         deliveries=deliveries,
         records=records,
         instructing=instructing,
@@ -131,7 +131,7 @@ def build_handlers(
     documents = DocumentStore(register, ring)
     casework = CaseworkRecorder(register, secrets.own)
     custodians = CustodianResponseHandler(register, secrets.own, instructing, deliveries)
-    shredding = DayShredder(register, secrets, submissions, keys, (casework, custodians))
+    shredding = DayShredder(register, secrets, submissions, ring, (casework, custodians))
     return EntryHandlers(
         register=register,
         secrets=secrets,
@@ -141,7 +141,7 @@ def build_handlers(
         checkpoints=CheckpointHandler(sp, register, BlockKey(sp, register, ring.signing)),
         submissions=submissions,
         results=results,
-        attesting=Attester(sp, register, secrets, keys),
+        attesting=Attester(sp, register, secrets, ring),
         casework=casework,
         custodians=custodians,
         instructing=instructing,

@@ -16,7 +16,7 @@ from adapters.messages import CodedText
 from node.consortium.encryption.cipher import DaySecret
 from node.consortium.encryption.day_secrets import DaySecrets, PartyPair
 from node.consortium.network_state.state import NetworkState
-from node.core.keys.node_keys import NodeKeys
+from node.core.keys.keyring import KeyRing
 from node.core.store import decrypted_table, delivery_table, instruction_table, outcome_table, swift_table
 from node.core.store.alarms import raise_alarm
 from node.core.store.history import recall_for_destruction, recall_highest
@@ -43,13 +43,13 @@ class DayShredder:
         register: NetworkState,
         secrets: DaySecrets,
         submissions: SubmissionProcessor,
-        keys: NodeKeys,
+        ring: KeyRing,
         of_institutions: tuple[CaseworkRecorder, CustodianResponseHandler],
     ) -> None:
         self._register = register
         self._secrets = secrets
         self._submissions = submissions
-        self._own = frozenset(keys.institutions)
+        self._ring = ring
         self._casework, self._custodians = of_institutions
 
     def recall(self, connection: sqlite3.Connection, lei: str, day: datetime.date) -> None:
@@ -100,7 +100,7 @@ class DayShredder:
 
     def _is_for_nobody_here(self, secret: DaySecret, waiting: frozenset[tuple[str, datetime.date]]) -> bool:
         """Return whether every party that this node serves has ordered the day destroyed."""
-        parties = {secret.broker, secret.investor} & self._own
+        parties = filter(self._ring.has_institution, (secret.broker, secret.investor))
         return all(
             secret.day in self._register.shredded.get(lei, ()) and (lei, secret.day) not in waiting
             for lei in parties

@@ -5,6 +5,7 @@ import sqlite3
 
 import structlog
 
+from adapters.errors import YakujoError
 from adapters.messages import CodedText
 from node.consortium.encryption.day_secrets import DaySecrets
 from node.consortium.network.act import (
@@ -21,6 +22,7 @@ from node.consortium.network_state.replay import load_announced_keys, replay_act
 from node.consortium.network_state.rules_history import rules_alarm_key
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.base.log_throttle import ThrottledLog
+from node.core.keys.keyring import KeyRing
 from node.core.ledger.entry import DayKeysEntry
 from node.core.store.alarms import clear_alarm, raise_alarm
 from node.core.store.awaited_days import defer_if_unreadable
@@ -35,7 +37,10 @@ _lines = ThrottledLog(log)
 
 
 class GovernanceHandler:
-    """Applies governance acts from the ledger. Writer thread only."""
+    """Applies governance acts from the ledger. Writer thread only.
+
+    ring: of a running node, which loads new keys when their institution delegates.
+    """
 
     def __init__(
         self, register: NetworkState, secrets: DaySecrets, shredding: DayShredder, deferral: DeferralQueue
@@ -44,6 +49,7 @@ class GovernanceHandler:
         self._secrets = secrets
         self._shredding = shredding
         self._deferral = deferral
+        self.ring: KeyRing | None = None
 
     def load_stored(self, connection: sqlite3.Connection) -> None:
         """Load the stored governance acts and announced keys into the network state."""
@@ -69,6 +75,7 @@ class GovernanceHandler:
             log.info("act in effect", position=position, sp=sp, act=act.act)
             match act:
                 case Delegate() | Revoke() | ReplaceIdentity():
+                    self._load_added_keys()
                     self._secrets.retire_institution(connection, act.institution)
                 case DestroyDay():
                     self._shred(connection, position, act.institution, act.day)
@@ -120,6 +127,14 @@ class GovernanceHandler:
                 )
         except (ActRejectedError, OverflowError) as error:
             _lines.warning("announced keys passed over", sp=sp, fault=str(error))
+
+    def _load_added_keys(self) -> None:
+        """Load new keys without waiting for a reload: the very next entry may be encrypted for them."""
+        if self.ring is not None:
+            try:
+                self.ring.add(self.ring.read_added())
+            except (YakujoError, OSError) as error:  # the alarm `membership` follows
+                log.warning("new keys not loaded", reason=str(error))
 
     def _shred(self, connection: sqlite3.Connection, position: int, lei: str, day: datetime.date) -> None:
         contract = self._deferral.contract(position)

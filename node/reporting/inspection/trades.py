@@ -44,7 +44,7 @@ from node.pipeline.history.trade_results import find_current_result, find_last, 
 from node.reporting.inspection.own_terms import find_record, with_agreed_terms
 from node.reporting.inspection.security_names import bond_terms_of
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.inspection.trade_summary import StoredTrade, is_lost, read_trade
+from node.reporting.inspection.trade_summary import OPEN, StoredTrade, is_lost, read_trade
 
 UNMATCHED_BLOCK = BlockState(status=Status.UNMATCHED)
 
@@ -127,6 +127,15 @@ def list_trades(
         with include_archived(view.connection, "state", "decided", "outcome"):
             found = fetch_all(view.connection, declare(query, "state decided outcome"), *values)
     return [row for name, _ in found if (row := read_trade_row(view, name)) is not None]
+
+
+def list_open_trade_ids(view: StoreReader) -> list[str]:
+    """Return the ids of all trades in which a party has yet to act, the latest first."""
+    query = (
+        f"SELECT id FROM ({_TRADES}) WHERE status IN (SELECT value FROM json_each(?)) ORDER BY opened DESC"  # noqa: S608 - a constant
+    )
+    rows = fetch_all(view.connection, declare(query, "state decided outcome"), json.dumps(OPEN))
+    return [name for (name,) in rows]
 
 
 def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]:

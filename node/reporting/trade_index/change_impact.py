@@ -82,7 +82,9 @@ def _trades(view: StoreReader, scope: ChangeScope, viewer: str | None) -> Iterat
         roles = {trade.summary.broker: Role.BROKER, trade.summary.investor: Role.INVESTOR}
         stated = (with_own_terms(trade, role) for lei, role in roles.items() if viewer in (None, lei))
         fitting = [
-            one for one in stated if scope.covers(set(roles), one.isin or "", one.trade_date, one.settlement_date)
+            one
+            for one in stated
+            if scope.covers(set(roles), one.isin or "", one.trade_date, one.settlement_date)
         ]
         if not fitting:
             continue

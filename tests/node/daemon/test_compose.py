@@ -148,7 +148,7 @@ def test_keys_that_were_made_while_the_node_ran_count_after_a_restart(tmp_path: 
     (tmp_path / f"{BROKER}.key").touch()
     register, keys = NetworkState(network()), NodeKeys(keys_of("sp1").signing, {})
     found = find_membership_problems(settings, register, keys, BlockKey("sp1", register, [keys.signing]))
-    assert found[f"keys/{BROKER}"].endswith("restart the node")
+    assert found[f"keys/{BROKER}"].endswith("run `yakujo reload`")
 
 
 def test_a_node_is_the_member_that_the_ledger_knows():

@@ -21,7 +21,6 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.core.keys.keyring import KeyRing
-from node.core.keys.node_keys import NodeKeys
 from node.core.ledger.entry import EntryKind
 from node.daemon.workers import NodeWorkers
 from node.pipeline.clients.canonical_client import build_client
@@ -106,8 +105,8 @@ class SlowJudge:
         self.may_tell.set()
         node.make_workers = self._make
 
-    def _make(self, settings: NodeSettings, network: Network, keys: NodeKeys) -> NodeWorkers:
-        workers = judged_by(1)(settings, network, keys)
+    def _make(self, settings: NodeSettings, network: Network) -> NodeWorkers:
+        workers = judged_by(1)(settings, network)
         [judge] = workers.judges
         told = judge.ask
 
