@@ -56,7 +56,25 @@ def _bic(value: str) -> str:
 @lru_cache(CHECKED_MAX)
 def _isin(value: str) -> str:
     """ISO 6166: country, nine characters, check digit."""
-    return _checked(stdnum_isin, "ISIN", value)
+    return value if is_isin(value) else _checked(stdnum_isin, "ISIN", value)
+
+
+_ISIN = re.compile(r"[A-Z]{2}[A-Z0-9]{9}[0-9]")
+_SPELLED = {ord(one): str(int(one, 36)) for one in "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ"}
+_DOUBLED = bytes.maketrans(b"0123456789", b"0246813579")
+
+
+def is_isin(value: str) -> bool:
+    """Return whether a text is a valid ISIN. For long lists: python-stdnum takes ten times as long."""
+    if not _ISIN.fullmatch(value) or not _is_isin_prefix(value[:2]):
+        return False
+    digits = value.translate(_SPELLED).encode()
+    return (sum(digits[::-2]) + sum(digits[-2::-2].translate(_DOUBLED)) - ord("0") * len(digits)) % 10 == 0
+
+
+@lru_cache(CHECKED_MAX)
+def _is_isin_prefix(prefix: str) -> bool:
+    return bool(stdnum_isin.is_valid(stdnum_isin.from_natid(prefix, "0")))
 
 
 # Japan's four characters: letters stand only second and fourth, without B E I O Q V Z (Securities
@@ -64,8 +82,13 @@ def _isin(value: str) -> str:
 _JAPAN = re.compile(r"[1-9][0-9ACDFGHJKLMNPRSTUWXY][0-9][0-9ACDFGHJKLMNPRSTUWXY][0-9]?")
 
 
+def is_japan_code(value: str) -> bool:
+    """Return whether a text is a Japanese security code."""
+    return _JAPAN.fullmatch(value) is not None
+
+
 def _japan(value: str) -> str:
-    if not _JAPAN.fullmatch(value):
+    if not is_japan_code(value):
         raise violation(Rule.MALFORMED, "not a Japanese security code such as 7203 or 130A")
     return value
 

@@ -27,6 +27,7 @@ from canonical.chain import Chain, complete_chain
 from canonical.conditions import Conditions
 from canonical.identifiers import VISIBLE, FundAccount, Instrument, Mic, Reference
 from canonical.problems import Rule, violation
+from canonical.security import SecurityTerms
 
 FUNDS_MAX = 1000
 DAYS_ACCRUED_MAX = 999  # three digits in MT and ISO 20022
@@ -88,6 +89,7 @@ class Terms(Canonical):
     transaction_type: always None before matching/4. bond: always None before matching/5.
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
     listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
+    security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
     """
 
     side: Side
@@ -101,6 +103,7 @@ class Terms(Canonical):
     bond: BondTerms | None = None
     listing_market: Mic | None = None
     per_piece: Literal[True] | None = None
+    security_terms: SecurityTerms | None = None
 
     @property
     def market(self) -> str | None:

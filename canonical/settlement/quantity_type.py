@@ -40,6 +40,7 @@ class KindDoubt(Term):
     PRICE = "price"  # a face amount, at a price that looks like a percentage
     PER_UNIT = "per_unit"  # a bond at a price per unit, and no list says that it is counted in units
     OVERDUE = "overdue"  # it was held beyond its settlement date, and may have been settled by hand
+    UNLISTED = "unlisted"  # no master data, list or message says how the security is counted
 
 
 DOUBTS: Mapping[KindDoubt, tuple[tuple[str, str], tuple[str, str]]] = MappingProxyType(
@@ -94,6 +95,16 @@ DOUBTS: Mapping[KindDoubt, tuple[tuple[str, str], tuple[str, str]]] = MappingPro
                 "単価を%と明示して約定を訂正するか、口数建ての銘柄として銘柄リストへの登録を依頼してください",
             ),
         ),
+        KindDoubt.UNLISTED: (
+            (
+                "the kind of this security is unknown: the quantity may be units or a face amount",
+                "銘柄種別が未登録のため、数量が額面か口数かを判断できません",
+            ),
+            (
+                "have your service provider import the security with its kind, or state it in your message",
+                "サービスプロバイダーに銘柄種別の取り込みを依頼するか、電文に種別を指定してください",
+            ),
+        ),
         KindDoubt.OVERDUE: (
             (
                 "the kind of security was in doubt until after the settlement date",
@@ -112,13 +123,15 @@ class KindEvidence:
 
     own: the firm's latest statement. percent_price: the highest price that it stated in percent, per unit.
     other_says_face: whether the counterparty's message names a face amount, as far as this node knows.
-    kind: the security's kind in master data.
+    kind: the security's kind in master data. presumes_units: whether units need no further evidence, because
+    the members have listed the security or the counterparty's message says so.
     """
 
     own: KindStatement = KindStatement.NONE
     percent_price: Decimal = Decimal(0)
     other_says_face: bool = False
     kind: SecurityKind | None = None
+    presumes_units: bool = True
 
 
 _STATED: Final = {
@@ -156,7 +169,8 @@ def decide_quantity_type(
         return KindDoubt.PER_UNIT
     is_unclear = stated is None and (instruction.has_interest or evidence.own is KindStatement.UNCLEAR)
     other_says_face = evidence.other_says_face or instruction.terms.bond is not None
-    return KindDoubt.UNSTATED if is_unclear or other_says_face else QuantityType.UNITS
+    otherwise = QuantityType.UNITS if stated or evidence.presumes_units else KindDoubt.UNLISTED
+    return KindDoubt.UNSTATED if is_unclear or other_says_face else otherwise
 
 
 def _unit_price(instruction: SettlementInstruction) -> Decimal:

@@ -20,6 +20,7 @@ def has_later_figures(message: Message) -> bool:
     if (
         terms.listing_market
         or terms.per_piece
+        or terms.security_terms
         or (block and (block.settlement_currency or _is_fine(block.price)))
     ):
         return True
@@ -54,7 +55,9 @@ def without_later_figures(message: Message) -> Message:
     """Return a message without the fields that only describe: its amounts stay as they are."""
     terms: Terms = getattr(message, "terms")  # noqa: B009 - it has figures
     update: dict[str, Any] = {
-        "terms": terms.model_copy(update={"venue": terms.market, "listing_market": None})
+        "terms": terms.model_copy(
+            update={"venue": terms.market, "listing_market": None, "security_terms": None}
+        )
     }
     if (block := getattr(message, "block", None)) is not None:
         update["block"] = _as_before(block)

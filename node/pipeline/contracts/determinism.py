@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "dff1507edd8eca7833059f20fd425cf82fcb11093c6b692ba46037e079b9d813"
+JUDGED = "c82b3c971837e51b9b9e46107f230939531a53c72b7b6515ba5136b20113927c"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

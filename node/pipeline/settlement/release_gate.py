@@ -71,7 +71,8 @@ class ReleaseGate:
     def _load_rules(self, result: Result, record: AgreedTrade) -> TradeRules:
         which = (record.broker, record.investor, record.terms.trade_date, record.position)
         network, version = self._state.at(record.position), result.contract.partition(":")[0]
-        security = network.security_terms.get(record.terms.instrument.isin or "")
+        terms = record.terms
+        security = terms.security_terms or network.security_terms.get(terms.instrument.isin or "")
         rules = self._state.rules_for(*which)
         if version in WITH_AGREED_TRADE:
             rules = read_for_currency(rules, network, record.terms.trade_date, record.block.price.currency)

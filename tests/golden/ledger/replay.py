@@ -34,7 +34,7 @@ ENTRIES = Path(__file__).with_name("entries.jsonl")
 BONDS = Path(__file__).with_name("bonds.jsonl")
 YOUNGER = (
     "matching_model", "refused_by", "transaction_type", "bond", "by_currency", "chain", "codes", "conditions",
-    "derived", "disclosed", "expected", "listing_market", "parts", "per_piece", "step_out",
+    "derived", "disclosed", "expected", "listing_market", "parts", "per_piece", "security_terms", "step_out",
 )  # fmt: skip
 """Fields that records have gained since: nodes store no field without a value, and never did."""
 

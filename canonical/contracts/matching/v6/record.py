@@ -125,7 +125,7 @@ def _complete_terms(block: Terms, broker: Statement | None, investor: Statement 
         return block
     added = {name: getattr(own, name) or getattr(block, name) for name in _DESCRIPTIVE}
     if own.instrument.isin is not None and own.instrument.isin == block.instrument.isin:
-        added["instrument"] = block.instrument
+        added |= {"instrument": block.instrument, "security_terms": block.security_terms}
     bond = merge_bonds((own.bond, other.bond, block.bond))
     return own.model_copy(update=added | {"bond": bond, "per_piece": block.per_piece})
 

@@ -241,17 +241,42 @@ def find_security(book: Book, context: Context, sides: Sequence[TradeSide]) -> S
     if sides[0].is_locked:
         record = book.state.get(security_key(sides[0].id), AgreedSecurity)
         return record.terms if record is not None else None
-    return context.entry.securities.get(sides[0].terms.instrument.isin or "")
+    isin = sides[0].terms.instrument.isin or ""
+    return context.entry.securities.get(isin) or _merge_stated_securities(sides, isin)
+
+
+def _merge_stated_securities(sides: Sequence[TradeSide], isin: str) -> SecurityTerms | None:
+    """Merge the latest kind and coupon of each side's provider. A term on which they differ is unknown."""
+    latest = {
+        side.role: stated
+        for side in sides
+        for header in side.headers
+        if (stated := header.terms.security_terms) is not None and stated.isin == isin
+    }
+    if len(kinds := {one.kind for one in latest.values()}) != 1:
+        return None
+    coupons = {one.coupon for one in latest.values() if one.coupon is not None}
+    return SecurityTerms(isin=isin, kind=kinds.pop(), coupon=coupons.pop() if len(coupons) == 1 else None)
 
 
 def merge_terms(sides: Sequence[TradeSide], security: SecurityTerms | None) -> Terms:
     """Return the first side's terms, marked as a bond if either side or the master data says so."""
-    terms, bond = sides[0].terms, merge_bonds(map(get_stated_bond, sides))
+    terms, bond = _complete_security(sides, security), merge_bonds(map(get_stated_bond, sides))
     if bond is None and any(one.terms.per_piece for side in sides for one in side.headers):
         return terms.model_copy(update={"per_piece": True})
     if bond is None and security is not None and security.is_bond:
         bond = BondTerms()
     return terms if bond == terms.bond else terms.model_copy(update={"bond": bond, "per_piece": None})
+
+
+def _complete_security(sides: Sequence[TradeSide], security: SecurityTerms | None) -> Terms:
+    """Return the first side's terms, with the local code and the terms that either provider has added."""
+    terms, other = sides[0].terms, sides[-1].terms.instrument
+    if other.japan_code and not terms.instrument.japan_code and other.isin == terms.instrument.isin:
+        terms = terms.model_copy(update={"instrument": other})
+    if any(header.terms.security_terms for side in sides for header in side.headers):
+        return terms.model_copy(update={"security_terms": security})
+    return terms
 
 
 def get_stated_bond(side: TradeSide | None) -> BondTerms | None:
