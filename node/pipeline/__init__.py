@@ -5,6 +5,7 @@ Each part imports only the parts above it.
 history         looks up earlier messages and their state
 publishing      turns the outbox into ledger blocks and publishes them
 trade_notes     notes, assignments and user actions on trades, as ledger entries
+funds           funds that firms manage themselves: private records, lookup and sharing
 clients         a client's settings, mappings and rights; parses its messages
 outbound        writes, queues, delivers and resends answers and copies
 settlement      instructs custodians, and keeps standing settlement instructions (SSIs)

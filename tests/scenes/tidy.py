@@ -22,6 +22,7 @@ PACKAGES = {
         "history",
         "publishing",
         "trade_notes",
+        "funds",
         "clients",
         "outbound",
         "settlement",

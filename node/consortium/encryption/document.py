@@ -59,6 +59,7 @@ class DocumentKind(StrEnum):
     CORRECTION = "correction"
     STANDING_DETAILS = "standing details"  # an institution is both parties
     INSTRUCTING = "instructing"  # likewise
+    FUNDS = "funds"  # likewise, but its counterparties read it too
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from node.core.rules.document import RulesDocument
 from node.core.store.store import fetch_all
 
 RULES_DOCUMENT = TypeAdapter(RulesDocument)
-_OWN = (DocumentKind.STANDING_DETAILS, DocumentKind.INSTRUCTING)
+_OWN = (DocumentKind.STANDING_DETAILS, DocumentKind.INSTRUCTING, DocumentKind.FUNDS)
 
 log = structlog.get_logger(__name__)
 
@@ -38,8 +38,10 @@ class DocumentStore:
 
     def load(self, connection: sqlite3.Connection) -> None:
         """Decrypt the stored documents and register their rules. Raises SecretsUnreadableError."""
-        for document in load_documents(connection, self._register.id, self._ring):
-            self._learn(document)
+        query = "SELECT id FROM document WHERE id NOT IN (SELECT id FROM standing_change)"  # those have none
+        for (name,) in fetch_all(connection, query):
+            if document := load_document(connection, self._register.id, self._ring, name):
+                self._learn(document)
 
     def take(
         self,
@@ -62,7 +64,8 @@ class DocumentStore:
         is_known = is_internal_document(document) or self._register.is_relationship(*sides)
         if not is_known or not self._register.served_by(sp) & set(sides):
             raise BadCiphertextError(f"{sp} sent a document of two institutions, but it acts for neither")
-        store_document(connection, entry.document_id, encode_entry(entry), position)
+        if document.about is not DocumentKind.FUNDS:  # no grant needs it: later readers get a new list
+            store_document(connection, entry.document_id, encode_entry(entry), position)
         self._learn(document)
         return document
 
@@ -77,7 +80,7 @@ class DocumentStore:
 
 
 def is_internal_document(document: PrivateDocument) -> bool:
-    """Return whether a document is an institution's own SSIs or instruction settings, not an agreement."""
+    """Return whether a document is an institution's own SSIs, funds or instruction settings."""
     return document.about in _OWN and document.broker == document.investor
 
 

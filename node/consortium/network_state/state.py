@@ -58,6 +58,7 @@ from node.consortium.network.network_file import Delegation, Institution, Networ
 from node.consortium.network_state.announced_keys import AnnouncedKeys
 from node.consortium.network_state.contract_history import ContractHistory
 from node.consortium.network_state.departures import Departures
+from node.consortium.network_state.fund_rows import FundRows
 from node.consortium.network_state.master_data import apply_master_data, apply_vote, check_not_retroactive
 from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members
 from node.consortium.network_state.proposals import ActRejectedError, Proposals
@@ -100,6 +101,7 @@ class NetworkState:
         self.quorums: Mapping[str, Quorum] = DEFAULT_QUORUMS
         self.is_takeover_enabled = False
         self.agreed = RulesHistory()
+        self.fund_rows = FundRows()
         self.corrections: dict[int, list[tuple[int, CorrectEntry]]] = {}
         self.shredded: dict[str, tuple[datetime.date, ...]] = {}
         self._shredded_at: dict[tuple[str, datetime.date], int] = {}

@@ -305,6 +305,24 @@ def _add_set_aside(connection: sqlite3.Connection) -> None:
     slice_counts.create(connection)  # last: its triggers name other tables
 
 
+def _add_funds(connection: sqlite3.Connection) -> None:
+    """Funds have private records. The node fills the index of SSI changes when it starts."""
+    for statement in (
+        "CREATE TABLE standing_index (id BLOB PRIMARY KEY, institution TEXT NOT NULL, proposal TEXT NOT NULL,"
+        " number INTEGER NOT NULL, is_pending INTEGER NOT NULL) STRICT",
+        "CREATE INDEX standing_by_proposal ON standing_index (institution, proposal)",
+        "CREATE INDEX standing_by_number ON standing_index (institution, number)",
+        "CREATE INDEX standing_pending ON standing_index (institution, is_pending)",
+        "CREATE TABLE fund (id INTEGER PRIMARY KEY, owner TEXT NOT NULL, investor TEXT NOT NULL,"
+        " code TEXT NOT NULL, scheme TEXT NOT NULL, keys TEXT NOT NULL, record TEXT NOT NULL,"
+        " position INTEGER NOT NULL, number INTEGER NOT NULL, UNIQUE (owner, investor, code, scheme)) STRICT",
+        "CREATE INDEX fund_by_position ON fund (position)",
+        "CREATE INDEX fund_by_number ON fund (owner, number)",
+        "CREATE TABLE fund_key (key TEXT NOT NULL, fund INTEGER NOT NULL, PRIMARY KEY (key, fund)) STRICT",
+    ):
+        connection.execute(statement)
+
+
 def _add_delivery_attempts(connection: sqlite3.Connection) -> None:
     """Deliveries in doubt are counted, and SWIFT's reports are matched by input reference."""
     for statement in (
@@ -322,6 +340,7 @@ def _add_agreed_records(connection: sqlite3.Connection) -> None:
     connection.execute("ALTER TABLE outcome ADD COLUMN agreed TEXT DEFAULT NULL")
     _add_delivery_attempts(connection)
     _add_dispatches(connection)
+    _add_funds(connection)
     connection.execute(
         "CREATE TABLE inherited_instruction (reference TEXT PRIMARY KEY, upto INTEGER NOT NULL,"
         " reviewed INTEGER NOT NULL DEFAULT 0, changes TEXT NOT NULL DEFAULT '',"

@@ -403,6 +403,41 @@ CREATE TABLE IF NOT EXISTS standing_detail (
     PRIMARY KEY (institution, account, detail)
 ) STRICT;
 
+-- The rows of standing_change by the proposal that they are about, in hex; empty for rows of other kinds.
+-- number: of a decision, else 0. is_pending: a proposal without a decision.
+CREATE TABLE IF NOT EXISTS standing_index (
+    id BLOB PRIMARY KEY,
+    institution TEXT NOT NULL,
+    proposal TEXT NOT NULL,
+    number INTEGER NOT NULL,
+    is_pending INTEGER NOT NULL
+) STRICT;
+CREATE INDEX IF NOT EXISTS standing_by_proposal ON standing_index (institution, proposal);
+CREATE INDEX IF NOT EXISTS standing_by_number ON standing_index (institution, number);
+CREATE INDEX IF NOT EXISTS standing_pending ON standing_index (institution, is_pending);
+
+-- Private fund records (node.pipeline.funds.table). owner: the investor, or a broker with aliases of its own.
+-- keys: the lookup keys of its codes and name, on separate lines. number: of its approval.
+CREATE TABLE IF NOT EXISTS fund (
+    id INTEGER PRIMARY KEY,
+    owner TEXT NOT NULL,
+    investor TEXT NOT NULL,
+    code TEXT NOT NULL,
+    scheme TEXT NOT NULL,
+    keys TEXT NOT NULL,
+    record TEXT NOT NULL,
+    position INTEGER NOT NULL,
+    number INTEGER NOT NULL,
+    UNIQUE (owner, investor, code, scheme)
+) STRICT;
+CREATE INDEX IF NOT EXISTS fund_by_position ON fund (position);
+CREATE INDEX IF NOT EXISTS fund_by_number ON fund (owner, number);
+CREATE TABLE IF NOT EXISTS fund_key (
+    key TEXT NOT NULL,
+    fund INTEGER NOT NULL,
+    PRIMARY KEY (key, fund)
+) STRICT;
+
 -- Documents of relationships that this node's keys can open, still sealed (node.consortium.encryption.document_store).
 CREATE TABLE IF NOT EXISTS document (
     id BLOB PRIMARY KEY,

@@ -6,8 +6,9 @@ alias. The ledger uses one identifier for each; unknown codes are reported to th
 
 from collections import Counter
 from collections.abc import Iterator
+from datetime import date
 from functools import cached_property, lru_cache
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 from unicodedata import normalize
 
 from pydantic import ValidationError
@@ -18,7 +19,7 @@ from adapters.mapping.converters import CONVERTERS
 from adapters.messages import CodedText
 from canonical.base import Canonical
 from canonical.calendar import Calendar
-from canonical.identifiers import AccountScheme, FundAccount, Instrument, Party, SecurityScheme
+from canonical.identifiers import FundAccount, Instrument, Party, SecurityScheme
 from canonical.message import Affirmation, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.security import SecurityTerms
@@ -26,6 +27,8 @@ from canonical.trade import Terms
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.clients.venues import find_foreign_sign, is_in_japan
+from node.pipeline.funds.directory import FundDirectory
+from node.pipeline.funds.records import fold_code
 
 _UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
 _UNKNOWN_SECURITY = "not a security of this network: check the code, or have the security added"
@@ -41,6 +44,14 @@ _COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one 
 Named = TypeVar("Named", bound=Canonical)
 
 
+class _FundContext(NamedTuple):
+    """The parts of a message that decide which funds it may name. investor: None if it is unknown."""
+
+    investor: str | None
+    sender: str
+    trade_date: date | None = None
+
+
 class MasterDataIndex:
     """Looks up parties, securities and fund accounts by any of their codes. Built once per network.
 
@@ -53,44 +64,37 @@ class MasterDataIndex:
         self._parties = {i.lei: _party_of(i) for i in network.institutions}
         self._by_bic = {_without_xxx(i.bic): i for i in network.institutions if i.bic}
         self._by_code = {code: i for i in network.institutions for code in i.codes}
-        plain = [((_plain(code.code), _plain(code.issuer)), i) for code, i in self._by_code.items()]
+        plain = [((fold_code(code.code), fold_code(code.issuer)), i) for code, i in self._by_code.items()]
         often = Counter(key for key, _ in plain)
         self._by_plain_code = {key: i for key, i in plain if often[key] == 1}
         self._by_isin = {s.isin: s for s in network.securities}
         self._japan_codes = {s.isin: _japan_code_of(s) for s in network.securities}
         self._by_japan_code = {code: s for s in network.securities if (code := self._japan_codes[s.isin])}
-        self._accounts = {
-            (f.investor, name.scheme, name.code): f.account
-            for f in network.funds
-            for name in (f.account, *f.aliases)
-        }
-        bare = [(investor, code, fund) for (investor, _, code), fund in self._accounts.items()]
-        self._by_bare_account = _of_one_fund(bare)
-        self._by_plain_account = _of_one_fund([(who, _plain(code), fund) for who, code, fund in bare])
-        short = [(investor, code.lstrip("0"), fund) for investor, code, fund in bare if code.isdecimal()]
-        self._by_short_account = _of_one_fund(short)
+        self.funds = FundDirectory(self.state)
 
     def resolve(
-        self, message: Message, before: tuple[Message, Message] | None = None
+        self, message: Message, before: tuple[Message, Message] | None = None, sender: str = ""
     ) -> tuple[Message, tuple[Problem, ...]]:
         """Return `message` with the ledger's identifiers, or unchanged with problems for unknown codes.
 
         before: another message of the client and its resolved form, whose shared parts are reused.
+        sender: the LEI of the client's firm. A broker may use its own aliases of funds.
         """
         problems: list[Problem] = []
         changes = _taken_over(message, *before) if before is not None else {}
         if not changes:
             changes = self._common(message, problems)
-        investor = changes["investor"].lei
+        trade_date = changes["terms"].trade_date if "terms" in changes else None
+        context = _FundContext(changes["investor"].lei, sender, trade_date)
         for name in ("allocations", "funds"):
             if hasattr(message, name):
-                parts = self._parts(getattr(message, name), name, investor, problems)
+                parts = self._parts(getattr(message, name), name, context, problems)
                 changes[name] = tuple(
                     self._step_in(one, changes["broker"]) if one.step_out else one for one in parts
                 )
         if isinstance(message, Affirmation) and message.account is not None:
             changes["account"] = self._account(
-                message.account, "", investor, []
+                message.account, "", context, []
             )  # matching checks the account
         if problems:
             return message, tuple(problems)
@@ -124,18 +128,10 @@ class MasterDataIndex:
         """Return the institution for a party's first known identifier, or None."""
         return next((found for _, _, found in self._named(party) if found is not None), None)
 
-    def fund(self, investor: str, said: FundAccount) -> FundAccount | None:
+    def fund(self, investor: str, said: FundAccount, viewer: str = "") -> FundAccount | None:
         """Return the ledger's account for an investor's fund code or alias; None if it is unknown."""
-        if said.code != said.code.strip():  # legacy systems pad the field with blanks
-            said = said.model_copy(update={"code": said.code.strip()})
-        account = self._accounts.get((investor, said.scheme, said.code))
-        if account is None and said.scheme is AccountScheme.PROPRIETARY:  # retry without a scheme
-            account = self._by_bare_account.get((investor, said.code))
-        if account is None and said.code.isdecimal():  # a spreadsheet turned the code into a number
-            account = self._by_short_account.get((investor, said.code.lstrip("0")))
-        if account is None and said.scheme is AccountScheme.PROPRIETARY:
-            account = self._by_plain_account.get((investor, _plain(said.code)))
-        return account
+        found = self.funds.find(investor, said, viewer)
+        return found.account if found is not None else None
 
     @property
     def calendars(self) -> tuple[Calendar, ...]:
@@ -214,7 +210,7 @@ class MasterDataIndex:
         """Return whether a security is issued in Japan, or has a Japanese code in master data."""
         return isin.startswith("JP") or bool(self._japan_codes.get(isin))
 
-    def find_unknown_codes(self, document: dict[str, Any]) -> tuple[Problem, ...]:
+    def find_unknown_codes(self, document: dict[str, Any], sender: str = "") -> tuple[Problem, ...]:
         """Return problems for the unknown codes in a message that is already rejected for other reasons."""
         problems: list[Problem] = []
         parties = {role: try_validate(Party, document.get(role.value)) for role in Role}
@@ -227,7 +223,7 @@ class MasterDataIndex:
             for number, part in enumerate(document.get(name, ())):
                 account = try_validate(FundAccount, part.get("account"))
                 if account is not None:
-                    self._account(account, f"{name}/{number}", investor, problems)
+                    self._account(account, f"{name}/{number}", _FundContext(investor, sender), problems)
         return tuple(problems)
 
     def _party(self, party: Party, role: Role, problems: list[Problem]) -> Party:
@@ -264,7 +260,7 @@ class MasterDataIndex:
         if party.bic is not None:
             yield "bic", party.bic, self._firm(party.bic)
         if party.local is not None:
-            key = _plain(party.local.code), _plain(party.local.issuer)
+            key = fold_code(party.local.code), fold_code(party.local.issuer)
             yield "local", party.local.code, self._by_code.get(party.local) or self._by_plain_code.get(key)
 
     def _firm(self, bic: str) -> Institution | None:
@@ -309,28 +305,35 @@ class MasterDataIndex:
         return self._by_japan_code.get(code) or self._by_japan_code.get(other)
 
     def _parts(
-        self, parts: tuple[Any, ...], name: str, investor: str | None, problems: list[Problem]
+        self, parts: tuple[Any, ...], name: str, context: _FundContext, problems: list[Problem]
     ) -> Iterator[Any]:
         for number, part in enumerate(parts):
-            account = self._account(part.account, f"{name}/{number}", investor, problems)
+            account = self._account(part.account, f"{name}/{number}", context, problems)
             yield part if account == part.account else part.model_copy(update={"account": account})
 
     def _account(
-        self, said: FundAccount, place: str, investor: str | None, problems: list[Problem]
+        self, said: FundAccount, place: str, context: _FundContext, problems: list[Problem]
     ) -> FundAccount:
         """Resolve an account to its ledger form; if unknown, add a problem and return it as is."""
-        account = self.fund(investor or "", said)
-        if account is None and investor is not None:
-            other = self._by_bare_account.get((investor, said.code))
-            if other is None:
-                field, value, text = "code", said.code, _UNKNOWN_ACCOUNT
-            else:
-                field, value = "scheme", said.scheme.value
-                text = (
-                    f"{said.code} is a fund, but not in the list that this names: correct it or leave it out"
-                )
-            problems.append(_problem(f"{place}/account/{field}", value, Rule.UNKNOWN_ACCOUNT, text))
-        return account or said
+        investor, sender, trade_date = context
+        if investor is None:
+            return said
+        found, path = self.funds.match(investor, said, sender), f"{place}/account/code"
+        if len(found) == 1:
+            if trade_date is not None and found[0].is_closed_on(trade_date):
+                closed = CodedText("funds_closed_for_trade", day=str(found[0].last_trade_date))
+                problems.append(_problem(path, said.code, Rule.NOT_ALLOWED, closed))
+            return found[0].account
+        value, text = said.code, _UNKNOWN_ACCOUNT
+        if found:
+            text = CodedText("funds_ambiguous", funds=", ".join(sorted(one.account.code for one in found)))
+        elif (other := self.funds.find(investor, FundAccount(code=value), sender)) and any(
+            one.code == value for one in other.codes
+        ):
+            path, value = f"{place}/account/scheme", said.scheme.value
+            text = f"{said.code} is a fund, but not in the list that this names: correct it or leave it out"
+        problems.append(_problem(path, value, Rule.UNKNOWN_ACCOUNT, text))
+        return said
 
 
 def describe_unknown_code(scheme: str) -> CodedText:
@@ -373,19 +376,6 @@ def _japan_code_of(security: Security) -> str | None:
         return Instrument(isin=security.isin, japan_code=code).japan_code
     except (ConversionError, ValidationError):
         return None
-
-
-def _of_one_fund(named: list[tuple[str, str, FundAccount]]) -> dict[tuple[str, str], FundAccount]:
-    """Index funds by investor and code, omitting codes that several funds share."""
-    funds: dict[tuple[str, str], set[FundAccount]] = {}
-    for investor, code, fund in named:
-        funds.setdefault((investor, code), set()).add(fund)
-    return {key: next(iter(found)) for key, found in funds.items() if len(found) == 1}
-
-
-def _plain(code: str) -> str:
-    """Normalize spaces, character width and case, which are easy to miss in a pasted code."""
-    return code if code.isdecimal() and code.isascii() else normalize("NFKC", code).strip().casefold()
 
 
 def try_validate(model: type[Named], tree: object) -> Named | None:

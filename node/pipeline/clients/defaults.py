@@ -302,7 +302,8 @@ class ConsistencyChecker:
                 if SECOND_ACCOUNT not in part:
                     continue
                 first, second = (
-                    account and self._directory.fund(investor, account)
+                    account
+                    and self._directory.fund(investor, account, document.get("broker", {}).get("lei", ""))
                     for account in (
                         try_validate(FundAccount, part.get(key)) for key in ("account", SECOND_ACCOUNT)
                     )

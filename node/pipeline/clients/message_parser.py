@@ -299,12 +299,12 @@ class MessageParser:
         """Resolve codes to their ledger form; problems are located at the client's native fields."""
         if said.problems:
             unknown = client.locate_problems(
-                name, parts, given, self._directory.find_unknown_codes(said.document)
+                name, parts, given, self._directory.find_unknown_codes(said.document, client.institution.lei)
             )
             fields = {problem.field for problem in said.problems}
             every = (*said.problems, *(problem for problem in unknown if problem.field not in fields))
             return (), every[:PROBLEMS_PER_MESSAGE_MAX]
-        messages, problems = self._resolved(said)
+        messages, problems = self._resolved(said, client.institution.lei)
         if not problems:
             mapping, keeps = find_mapping(client, name), self.all_fields_known
             messages = annotate_settlement(mapping, parts, messages, self._is_firm, keeps_details=keeps)
@@ -322,13 +322,13 @@ class MessageParser:
         names = (firm.lei, firm.bic, *firm.names, *(one.code for one in firm.codes)) if firm else ()
         return is_among(name.upper(), (one.upper() for one in names if one))
 
-    def _resolved(self, said: MappingResult) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
+    def _resolved(self, said: MappingResult, sender: str) -> tuple[tuple[Message, ...], tuple[Problem, ...]]:
         """Resolve codes to their ledger form; problems keep their canonical paths."""
         messages: list[Message] = []
         problems: dict[Problem, None] = {}
         before: tuple[Message, Message] | None = None
         for message in said.messages:
-            resolved, found = self._directory.resolve(message, before)
+            resolved, found = self._directory.resolve(message, before, sender)
             messages.append(resolved)
             problems |= dict.fromkeys(found)
             before = None if found else (message, resolved)

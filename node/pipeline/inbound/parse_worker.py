@@ -23,6 +23,7 @@ from node.core.store.store import STORE_FILE
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import Item, UnresolvedMessage, make_parser_factory
 from node.pipeline.clients.served_clients import ServedSettings
+from node.pipeline.funds.table import refresh_rows
 from node.pipeline.inbound.fast_path import UnavailableStore, UnchangedSubmission, try_fast_path
 from node.pipeline.settlement.ssi import has_ssis
 
@@ -80,6 +81,7 @@ class ParseWorker:
     def read(self, asked: ParseRequest) -> list[ParsedItems | None]:
         """Parse each raw message; None for those that the main process must parse itself."""
         self._learned = replay_acts(self._register, self._connection, self._learned)
+        refresh_rows(self._connection, self._register.fund_rows)
         self._contract = asked.contract
         for name, document in asked.rules.items():
             self._register.agreed.add_document(name, document)

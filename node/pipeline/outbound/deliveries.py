@@ -24,6 +24,7 @@ from node.pipeline.clients.rejection_log import record_rejection
 from node.pipeline.clients.served_clients import ServedClients
 from node.pipeline.clients.staff import staff_name
 from node.pipeline.clients.trust_bank import with_own_references
+from node.pipeline.funds.custodians import find_holders
 from node.pipeline.history.by_reference import has_same_parties
 from node.pipeline.history.message_state import find_senders
 from node.pipeline.outbound.after_consent import readdress_to_replaced
@@ -359,8 +360,9 @@ class DeliveryRouter:
         self, connection: sqlite3.Connection, instruction: SettlementInstruction
     ) -> list[Client]:
         """Return the custodians that hold an instruction's fund, or got the instruction it is about."""
-        every, account = self.list_custodians(instruction.owner.lei or ""), instruction.account.code
-        holders = [one for one in every if not one.settings.funds or account in one.settings.funds]
+        every = self.list_custodians(lei := instruction.owner.lei or "")
+        names = find_holders(connection, [one.settings for one in every], lei, instruction.account)
+        holders = [one for one in every if one.name in names]
         if (about := instruction.cancels or instruction.releases) is None:
             return holders
         sent = instruction_table.read_dispatch(connection, about)

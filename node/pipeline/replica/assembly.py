@@ -42,6 +42,7 @@ from node.pipeline.replica.checkpoints import CheckpointHandler
 from node.pipeline.replica.day_shredder import DayShredder
 from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
+from node.pipeline.replica.own_documents import OwnDocumentHandler
 from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.instructor import SettlementInstructor
@@ -144,6 +145,7 @@ def build_handlers(
         attesting=Attester(sp, register, secrets, ring),
         casework=casework,
         custodians=custodians,
+        own=OwnDocumentHandler(sp, register, instructing),
         instructing=instructing,
     )
 

@@ -14,7 +14,6 @@ import structlog
 
 from node.consortium.encryption.cipher import FIRST, DaySecret, EncryptionError, decrypt_entry
 from node.consortium.encryption.day_secrets import DaySecrets, PartyPair, secret_parties
-from node.consortium.encryption.document import DocumentKind, PrivateDocument
 from node.consortium.encryption.document_store import DocumentStore, is_internal_document
 from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.network_state.rules_history import rules_alarm_key
@@ -57,6 +56,7 @@ from node.pipeline.replica.checkpoints import CheckpointHandler
 from node.pipeline.replica.destroyed_days import DestroyedDayJudgements
 from node.pipeline.replica.failed_entries import apply_or_set_aside
 from node.pipeline.replica.governance import GovernanceHandler
+from node.pipeline.replica.own_documents import OwnDocumentHandler
 from node.pipeline.replica.skipped_entries import (
     ArchivedSealedEntry,
     RescanRange,
@@ -68,7 +68,6 @@ from node.pipeline.replica.skipped_entries import (
     load_rescan_range,
     store_rescan_range,
 )
-from node.pipeline.settlement import ssi
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.due_messages import end_recording, start_recording
 from node.pipeline.settlement.instructor import SettlementInstructor
@@ -99,6 +98,7 @@ class EntryHandlers:
     casework: CaseworkRecorder
     custodians: CustodianResponseHandler
     instructing: SettlementInstructor
+    own: OwnDocumentHandler
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +143,7 @@ class EntryApplier:
         self._handlers.governance.load_stored(connection)
         self._handlers.secrets.load(connection)
         self._handlers.documents.load(connection)
+        self._handlers.own.load_stored(connection)
         self._handlers.checkpoints.load_stored(connection)
         self._handlers.deferral.load_stored(connection)
         self._size = count_entries(connection)
@@ -214,7 +215,7 @@ class EntryApplier:
                             connection, position, block.sp, entry, is_internal_document
                         )
                         if own is not None:
-                            self._take_own(connection, position, own)
+                            self._handlers.own.apply(connection, block.sp, position, own)
                     elif isinstance(entry, SealedEntry) and entry.kind >= EntryKind.WORD:
                         place = EntryPlace(block.sp, position, first, day, time)
                         self._take_sealed(connection, place, entry)
@@ -273,6 +274,7 @@ class EntryApplier:
         self._handlers.deferral.update_alarms(connection, self._size)
         if self.is_live:
             self._handlers.attesting.attest(connection)
+            self._handlers.own.funds.share(connection, self._size)
             if self._handlers.checkpoints.is_overdue(connection):
                 self._handlers.checkpoints.sign(connection)
 
@@ -337,6 +339,7 @@ class EntryApplier:
         self._handlers.governance.take(connection, place.sp, place.position, place.day, entry.act)
         if installed not in (None, self.register.installed.get(place.sp)):
             end_recording(connection, place.sp)
+        self._handlers.own.funds.is_due = True
         self._has_gaps.clear()
         if self._handlers.deferral.is_waiting:
             self.apply_deferred(connection)
@@ -412,7 +415,7 @@ class EntryApplier:
             case DocumentEntry():
                 document = self._handlers.documents.take(connection, *where, entry)
                 if document is not None and is_internal_document(document):
-                    self._take_own(connection, place.position, document)
+                    self._handlers.own.apply(connection, place.sp, place.position, document)
                     return
                 learned = (document.broker, document.investor) if document is not None else None
             case KeyEntry():
@@ -424,15 +427,6 @@ class EntryApplier:
                 learned = secret_parties(self._handlers.secrets.apply_grant(connection, entry, *where))
         if learned is not None and learned not in before and self._is_readable(learned):
             self._catch_up_on(connection, place.position, learned)
-
-    def _take_own(self, connection: sqlite3.Connection, position: int, document: PrivateDocument) -> None:
-        """Apply an institution's internal document: its instructing settings or SSIs."""
-        if document.about is DocumentKind.INSTRUCTING:
-            self._handlers.instructing.take(connection, document)
-        else:
-            before = ssi.list_ssis(connection, document.broker)
-            ssi.apply_ssi_document(connection, position, document)
-            self._handlers.instructing.retry_incomplete(connection, document.broker, before)
 
     def _is_readable(self, relationship: PartyPair) -> bool:
         """Return whether this node has all the secrets and rules to match a relationship."""

@@ -1,7 +1,6 @@
 """Instructions that a later SSI or message contradicts. A person decides whether to replace them."""
 
 import sqlite3
-from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -13,7 +12,7 @@ from node.core.store import decrypted_table, instruction_table
 from node.core.store.statements import declare
 from node.core.store.store import drop_setting, fetch_all, read_setting, save_setting
 from node.pipeline.settlement.records import InstructionRecord, find_instruction
-from node.pipeline.settlement.ssi import find_former_ssis, find_ssis, list_ssis
+from node.pipeline.settlement.ssi import SsiUpdate, find_former_ssis, find_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
 
 
@@ -35,11 +34,9 @@ _YET_TO_SETTLE: Final = """
 """
 
 
-def review_ssi_change(
-    connection: sqlite3.Connection, lei: str, before: Sequence[StandingDetail]
-) -> list[str]:
+def review_ssi_change(connection: sqlite3.Connection, lei: str, update: SsiUpdate) -> list[str]:
     """Mark the sent instructions that a change of SSIs contradicts; return the trades of the unsent ones."""
-    now, unsent = list_ssis(connection, lei), dict[str, None]()
+    (before, now), unsent = update, dict[str, None]()
     funds = {one.account for one in set(now) ^ set(before)}
     for (reference,) in fetch_all(connection, declare(_YET_TO_SETTLE, "instruction"), lei) if funds else ():
         record = find_instruction(connection, reference)

@@ -24,7 +24,6 @@ from canonical.settlement.instruction import Function, Movement, SettlementInstr
 from canonical.settlement.lifecycle import State
 from canonical.settlement.next_step import Instructed, Standing, list_changes, next_instruction, taking_back
 from canonical.settlement.quantity_type import KindEvidence
-from canonical.settlement.standing_details import StandingDetail
 from canonical.settlement.would_fail import lacking
 from canonical.submission import Submission
 from canonical.trade import Side
@@ -71,6 +70,7 @@ from node.pipeline.settlement.on_hold import find_due_release
 from node.pipeline.settlement.party_check import PartyCheck
 from node.pipeline.settlement.records import InstructionRecord, find_instruction, load_instructions
 from node.pipeline.settlement.release_gate import ReleaseGate
+from node.pipeline.settlement.ssi import SsiUpdate
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
 
 _DUE_AT_ONCE = 500  # messages in one transaction
@@ -81,7 +81,9 @@ class SettlementInstructor:
 
     def __init__(self, register: NetworkState, deliveries: DeliveryRouter) -> None:
         self.gate = ReleaseGate(register, self._earlier_submissions)
-        self._retried_at: tuple[datetime.date, int] | None = None  # the day, and the count of signed rules
+        self._retried_at: tuple[datetime.date, int, int] | None = (
+            None  # the day, and the count of signed rules
+        )
         self._register = register
         self._deliveries = deliveries
         self._parties = PartyCheck(self._load_funds)
@@ -236,11 +238,9 @@ class SettlementInstructor:
         elif not self.is_following(connection, message.owner.lei or ""):
             publish_record(connection, start_record(connection, message))
 
-    def retry_incomplete(
-        self, connection: sqlite3.Connection, lei: str, before: Sequence[StandingDetail]
-    ) -> None:
-        """Send the instructions that a change of SSIs completes. before: the SSIs until now."""
-        unsent = review_ssi_change(connection, lei, before)
+    def retry_incomplete(self, connection: sqlite3.Connection, lei: str, update: SsiUpdate) -> None:
+        """Send the instructions that a change of SSIs completes."""
+        unsent = review_ssi_change(connection, lei, update)
         for trade in (*instruction_table.incomplete_trades(connection, lei), *unsent):
             self.advance(connection, lei, trade)
         for reference, owner, hold in list_held_messages(connection):
@@ -359,7 +359,8 @@ class SettlementInstructor:
         """Retry held messages when settings, master data, rules or the day change; report the rest."""
         if self._deliveries.is_restoring():
             return
-        served, moment = self._deliveries.served, (today, self._register.agreed.count_known())
+        served, funds = self._deliveries.served, self._register.fund_rows.revision
+        moment = (today, self._register.agreed.count_known(), funds)
         is_changed = served is not self._looked_among or self._register.now is not self._network
         is_changed, self._retried_at = is_changed or moment != self._retried_at, moment
         self.gate.reset()

@@ -2,18 +2,19 @@
 
 A change is a ledger document that the institution addresses to itself, so it outlives the day on which it was
 written. It counts once a second user has approved it. Each decision is numbered above all that its provider
-knew, so all providers derive the same SSIs in whatever order they read.
+knew, so all providers derive the same SSIs in whatever order they read. A change may also carry funds
+(node.pipeline.funds), so that a fund and its SSI take effect together.
 """
 
 import sqlite3
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from typing import Annotated, Literal, NamedTuple
 
 import structlog
-from pydantic import Field, TypeAdapter, ValidationError
+from pydantic import Field, TypeAdapter, ValidationError, model_validator
 
-from canonical.base import Canonical
+from canonical.base import WHOLE_NUMBER_MAX, Canonical
 from canonical.contracts import WITH_AGREED_TRADE
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import Keys, StandingDetail
@@ -24,6 +25,8 @@ from node.core.base.identity import is_same_person
 from node.core.ledger.entry import DocumentEntry
 from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
+from node.pipeline.funds.records import FundChange, FundRecord
+from node.pipeline.funds.table import read_last_number, store_record
 
 DETAILS_MAX = 250  # SSIs per change, so that they fit in one document
 
@@ -31,13 +34,20 @@ log = structlog.get_logger(__name__)
 
 
 class SsiProposal(Canonical):
-    """A user's proposal to add or change SSIs. at: microseconds since 1970, UTC."""
+    """A user's proposal to add or change SSIs, funds or both. at: microseconds since 1970, UTC."""
 
     said: Literal["proposed"] = "proposed"
     person: Annotated[str, Field(min_length=1)]
     full_name: str
     at: int
-    details: Annotated[tuple[StandingDetail, ...], Field(min_length=1, max_length=DETAILS_MAX)]
+    details: Annotated[tuple[StandingDetail, ...], Field(max_length=DETAILS_MAX)]
+    funds: Annotated[tuple[FundChange, ...], Field(max_length=DETAILS_MAX)] | None = None
+
+    @model_validator(mode="after")
+    def _check_not_empty(self) -> "SsiProposal":
+        if not self.details and not self.funds:
+            raise ValueError("a proposal needs an SSI or a fund")
+        return self
 
 
 class SsiDecision(Canonical):
@@ -54,6 +64,13 @@ class SsiDecision(Canonical):
 
 _SAID: TypeAdapter[SsiProposal | SsiDecision] = TypeAdapter(
     Annotated[SsiProposal | SsiDecision, Field(discriminator="said")]
+)
+
+
+_Steps = Mapping[str, SsiProposal | SsiDecision]
+_INDEXED = (
+    "SELECT id, content FROM standing_index CROSS JOIN standing_change USING (id)"
+    " WHERE standing_index.institution = ?"
 )
 
 
@@ -76,18 +93,117 @@ class ApprovedSsi(NamedTuple):
     change: SsiChange
 
 
-def apply_ssi_document(connection: sqlite3.Connection, position: int, document: PrivateDocument) -> None:
-    """Store an SSI proposal or decision from the ledger, and rebuild the institution's SSIs."""
+class SsiUpdate(NamedTuple):
+    """The SSIs that may apply to the funds of a change, before and after it."""
+
+    before: Sequence[StandingDetail] = ()
+    after: Sequence[StandingDetail] = ()
+
+
+def apply_ssi_document(connection: sqlite3.Connection, position: int, document: PrivateDocument) -> SsiUpdate:
+    """Store a proposal or decision from the ledger, and update the institution's SSIs and funds."""
     row = (document.id, document.broker, position, document.text.decode("utf-8", "replace"))
     connection.execute("INSERT OR IGNORE INTO standing_change VALUES (?, ?, ?, ?)", row)
-    connection.execute("DELETE FROM standing_detail WHERE institution = ?", (document.broker,))
-    connection.executemany(
-        "INSERT INTO standing_detail VALUES (?, ?, ?)",
-        (
-            (document.broker, one.account or "", canonical_bytes(one).decode())
-            for one, _ in list_approved_ssis(list_ssi_changes(connection, document.broker))
-        ),
-    )
+    lei, latest = document.broker, _read_last_number(connection, document.broker)
+    steps = _index_document(connection, *row)
+    change = next(iter(_pair_decisions(steps)), None)
+    if change is None or change.answer is None:
+        return SsiUpdate()
+    details = change.proposed.details
+    accounts = {one.account or "" for one in details}
+    before = _list_affected(connection, lei, accounts)
+    if change.answer.number <= latest:  # out of order, as from a second provider or a grant
+        _rebuild_ssis(connection, lei)
+    elif change.answer.approves:
+        new = {(one.keys, one.since): one for one in details}
+        replaced = _build_rows(lei, (one for one in before if (one.keys, one.since) in new))
+        query = "DELETE FROM standing_detail WHERE institution = ? AND account = ? AND detail = ?"
+        connection.executemany(query, replaced)
+        connection.executemany("INSERT INTO standing_detail VALUES (?, ?, ?)", _build_rows(lei, new.values()))
+    return SsiUpdate(before, _list_affected(connection, lei, accounts))
+
+
+def index_stored_changes(connection: sqlite3.Connection) -> None:
+    """Index and apply the changes that an earlier release has stored."""
+    query = """SELECT id, institution, position, content FROM standing_change
+        WHERE NOT EXISTS (SELECT 1 FROM standing_index) ORDER BY position"""
+    rows = fetch_all(connection, query)
+    for row in rows:
+        _index_document(connection, *row)
+    for lei in {row[1] for row in rows}:
+        _rebuild_ssis(connection, lei)
+
+
+def _index_document(
+    connection: sqlite3.Connection, name: bytes, lei: str, position: int, text: str
+) -> _Steps:
+    """Index a document and store the funds that it approves; return all steps of its proposal."""
+    step = dict(_parse_steps([(name, text)])).get(name.hex())
+    proposal, number = name.hex() if step is not None else "", 0
+    if isinstance(step, SsiDecision):
+        proposal, number = step.about, _bound(step.number)
+    query = "INSERT OR IGNORE INTO standing_index VALUES (?, ?, ?, ?, 0)"
+    connection.execute(query, (name, lei, proposal, number))
+    steps = _read_steps(connection, lei, proposal) if proposal else {}
+    for change in _pair_decisions(steps):
+        query = "UPDATE standing_index SET is_pending = ? WHERE id = ?"
+        connection.execute(query, (change.answer is None, bytes.fromhex(change.id)))
+        for decision, answer in steps.items():
+            if (
+                isinstance(answer, SsiDecision)
+                and answer.approves
+                and _is_by_another(answer, change.proposed)
+            ):
+                for one in change.proposed.funds or ():
+                    rank = _bound(answer.number)
+                    record = FundRecord(fund=one.fund, public=one.public, number=rank, decision=decision)
+                    store_record(connection, lei, record, position)
+    return steps
+
+
+def _bound(number: int) -> int:
+    return min(max(number, 0), WHOLE_NUMBER_MAX)
+
+
+def _rebuild_ssis(connection: sqlite3.Connection, lei: str) -> None:
+    connection.execute("DELETE FROM standing_detail WHERE institution = ?", (lei,))
+    approved = (one for one, _ in list_approved_ssis(list_ssi_changes(connection, lei)))
+    connection.executemany("INSERT INTO standing_detail VALUES (?, ?, ?)", _build_rows(lei, approved))
+
+
+def _build_rows(lei: str, details: Iterable[StandingDetail]) -> list[tuple[str, str, str]]:
+    return [(lei, one.account or "", canonical_bytes(one).decode()) for one in details]
+
+
+def _list_affected(connection: sqlite3.Connection, lei: str, accounts: set[str]) -> list[StandingDetail]:
+    if "" in accounts:
+        return list_ssis(connection, lei)
+    return list(dict.fromkeys(one for code in sorted(accounts) for one in find_ssis(connection, lei, code)))
+
+
+def list_pending_changes(connection: sqlite3.Connection, institution: str) -> tuple[SsiChange, ...]:
+    """Return an institution's changes that await a decision, the oldest first."""
+    rows = fetch_all(connection, f"{_INDEXED} AND is_pending = 1", institution)
+    return _pair_decisions(dict(_parse_steps(rows)))
+
+
+def find_change(connection: sqlite3.Connection, institution: str, name: str) -> SsiChange | None:
+    """Return an institution's change by its id."""
+    return next(iter(_pair_decisions(_read_steps(connection, institution, name))), None)
+
+
+def next_decision_number(connection: sqlite3.Connection, institution: str) -> int:
+    """Return a number above all decisions of an institution that this node knows."""
+    return max(_read_last_number(connection, institution), read_last_number(connection, institution)) + 1
+
+
+def _read_last_number(connection: sqlite3.Connection, lei: str) -> int:
+    query = "SELECT COALESCE(MAX(number), 0) FROM standing_index WHERE institution = ?"
+    return int(fetch_all(connection, query, lei)[0][0])
+
+
+def _read_steps(connection: sqlite3.Connection, lei: str, proposal: str) -> _Steps:
+    return dict(_parse_steps(fetch_all(connection, f"{_INDEXED} AND proposal = ?", lei, proposal)))
 
 
 def build_ssi_entry(
@@ -128,14 +244,12 @@ def _pair_decisions(said: Mapping[str, SsiProposal | SsiDecision]) -> tuple[SsiC
     found = dict[str, SsiChange]()
     for _, _, answer in answers:
         proposed = said.get(answer.about)
-        # Names are compared exactly here: every release must derive the same SSIs from the ledger. The node
-        # that takes a response rejects the proposer under any spelling (SsiChange.is_by).
-        if (
-            isinstance(proposed, SsiProposal)
-            and answer.about not in found
-            and answer.person != proposed.person
-            and answer.full_name != proposed.full_name
-        ):
+        if not isinstance(proposed, SsiProposal) or not _is_by_another(answer, proposed):
+            continue
+        first = found[answer.about].answer if answer.about in found else None
+        # An approved fund reaches counterparties, so a simultaneous rejection at another provider loses.
+        if first is None or (proposed.funds and answer.approves and not first.approves):
+            found.pop(answer.about, None)
             found[answer.about] = SsiChange(answer.about, proposed, answer)
     waiting = (
         SsiChange(name, one, None)
@@ -143,6 +257,12 @@ def _pair_decisions(said: Mapping[str, SsiProposal | SsiDecision]) -> tuple[SsiC
         if isinstance(one, SsiProposal) and name not in found
     )
     return (*found.values(), *sorted(waiting, key=lambda one: (one.proposed.at, one.id)))
+
+
+def _is_by_another(answer: SsiDecision, proposed: SsiProposal) -> bool:
+    # Names are compared exactly here: every release must derive the same SSIs from the ledger. The node that
+    # takes a response rejects the proposer under any spelling (SsiChange.is_by).
+    return answer.person != proposed.person and answer.full_name != proposed.full_name
 
 
 def list_approved_ssis(every: Iterable[SsiChange]) -> tuple[ApprovedSsi, ...]:
@@ -184,7 +304,11 @@ def _read_proposals(
     connection: sqlite3.Connection, institution: str
 ) -> Iterator[tuple[str, SsiProposal | SsiDecision]]:
     query = "SELECT id, content FROM standing_change WHERE institution = ? ORDER BY position"
-    for name, text in fetch_all(connection, query, institution):
+    return _parse_steps(fetch_all(connection, query, institution))
+
+
+def _parse_steps(rows: Iterable[tuple[bytes, str]]) -> Iterator[tuple[str, SsiProposal | SsiDecision]]:
+    for name, text in rows:
         try:
             yield name.hex(), _SAID.validate_json(text)
         except ValidationError:

@@ -104,6 +104,7 @@ LEARNED = (
         "standing_change", "a change of standing details", "changes of standing details", within=_BELOW
     ),
     TableComparison("standing_detail", "a standing detail of {institution}", "standing details"),
+    TableComparison("fund", "the record of fund {code}", "fund records"),
     TableComparison("own_key", "a secret of {institution}", "secrets of institutions", within=_BELOW),
     TableComparison("deed", "what was done for {institution}", "deeds", within=_BELOW),
     TableComparison(

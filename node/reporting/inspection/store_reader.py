@@ -19,6 +19,7 @@ from node.core.store.connections import find_udf_error
 from node.core.store.internal_errors import report_error
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, read_store
+from node.pipeline.funds.table import StoredFundRows
 
 Record = TypeVar("Record", bound=Canonical)
 KnownRules = Callable[[], Mapping[str, RulesDocument]]
@@ -43,6 +44,7 @@ class StoreReader:
     def register(self) -> NetworkState:
         """The current network state, built from the stored governance acts."""
         register = load_network_state(self.connection, self.network)
+        register.fund_rows = StoredFundRows(self.connection)
         for name, document in self.rules().items():
             register.agreed.add_document(name, document)
         return register

@@ -19,16 +19,20 @@ from adapters.clock import epoch_microseconds
 from canonical.settlement.standing_details import StandingDetail
 from node.core.ledger.entry import DocumentEntry
 from node.pipeline.clients.permissions import Permission
+from node.pipeline.funds.checks import check_change
+from node.pipeline.funds.records import FundChange
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.ssi import (
     DETAILS_MAX,
-    SsiChange,
     SsiDecision,
     SsiProposal,
     build_ssi_entry,
-    list_ssi_changes,
+    find_change,
+    list_pending_changes,
+    next_decision_number,
     supports_chains,
 )
+from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.users.user import User
 
@@ -38,12 +42,12 @@ _DETAILS: Final = TypeAdapter(tuple[StandingDetail, ...])
 
 log = structlog.get_logger(__name__)
 
-_Say = Callable[[tuple[SsiChange, ...]], SsiProposal | SsiDecision | ActionStatus]
+_Say = Callable[[StoreReader], SsiProposal | SsiDecision | ActionStatus]
 
 
 async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
     """Propose an SSI change for a colleague to approve."""
-    if not _may(person, Permission.ACT):
+    if not may_change(person, Permission.ACT):
         return ActionResponse(ActionStatus.FORBIDDEN)
     try:
         details = _DETAILS.validate_python(what["details"])
@@ -58,40 +62,58 @@ async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping
 
     if any(one.has_chain for one in details) and not await asyncio.to_thread(is_supported):
         return ActionResponse(ActionStatus.FORBIDDEN)
+    return ActionResponse(await propose_change(tools, person, details))
 
-    def waiting(known: tuple[SsiChange, ...]) -> SsiChange | None:
-        return next((one for one in known if one.answer is None and one.proposed.details == details), None)
 
-    def say(known: tuple[SsiChange, ...]) -> SsiProposal | ActionStatus:
-        return ActionStatus.PROPOSED if waiting(known) else SsiProposal(**_by(person), details=details)
+async def propose_change(
+    tools: HandlerContext,
+    person: User,
+    details: tuple[StandingDetail, ...],
+    funds: tuple[FundChange, ...] | None = None,
+) -> ActionStatus:
+    """Put a validated change on the ledger, unless the same one is pending."""
 
-    return ActionResponse(
-        await _write(tools, person, say, lambda known: waiting(known) and ActionStatus.PROPOSED)
-    )
+    def find(view: StoreReader) -> ActionStatus | None:
+        pending = (one.proposed for one in list_pending_changes(view.connection, person.rights.institution))
+        return (
+            ActionStatus.PROPOSED
+            if any((one.details, one.funds) == (details, funds) for one in pending)
+            else None
+        )
+
+    def build(view: StoreReader) -> SsiProposal | ActionStatus:
+        return find(view) or SsiProposal(**_by(person), details=details, funds=funds)
+
+    return await _write(tools, person, build, find)
 
 
 async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
-    """Approve or reject an SSI change. The proposer may not, and only the first answer counts."""
-    name, approves = str(what["change"]), bool(what["approves"])
-    if not _may(person, Permission.APPROVE):
+    """Approve or reject a change. The proposer may not, and only the first answer counts."""
+    name, approves, lei = str(what["change"]), bool(what["approves"]), person.rights.institution
+    if not may_change(person, Permission.APPROVE):
         return ActionResponse(ActionStatus.FORBIDDEN)
 
-    def say(known: tuple[SsiChange, ...]) -> SsiDecision | ActionStatus:
-        change = next((one for one in known if one.id == name), None)
+    def build(view: StoreReader) -> SsiDecision | ActionStatus:
+        change = find_change(view.connection, lei, name)
         if change is None:
             return ActionStatus.CHANGED
         if change.is_by(person.name, person.full_name):
             return ActionStatus.FORBIDDEN
         if change.answer is not None:
             return _status_for_user(change.answer, person, approves=approves)
-        number = max((one.answer.number for one in known if one.answer is not None), default=0) + 1
+        funds = change.proposed.funds or ()
+        if approves and any(any(check_change(view.connection, view.register, lei, one)) for one in funds):
+            return ActionStatus.CHANGED
+        number = next_decision_number(view.connection, lei)
         return SsiDecision(**_by(person), about=name, approves=approves, number=number)
 
-    def found(known: tuple[SsiChange, ...]) -> ActionStatus | None:
-        answers = (one.answer for one in known if one.id == name and one.answer is not None)
-        return next((_status_for_user(one, person, approves=approves) for one in answers), None)
+    def find(view: StoreReader) -> ActionStatus | None:
+        change = find_change(view.connection, lei, name)
+        return (
+            _status_for_user(change.answer, person, approves=approves) if change and change.answer else None
+        )
 
-    return ActionResponse(await _write(tools, person, say, found))
+    return ActionResponse(await _write(tools, person, build, find))
 
 
 def _status_for_user(counts: SsiDecision, person: User, *, approves: bool) -> ActionStatus:
@@ -103,7 +125,8 @@ def _status_for_user(counts: SsiDecision, person: User, *, approves: bool) -> Ac
     )
 
 
-def _may(person: User, right: Permission) -> bool:
+def may_change(person: User, right: Permission) -> bool:
+    """Return whether a user has a right over the firm's own data, which a third party never has."""
     rights = person.rights
     return right in rights.allowed and rights.hears is None and bool(rights.institution)
 
@@ -116,7 +139,7 @@ async def _write(
     tools: HandlerContext,
     person: User,
     say: _Say,
-    found: Callable[[tuple[SsiChange, ...]], ActionStatus | None],
+    found: Callable[[StoreReader], ActionStatus | None],
 ) -> ActionStatus:
     """Queue a user's document, and wait until `found` sees it on the ledger."""
     lei = person.rights.institution
@@ -125,7 +148,7 @@ async def _write(
         with tools.view() as view:
             if lei not in view.register.now.served_by(view.settings.sp) or view.network.shadow:
                 return ActionStatus.FORBIDDEN
-            said = say(list_ssi_changes(view.connection, lei))
+            said = say(view)
             return said if isinstance(said, ActionStatus) else build_ssi_entry(view.register, lei, said)
 
     entry = await asyncio.to_thread(made)
@@ -137,7 +160,7 @@ async def _write(
 
     def look() -> ActionStatus | None:
         with tools.view() as view:
-            return found(list_ssi_changes(view.connection, lei))
+            return found(view)
 
     loop = asyncio.get_running_loop()
     end = loop.time() + ON_LEDGER_SECONDS

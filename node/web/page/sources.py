@@ -18,6 +18,7 @@ from adapters.errors import YakujoError
 from adapters.links.http.call import HttpError, http_error
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
+from node.pipeline.funds.table import StoredFundRows
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.query_runner import QueryRunner
@@ -53,6 +54,7 @@ class _QueryResources:
         mark = (*view.connection.execute(_ACTS).fetchone(), len(view.rules()))
         if self.register is None or mark != self.mark:
             self.register, self.mark = view.register, mark
+        self.register.fund_rows = StoredFundRows(view.connection)
         vars(view)["register"] = self.register  # pre-fill the cached property
 
 

@@ -1,0 +1,59 @@
+"""Validate a change of a fund against the current records."""
+
+import sqlite3
+from collections.abc import Iterator
+
+from adapters.messages import CodedText
+from canonical.identifiers import FundAccount
+from node.consortium.network_state.state import NetworkState
+from node.pipeline.funds.directory import FundDirectory, list_investors
+from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange, build_key
+from node.pipeline.funds.sharing import list_outdated_providers, read_grant
+
+
+def check_change(
+    connection: sqlite3.Connection, state: NetworkState, firm: str, change: FundChange
+) -> Iterator[tuple[str, CodedText]]:
+    """Yield each field that keeps a firm from making a change now, with the cause. "" stands for all."""
+    fund, directory = change.fund, FundDirectory(state)
+    if obstacle := find_obstacle(connection, state, firm):
+        yield "", obstacle
+    elif fund.investor not in list_investors(state, firm):
+        yield "investor", CodedText("funds_not_counterparty")
+    elif firm != fund.investor and directory.get(fund.investor, fund.account, firm) is None:
+        yield "code", CodedText("funds_unknown", fund=fund.account.code)
+    elif read_current(directory, firm, fund.investor, fund.account) != change.before:
+        yield "", CodedText("funds_outdated")
+    elif len(set(fund.aliases).difference(change.public or ())) > ALIASES_MAX:
+        yield "aliases", CodedText("funds_too_many_aliases", count=ALIASES_MAX)
+    else:
+        yield from _check_codes(directory, firm, change)
+
+
+def find_obstacle(connection: sqlite3.Connection, state: NetworkState, firm: str) -> CodedText | None:
+    """Return why a firm's staff can change no fund at all. A broker's own aliases need no grant."""
+    if outdated := list_outdated_providers(state, firm):
+        return CodedText("funds_provider_outdated", names=", ".join(outdated))
+    grant = read_grant(connection, firm)
+    if firm in list_investors(state, firm) and (grant is None or not grant.allows):
+        return CodedText("funds_not_granted")
+    return None
+
+
+def read_current(directory: FundDirectory, firm: str, investor: str, account: FundAccount) -> Fund | None:
+    """Return the part of a fund that a firm can change: all of its own, or a broker's aliases."""
+    if firm == investor:
+        return directory.get(investor, account)
+    record = directory.get_record(firm, investor, account)
+    return record.fund if record is not None else Fund(investor=investor, account=account)
+
+
+def _check_codes(directory: FundDirectory, firm: str, change: FundChange) -> Iterator[tuple[str, CodedText]]:
+    """Refuse a new code that any spelling could confuse with another fund's."""
+    fund, earlier = change.fund, change.before.codes if change.before else ()
+    for code in (one for one in fund.codes if one not in earlier):
+        for other in directory.list_similar(fund.investor, code.code, firm):
+            keys = {build_key(one.code) for one in other.codes}
+            if other.account != fund.account and build_key(code.code) in keys:
+                text = CodedText("funds_code_taken", value=code.code, fund=other.account.code)
+                yield "code" if code == fund.account else "aliases", text

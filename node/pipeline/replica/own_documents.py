@@ -1,0 +1,37 @@
+"""Apply the documents that an institution writes alone: its SSIs, funds and instructing settings."""
+
+import sqlite3
+
+from node.consortium.encryption.document import DocumentKind, PrivateDocument
+from node.consortium.network_state.state import NetworkState
+from node.pipeline.funds.sharing import FundSharer, apply_fund_list
+from node.pipeline.funds.table import refresh_rows
+from node.pipeline.settlement.instructor import SettlementInstructor
+from node.pipeline.settlement.ssi import apply_ssi_document, index_stored_changes
+
+
+class OwnDocumentHandler:
+    """Stores an institution's own documents, and acts on what they change. Writer thread only."""
+
+    def __init__(self, sp: str, state: NetworkState, instructor: SettlementInstructor) -> None:
+        self._state, self._instructor = state, instructor
+        self.funds = FundSharer(sp, state)
+
+    def load_stored(self, connection: sqlite3.Connection) -> None:
+        """Index the stored changes and funds."""
+        index_stored_changes(connection)
+        refresh_rows(connection, self._state.fund_rows)
+
+    def apply(
+        self, connection: sqlite3.Connection, sp: str, position: int, document: PrivateDocument
+    ) -> None:
+        """Apply a document from a block of `sp`. Raises BadCiphertextError."""
+        self.funds.is_due = True
+        if document.about is DocumentKind.INSTRUCTING:
+            self._instructor.take(connection, document)
+        elif document.about is DocumentKind.FUNDS:
+            apply_fund_list(connection, self._state, sp, position, document)
+        else:
+            update = apply_ssi_document(connection, position, document)
+            self._instructor.retry_incomplete(connection, document.broker, update)
+        refresh_rows(connection, self._state.fund_rows)
