@@ -72,7 +72,7 @@ def _find_originals(connection: sqlite3.Connection, reference: str, digest: str)
 def _originals(connection: sqlite3.Connection, sender: str, message: Message) -> Iterator[Source]:
     seen, role = {message.reference}, Role.BROKER if sender == message.broker.lei else Role.INVESTOR
     while (name := message.cancels if isinstance(message, Cancellation) else message.replaces) is not None:
-        earlier = _find_accepted(connection, sender, name, message) if name not in seen else None
+        earlier = find_accepted(connection, sender, name, message) if name not in seen else None
         if earlier is None:
             return
         named = [one for one in earlier.messages if one.reference == name]
@@ -85,9 +85,7 @@ def _originals(connection: sqlite3.Connection, sender: str, message: Message) ->
         message = next((one for one in named if one.kind is message.kind), named[0])
 
 
-def _find_accepted(
-    connection: sqlite3.Connection, sender: str, name: str, like: Message
-) -> Submission | None:
+def find_accepted(connection: sqlite3.Connection, sender: str, name: str, like: Message) -> Submission | None:
     """Return the submission that the matching accepted under a reference, between the same two firms."""
     for one in decrypted_table.submissions_with(connection, name, sender):
         first = one.messages[0]

@@ -9,8 +9,7 @@ from adapters.messages import TEXTS, with_slashes
 from canonical.amounts import plain
 from canonical.diagnosis import english, japanese
 from canonical.diagnosis.cause import Cause, View
-from canonical.diagnosis.cause import Kind as CauseKind
-from canonical.diagnosis.written import grouped, has_uncompared_inputs, parting
+from canonical.diagnosis.written import grouped, parting
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
 from canonical.rules.compared import NUMBERS
@@ -27,7 +26,7 @@ from node.reporting.breaks.models import Acts, Words
 from node.reporting.breaks.net_remainder import NetRemainder, add_remainders
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.problem_texts import describe_problem
-from node.reporting.breaks.reasons import Kind, is_wrong
+from node.reporting.breaks.reasons import Finding, Kind, classify_cause, is_wrong
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.values import format_price
 
@@ -160,12 +159,13 @@ def _mismatch_title(group: BreakGroup) -> Words:
 
 def _explain(cause: Cause, group: BreakGroup) -> Words:
     """Say how the two sides come to their figures."""
-    if cause.kind is CauseKind.EXCHANGED:
-        return words("mismatch_exchanged")
-    if has_uncompared_inputs(cause):
+    finding = classify_cause(cause)
+    if finding in (Finding.EXCHANGED, Finding.TRANSPOSED):
+        return words(f"mismatch_{finding}")
+    if finding is Finding.INPUTS:
         inputs = english.inputs_to_check(cause), japanese.inputs_to_check(cause)
         return words("mismatch_inputs", figures=_both_figures(group), inputs=inputs)
-    if cause.kind is CauseKind.FOLLOWS:
+    if finding is Finding.FOLLOWS:
         fields = join_words("join_fields", map(field_name, cause.follows))
         return words("mismatch_follows", figures=_both_figures(group), fields=fields)
     if cause.field == "account":
@@ -176,14 +176,12 @@ def _explain(cause: Cause, group: BreakGroup) -> Words:
     sides = ((Role.BROKER, cause.broker), (Role.INVESTOR, cause.investor))
     known = {role: view for role, view in sides if view.conventions}
     wrong = [role for role, view in known.items() if is_wrong(cause, view)]
-    if len(known) == 1 and not wrong:
-        return _off_rules(cause, group, *known)
-    if cause.kind is CauseKind.NOT_COMPUTED:
+    if finding in (Finding.OFF_RULES, Finding.FEE_MISSING, Finding.FEE_EXTRA):
+        return _about_side(f"mismatch_{finding}", group, OTHER[next(iter(known))])
+    if finding is Finding.NOT_COMPUTED:
         return words("mismatch_no_rule", figures=_both_figures(group))
-    if cause.kind is not CauseKind.EXPLAINED:
+    if finding is Finding.STATED:
         return _both_figures(group)
-    if cause.parts_at is None:
-        return words("mismatch_transposed")
     ordered = sorted(known, key=lambda role: (role not in wrong, role is group.reader.role))
     methods = join_words("join_comma", (_method(cause, group, role, known[role]) for role in ordered))
     is_clear = len(wrong) == 1 and parting(cause, known[ordered[1]])  # else its method reads "as agreed"
@@ -200,15 +198,6 @@ def _method(cause: Cause, group: BreakGroup, side: Role, view: View) -> Words:
     if side is group.reader.role:
         method = _VERB.sub(lambda found: found[1] + _IRREGULAR_VERBS.get(found[2], found[2][:-1]), method)
     return _about_side("mismatch_method", group, side, method=(method, japanese.ways(cause, view)))
-
-
-def _off_rules(cause: Cause, group: BreakGroup, agreed: Role) -> Words:
-    """Describe an unexplained figure, where that of the side `agreed` follows the agreed rules."""
-    code = "mismatch_off_rules"
-    if cause.fee is not None and "0" in (cause.broker.figure, cause.investor.figure):
-        is_missing = (cause.investor if agreed is Role.BROKER else cause.broker).figure == "0"
-        code = "mismatch_fee_missing" if is_missing else "mismatch_fee_extra"
-    return _about_side(code, group, OTHER[agreed])
 
 
 def _both_figures(group: BreakGroup) -> Words:

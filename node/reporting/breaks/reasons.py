@@ -7,7 +7,7 @@ from enum import StrEnum
 from canonical.diagnosis.cause import Cause, Diagnosis
 from canonical.diagnosis.cause import Kind as CauseKind
 from canonical.diagnosis.cause import View as CauseView
-from canonical.diagnosis.written import OF_THE_TRADE
+from canonical.diagnosis.written import OF_THE_TRADE, has_uncompared_inputs
 from canonical.diagnosis.written import parting as parting_choices
 from canonical.fee_text import parse_fees
 from canonical.message import Role
@@ -264,3 +264,36 @@ def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> BreakReason:
             alike = cause_signature(cause)
             return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER, cause=cause, parted=parted, alike=alike)
     return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER)
+
+
+class Finding(StrEnum):
+    """What a diagnosis says about a differing figure. The queue and the reports both name it."""
+
+    EXCHANGED = "exchanged"
+    INPUTS = "inputs"  # an input differs that is not compared
+    FOLLOWS = "follows"
+    FEE_MISSING = "fee_missing"
+    FEE_EXTRA = "fee_extra"
+    OFF_RULES = "off_rules"  # only one side's figure follows the agreed rules
+    NOT_COMPUTED = "not_computed"
+    STATED = "stated"  # only the two values are known
+    TRANSPOSED = "transposed"
+    EXPLAINED = "explained"  # each side's method is known
+
+
+def classify_cause(cause: Cause) -> Finding:
+    """Return the finding for one cause of a diagnosis."""
+    if has_uncompared_inputs(cause):
+        return Finding.INPUTS
+    if cause.kind in (CauseKind.EXCHANGED, CauseKind.FOLLOWS):
+        return Finding(cause.kind.value)
+    known, other = (
+        (cause.broker, cause.investor) if cause.broker.conventions else (cause.investor, cause.broker)
+    )
+    if not other.conventions and not is_wrong(cause, known):
+        if cause.fee is None or "0" not in (known.figure, other.figure):
+            return Finding.OFF_RULES
+        return Finding.FEE_MISSING if other.figure == "0" else Finding.FEE_EXTRA
+    if cause.kind is CauseKind.EXPLAINED:
+        return Finding.TRANSPOSED if cause.parts_at is None else Finding.EXPLAINED
+    return Finding.NOT_COMPUTED if cause.kind is CauseKind.NOT_COMPUTED else Finding.STATED

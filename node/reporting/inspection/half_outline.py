@@ -9,7 +9,7 @@ from datetime import date
 from pydantic import TypeAdapter
 
 from canonical.contracts.facade import Values, half_key, without_internals
-from canonical.message import Role
+from canonical.message import Kind, Role
 from canonical.trade import BondTerms, Side
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -20,6 +20,7 @@ _RECORDS = "SELECT state.value FROM json_each(?) AS asked CROSS JOIN state ON st
 @dataclass(slots=True)
 class _Source:
     author: Role
+    kind: Kind
     reference: str
     raw: str
 
@@ -30,6 +31,14 @@ class _Statement:
     links: tuple[str, ...]
     funds: int = 0
     block: Values | None = None
+
+
+@dataclass(slots=True)
+class _Response:
+    source: _Source
+    answers: _Source
+    agreed: bool
+    lines: tuple[int, ...] = ()
 
 
 @dataclass(slots=True)
@@ -63,6 +72,24 @@ class HalfOutline:
     other: str | None = None
     agreed: bool = False
     mentions: tuple[str, ...] = ()
+    words: tuple[_Response, ...] = ()
+
+    @property
+    def rejected_by(self) -> Role | None:
+        """The counterparty, if it has sent no side of its own and rejects the block or all allocations."""
+        if self.other is not None or not self.words:
+            return None
+        blocks = [one for one in self.words if one.source.kind is Kind.BLOCK_RESPONSE]
+        responses = [one for one in self.words if one.source.kind is Kind.ALLOCATION_RESPONSE]
+        is_rejected = {
+            (one.answers.reference, line): not one.agreed for one in responses for line in one.lines
+        }
+        allocated = sum(
+            one.funds for one in self.statements if one.source.kind is Kind.ALLOCATION_INSTRUCTION
+        )
+        if blocks and not blocks[-1].agreed:
+            return Role.INVESTOR
+        return Role.BROKER if sum(is_rejected.values()) >= allocated > 0 else None
 
     @property
     def block(self) -> Values:

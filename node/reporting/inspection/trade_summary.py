@@ -12,13 +12,16 @@ from datetime import date
 from decimal import Decimal
 from typing import NamedTuple
 
-from canonical.contracts.facade import Half, Trade, Values, trade_key
+from canonical.agreed.record import AgreedTrade
+from canonical.contracts.facade import Half, Trade, Values, block_values, trade_key
 from canonical.message import Role
 from canonical.result import Result, TradeStatus
 from canonical.trade import BondTerms, Side
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
 from node.pipeline.contracts.finality import UNKNOWN
+from node.pipeline.history.agreed_trades import load_last_revision
+from node.pipeline.history.cancelled_trades import PastStatement, list_last_statements
 from node.pipeline.history.own_references import find_booked_references
 from node.pipeline.history.trade_results import TradeProgress, find_last, has_results, read_progress
 from node.reporting.inspection.half_outline import HalfOutline, read_halves
@@ -63,6 +66,7 @@ class TradeSummary:
     broker_references: tuple[str, ...]  # the firm's own, also where an action on the page replaced them
     investor_references: tuple[str, ...]
     bond: BondTerms | None = field(default=None, kw_only=True)  # of the first side that states a bond
+    rejected_by: Role | None = field(default=None, kw_only=True)  # the side that says "not our trade"
 
     @property
     def is_open(self) -> bool:
@@ -71,10 +75,15 @@ class TradeSummary:
 
 
 class StoredTrade(NamedTuple):
-    """A trade's summary with its halves, the earlier one first. A cancelled trade has no halves."""
+    """A trade's summary with its halves, the earlier one first.
+
+    A cancelled trade has no halves, but its last statements, and its last record if it was agreed.
+    """
 
     summary: TradeSummary
     halves: tuple[HalfOutline, ...]
+    last_statements: tuple[PastStatement, ...] = ()
+    last_agreed: AgreedTrade | None = None
 
 
 def read_trade(connection: sqlite3.Connection, name: str, *, unreleased: bool = False) -> StoredTrade | None:
@@ -140,6 +149,8 @@ def _summarize_all(
         summary = _summarize(connection, first, now, said, first.block)
         if summary.bond is None and (bond := halves[-1].terms.bond) is not None:
             summary = replace(summary, bond=bond)
+        if now.status is TradeStatus.MISMATCHED and first.rejected_by is not None:
+            summary = replace(summary, rejected_by=first.rejected_by)
         found.append(StoredTrade(summary, halves))
     return found
 
@@ -155,9 +166,15 @@ def _without_results(connection: sqlite3.Connection, first: HalfOutline) -> Trad
 
 
 def _summarize_cancelled(connection: sqlite3.Connection, last: Result) -> StoredTrade:
-    progress = TradeProgress(last.status, last.position, 0, 0)
+    statements, agreed = list_last_statements(connection, last), None
+    if last.status is TradeStatus.CANCEL_AGREED:
+        agreed = load_last_revision(connection, last.trade, last.position)
+    stated = next((one.message.block for one in statements if one.message.block), None)
+    block = block_values(figures) if (figures := agreed.block if agreed else stated) else {}
+    funds = len({part.account for one in statements for part in one.parts})
+    progress = TradeProgress(last.status, last.position, 0, funds)
     said = [(one.author, one.reference, one.raw) for one in last.block.sources]
-    return StoredTrade(_summarize(connection, last, progress, said, {}), ())
+    return StoredTrade(_summarize(connection, last, progress, said, block), (), statements, agreed)
 
 
 def _summarize(

@@ -12,7 +12,7 @@ from typing import Any
 from adapters.errors import YakujoError
 from canonical.amounts import plain
 from canonical.contracts.facade import Half, Trade, half_key, trade_key
-from canonical.result import Receipt, Rejection, Result
+from canonical.result import Receipt, Rejection, Result, TradeStatus
 from canonical.settlement.identifiers import uti_of
 from canonical.submission import SUBMISSION
 from node.consortium.network_state.ledger_time import from_microseconds
@@ -25,6 +25,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.clients.action_origins import describe_action_origin
 from node.pipeline.clients.stored_upload import digest_upload_file, unpack_upload
 from node.pipeline.contracts.matching_status import ContractWait, find_matching_wait
+from node.pipeline.history.cancelled_trades import list_last_statements
 from node.pipeline.history.short_references import find_aliased_references
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.inbound.large_files import list_file_progress
@@ -239,6 +240,8 @@ def _sources_of(view: StoreReader, trade: str) -> Iterator[str]:
     """Yield the sources of all messages about a trade, from its results and the state."""
     for result in _results(view, trade):
         yield from (s.raw for s in (*result.block.sources, *(s for f in result.funds for s in f.sources)))
+        if result.status is TradeStatus.CANCELLED:
+            yield from (one.source.raw for one in list_last_statements(view.connection, result))
     memory = view.record(trade_key(trade), Trade)
     yield from (s.raw for s in (memory.block.sources if memory else ()))
     half = view.record(half_key(trade), Half)

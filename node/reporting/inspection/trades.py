@@ -77,7 +77,8 @@ class TradeRow(OutputModel):
     broker, investor: names. quantity, price: of the side that sent first. differing: the mismatched fields.
     opened, changed: the ledger positions of the first message and the last result, if any. waiting: whose
     affirmation is missing though both sides agree, and its deadline. bond: present if the quantity is a face
-    amount; the price is still that of one unit, so 0.995 is 99.5 percent.
+    amount; the price is still that of one unit, so 0.995 is 99.5 percent. rejected_by: the side that
+    rejects the whole trade, and has sent nothing for it. A cancelled trade has its last figures.
     """
 
     trade: str
@@ -102,6 +103,7 @@ class TradeRow(OutputModel):
     changed: int | None
     waiting: Waiting | None = None
     bond: BondTerms | None = None
+    rejected_by: Role | None = None
 
 
 def list_trades(
@@ -310,6 +312,7 @@ def build_trade_row(
         differing=list_mismatched_fields(summary.status, block, standing),
         broker_references=references(Role.BROKER, summary.broker_references),
         investor_references=references(Role.INVESTOR, summary.investor_references),
+        rejected_by=summary.rejected_by,
         opened=summary.opened,
         changed=summary.changed,
         waiting=last.waiting if last is not None and last.status is summary.status else None,

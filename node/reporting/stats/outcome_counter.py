@@ -80,7 +80,7 @@ def count_each_trade(connection: sqlite3.Connection, network: Network) -> dict[s
         _Answers(halves, counted).take_all(connection, NUMBER_MAX)
         results = _Results(halves, counted, finality, MatchCutoffs(network, datetime.time.max))
         causes = {
-            name: tuple(trade.causes)
+            name: tuple(trade.findings)
             for name, trade in results.take_each(connection, NUMBER_MAX)
             if trade.has_differed
         }

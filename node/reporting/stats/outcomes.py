@@ -6,10 +6,12 @@ from typing import NamedTuple
 
 from pydantic import BaseModel, ConfigDict, TypeAdapter
 
+from canonical.diagnosis.cause import Diagnosis
 from canonical.message import Kind, Role
 from canonical.problems import Rule
 from canonical.result import Status
 from node.pipeline.history.trade_results import ResultHeader
+from node.reporting.breaks.reasons import classify_cause
 
 
 class _Part(BaseModel):
@@ -66,20 +68,6 @@ class Terms(_Part):
 
     trade_date: datetime.date
     instrument: Instrument
-
-
-class CauseOutline(_Part):
-    """One diagnosed cause of a mismatch. parts_at: the calculation step at which the sides diverge."""
-
-    field: str
-    kind: str
-    parts_at: str = ""
-
-
-class Diagnosis(_Part):
-    """The diagnosed causes of a trade's mismatches."""
-
-    causes: tuple[CauseOutline, ...]
 
 
 class CalculationMarker(_Part):
@@ -139,8 +127,16 @@ class Cause(NamedTuple):
 def list_mismatch_causes(result: ResultOutline) -> tuple[Cause, ...]:
     """Return a result's distinct mismatch causes: from its diagnosis, or else its mismatched fields."""
     if result.diagnosis is not None:
-        found = (Cause(one.field, one.kind, one.parts_at) for one in result.diagnosis.causes)
+        found = (Cause(one.field, one.kind, one.parts_at or "") for one in result.diagnosis.causes)
     else:
         unlike = (*result.block.differences, *(d for fund in result.funds for d in fund.differences))
         found = (Cause(one.field) for one in unlike if not one.within)
     return tuple(dict.fromkeys(found))
+
+
+def list_findings(result: ResultOutline) -> tuple[Cause, ...]:
+    """Return a result's causes as the work queue names them: a fee by its kind, and each with its finding."""
+    if result.diagnosis is None:
+        return list_mismatch_causes(result)
+    causes = result.diagnosis.causes
+    return tuple(Cause(one.fee or one.field, classify_cause(one), one.parts_at or "") for one in causes)

@@ -13,6 +13,7 @@ from node.reporting.stats.outcomes import (
     FundOutline,
     ResultOutline,
     SourceOutline,
+    list_findings,
     list_mismatch_causes,
 )
 
@@ -70,6 +71,7 @@ class TradeStats:
     open: dict[FundName, frozenset[str]] = field(default_factory=dict)
     funds: dict[FundName, str | None] = field(default_factory=dict)
     causes: dict[Cause, None] = field(default_factory=dict)
+    findings: dict[Cause, None] = field(default_factory=dict[Cause, None])
     counts: Counter[str] = field(default_factory=Counter)
     amended: list[int] = field(default_factory=list)
     contracts: set[str] = field(default_factory=set)
@@ -92,6 +94,7 @@ class TradeStats:
         if told.status in _DIFFERS:
             self.has_differed = True
             self.causes |= dict.fromkeys(list_mismatch_causes(told))
+            self.findings |= dict.fromkeys(list_findings(told))
         if status not in AGREED:
             self.agreed_at = None
         elif self.agreed_at is None and self.how:

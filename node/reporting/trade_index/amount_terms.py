@@ -24,11 +24,12 @@ _BOTH: Final = "both"
 def build_amount_terms(
     halves: Sequence[HalfOutline], funds: Sequence[HalfFunds], agreed: AgreedTrade | None
 ) -> str:
-    """Return the terms for block gross, fund nets and their sum, stated or agreed, without a separator."""
+    """Return the terms for block gross, fund nets and their sum, and open charges, without a separator."""
     found = {(_BOTH, half.block["gross"].partition(" ")[0]) for half in halves if "gross" in half.block}
     for own in funds:
         for nets in (own.nets, own.converted):
             found.update(_list_nets(own, nets))
+        found.update((_BOTH if own.discloses(key) else own.role.value, one) for key, one in own.charges)
     if agreed is not None:
         paid = [fund.paid for fund in agreed.funds]
         found.update((_BOTH, plain(one.amount)) for one in paid)

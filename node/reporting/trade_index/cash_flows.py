@@ -3,7 +3,7 @@
 An agreed trade has the amounts of its record. Instructed and settled amounts come from each side's
 instructions and its custodians' confirmations, whatever has become of the trade. For an open trade, a side's
 own figure counts, or else the counterparty's, unless the side's own funds already fill its block. Date and
-direction are always those of the side whose view it is.
+direction are always those of the side whose view it is. A side has no flows from a trade that it rejects.
 """
 
 import json
@@ -17,8 +17,9 @@ from pydantic_core import from_json
 from canonical.agreed.record import AgreedFund, AgreedTrade
 from canonical.amounts import difference, plain, total
 from canonical.contracts.facade import account_key, half_key
+from canonical.fee_text import parse_fees
+from canonical.fund_amounts import FEES, FUND_AMOUNTS
 from canonical.message import Role
-from canonical.result import TradeStatus
 from canonical.trade import Side
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
@@ -31,7 +32,7 @@ Nets = dict[str, dict[str, str]]  # by account, then by currency; none where onl
 _UNSTATED = ""  # in Nets: the currency is known, and the amount in it is not
 
 AGREED = "agreed"
-_ARE_OVER = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
+_CHARGES = frozenset(FUND_AMOUNTS) - {"net"}
 _PAID, _PAID_IN = "settlement_amount", "settlement_currency"
 _ABSENT = "\x00"  # in a row of the matching's Lines record
 _RECORDS = f"""
@@ -54,6 +55,7 @@ class HalfFunds(NamedTuple):
     references: list[str]  # the side's own references of single funds
     heard: frozenset[str] | None = None  # the accounts whose nets the other side may know; None: all
     is_full: bool = False
+    charges: tuple[tuple[str, str], ...] = ()  # account and amount, until the trade is agreed
 
     @property
     def disclosed(self) -> Nets:
@@ -85,11 +87,15 @@ def read_funds(store: sqlite3.Connection, halves: Sequence[HalfOutline]) -> dict
     """Read the funds of many halves at once, by the id of the half."""
     found = {half.id: HalfFunds(half.role, {}, {}, []) for half in halves}
     quantities = {half.id: dict[str, Decimal]() for half in halves}
+    unagreed = {half.id for half in halves if not half.agreed}
     for name, kind, text in fetch_all(store, declare(_RECORDS, "state", texts=1), json.dumps(list(found))):
         record = from_json(text)
         if kind == "Lines":
             _add_lines(found[name], record["names"], record["rows"])
             _add_quantities(quantities[name], record["names"], record["rows"])
+            if name in unagreed:
+                charges = (*found[name].charges, *_list_charges(record["names"], record["rows"]))
+                found[name] = found[name]._replace(charges=charges)
         elif kind == "Heard":
             found[name] = found[name]._replace(heard=frozenset(record.get("accounts", ())))
     for half in halves:
@@ -113,8 +119,6 @@ def _agreed_flow(fund: AgreedFund) -> CashFlow:
 def list_stated_flows(views: Mapping[Role, TradeSummary], halves: Sequence[HalfFunds]) -> list[CashFlow]:
     """List the flows per fund of a trade without an agreed record. views: the trade for each side."""
     trade = views[Role.BROKER]
-    if trade.status in _ARE_OVER:
-        return []
     stated = {half.role: half.nets for half in halves}
     if trade.status in ARE_AGREED:  # the record was destroyed with one side's day
         return list(_read_by(AGREED, stated.get(Role.BROKER, {}), stated.get(Role.INVESTOR, {}), trade))
@@ -122,7 +126,9 @@ def list_stated_flows(views: Mapping[Role, TradeSummary], halves: Sequence[HalfF
     by_role, found = {half.role: half for half in halves}, list[CashFlow]()
     for reader, other in ((Role.BROKER, Role.INVESTOR), (Role.INVESTOR, Role.BROKER)):
         own, theirs = stated.get(reader, {}), known.get(other, {})
-        if known == stated:
+        if trade.rejected_by is reader:
+            continue
+        if known == stated and trade.rejected_by is None:
             found += _read_open(reader.value, by_role.get(reader), (own, theirs), views[reader])
         else:
             found += _read_open(f"{reader.value} open", by_role.get(reader), (own, theirs), views[reader])
@@ -200,6 +206,16 @@ def _add_lines(funds: HalfFunds, names: list[str], rows: list[str]) -> None:
             net, _, unit = figures[places[0]].partition(" ")
             nets = funds.converted if account in funds.converted else funds.nets
             _add(nets[account], unit or figures[places[1]], net)
+
+
+def _list_charges(names: list[str], rows: list[str]) -> Iterator[tuple[str, str]]:
+    """Yield account and amount for all that adds up to the nets of one Lines record."""
+    for row in rows:
+        account, _, *figures = row.split("\n")
+        for name, text in zip(names, figures, strict=True):
+            if name in _CHARGES and text not in (_ABSENT, "", "0"):
+                amounts = parse_fees(text).values() if name == FEES else [text]
+                yield from ((account, one.partition(" ")[0]) for one in amounts)
 
 
 def _add_quantities(quantities: dict[str, Decimal], names: list[str], rows: list[str]) -> None:

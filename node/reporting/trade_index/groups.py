@@ -27,7 +27,10 @@ _OPEN_HALVES = f"""
     SELECT id, other FROM trade JOIN shown USING (number)
     WHERE trade_date <= ? AND status IN ({", ".join(repr(one.value) for one in OPEN)})
 """  # noqa: S608 - constants, as in the partial index
-_GONE = "SELECT value FROM json_each(?) WHERE NOT EXISTS (SELECT 1 FROM state WHERE key = 'half/' || value)"
+_GONE = """
+    SELECT asked.value FROM json_each(?) AS asked
+    WHERE NOT EXISTS (SELECT 1 FROM state WHERE state.key = 'half/' || asked.value)
+"""
 HALVES_AT_ONCE = 5_000  # per query for halves that the store has dropped
 
 Row = tuple[Any, ...]
@@ -42,7 +45,7 @@ class HalfGroup(NamedTuple):
 
     def list_agreed(self) -> list[ResultKey]:
         """List the agreed trades, each with the position of its last result."""
-        agreed = (trade for trade, _ in self.trades if trade.status is TradeStatus.MATCH_AGREED)
+        agreed = (one.summary for one in self.trades if one.summary.status is TradeStatus.MATCH_AGREED)
         return [(trade.id, trade.changed) for trade in agreed if trade.changed is not None]
 
 

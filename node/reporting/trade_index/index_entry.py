@@ -10,9 +10,8 @@ from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.identifiers import short_form
 from canonical.message import Role
-from canonical.trade import Side
+from canonical.trade import FundFigures, Side
 from node.pipeline.history.trade_results import filter_differing_details
-from node.reporting.inspection.half_outline import HalfOutline
 from node.reporting.inspection.own_terms import (
     find_record,
     order_halves,
@@ -67,7 +66,7 @@ def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> It
     instructed = filter_instructed(store, (trade.summary for trade in trades))
     unlike = filter_differing_details(store, (trade.summary.id for trade in trades))
     for trade in trades:
-        summary, halves = trade
+        summary, halves = trade.summary, trade.halves
         custodians = read_instruction_statuses(store, summary) if summary.id in instructed else {}
         own = [funds[half.id] for half in halves]
         agreed = find_record(store, summary)
@@ -78,7 +77,7 @@ def read_entries(store: sqlite3.Connection, trades: Sequence[StoredTrade]) -> It
             other=halves[1].id if len(halves) > 1 else None,
             since=times.at(summary.opened),
             flows=[*flows, *list_custodian_flows(custodians, flows)],
-            words=_search_words(summary, halves, own) + build_amount_terms(halves, own, agreed),
+            words=_search_words(trade, own) + build_amount_terms(halves, own, agreed),
             would_fail=would_fail(store, summary, custodians, may_differ=summary.id in unlike),
         )
 
@@ -115,11 +114,27 @@ def _stated_views(
     trade: StoredTrade, funds: Sequence[HalfFunds]
 ) -> tuple[list[CashFlow], dict[Role, SideView]]:
     """Return any other trade's cash flows, and what each side's lists show of it."""
+    if trade.last_agreed is not None:
+        return [], _agreed_views(trade.summary, trade.last_agreed)[1]
+    if not trade.halves:
+        return [], {role: SideView(trade.summary, _last_amount(trade, role)) for role in _ROLES}
     summaries = {role: with_own_terms(trade, role) for role in _ROLES}
     flows = list_stated_flows(summaries, funds)
     return flows, {
         role: SideView(one, _amount(flows, trade, funds, one, role)) for role, one in summaries.items()
     }
+
+
+def _last_amount(trade: StoredTrade, reader: Role) -> str | None:
+    """Return the amount of a trade that one side has cancelled: the reader's own net, else the gross."""
+    summary = trade.summary
+    if summary.quantity is None or summary.price is None:
+        return None
+    own = (part for one in trade.last_statements if one.source.author is reader for part in one.parts)
+    funds = [one for one in own if isinstance(one, FundFigures) and one.net.currency == summary.currency]
+    if total(one.quantity for one in funds) == summary.quantity:
+        return plain(abs(total(one.net.amount for one in funds)))
+    return plain(summary.quantity * ((summary.bond and summary.bond.factor) or 1) * summary.price)
 
 
 def _amount(
@@ -152,12 +167,16 @@ def _amount(
     return plain(Decimal(block["quantity"]) * factor * Decimal(block["price"])) if block else None
 
 
-def _search_words(summary: TradeSummary, halves: Sequence[HalfOutline], funds: Iterable[HalfFunds]) -> str:
+def _search_words(trade: StoredTrade, funds: Iterable[HalfFunds]) -> str:
     """Return a trade's security codes, accounts and references, with the short forms of long references."""
+    summary, halves = trade.summary, trade.halves
     codes = [code for code in (summary.isin, summary.japan_code) if code is not None]
     for later in halves[1:]:
         codes += filter(None, (later.terms.instrument.isin, later.terms.instrument.japan_code))
     references = [] if halves else [*summary.broker_references, *summary.investor_references]
+    for one in trade.last_statements:
+        references.append(one.source.reference)
+        codes += [part.account.code for part in one.parts]
     for half, own in zip(halves, funds, strict=True):
         links = [link for statement in half.statements for link in statement.links]
         references += [link.partition("/")[2] for link in (*links, *half.mentions)]

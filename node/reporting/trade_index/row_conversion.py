@@ -61,9 +61,10 @@ def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
     number, name, broker, investor, trade_date, settlement_date, status, isin, japan_code, changed, facts = (
         row
     )
-    side, quantity, price, currency, amount, spoke, since, matched, funds, ours, theirs, *bond = from_json(
+    side, quantity, price, currency, amount, spoke, since, matched, funds, ours, theirs, *rest = from_json(
         facts
     )
+    rejected_by, *bond = rest
     return IndexedTrade(
         id=name,
         broker=broker,
@@ -86,5 +87,6 @@ def trade_from_row(row: Sequence[Any]) -> IndexedTrade:
         funds_total=funds,
         broker_references=tuple(ours),
         investor_references=tuple(theirs),
+        rejected_by=Role(rejected_by) if rejected_by else None,
         bond=BondTerms.model_validate_json(to_json(bond[0])) if bond else None,
     )

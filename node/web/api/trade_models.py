@@ -84,7 +84,7 @@ class SaidLine(OutputModel):
 
 
 class SaidOfTrade(OutputModel):
-    """One side's current message about a trade. block: its figures for the block trade, if it has any."""
+    """One side's current message about a trade, or its last about a cancelled one. block: if it has one."""
 
     message: Source
     terms: Terms

@@ -2,13 +2,18 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from canonical.amounts import plain
 from canonical.contracts.facade import (
+    Figures,
     Half,
     Line,
     Lines,
     OfAccount,
     Statement,
+    account_key,
     account_of,
+    block_values,
+    figures_of,
     half_key,
     lines_key,
     lines_of,
@@ -17,6 +22,7 @@ from canonical.contracts.facade import (
 )
 from canonical.hearing import without_money
 from canonical.message import Role
+from canonical.trade import Allocation, FundFigures
 from node.pipeline.clients.permissions import AccessRights, DropCopyScope
 from node.pipeline.history.agreed_trades import find_agreed
 from node.reporting.inspection.released_state import ReleasedState, read_released_state
@@ -112,8 +118,10 @@ def load_trade_details(view: StoreReader, rights: AccessRights, reference: str) 
     return TradeShown(
         trade=trade,
         terms=last.terms if last is not None else halves[0].terms,
-        broker_said=_visible_messages(view, halves, Role.BROKER, reader),
-        investor_said=_visible_messages(view, halves, Role.INVESTOR, reader),
+        broker_said=_visible_messages(view, halves, Role.BROKER, reader)
+        or _last_messages(stored, Role.BROKER, reader),
+        investor_said=_visible_messages(view, halves, Role.INVESTOR, reader)
+        or _last_messages(stored, Role.INVESTOR, reader),
         block_differences=told.block_differences,
         funds=list_fund_states(told, view.network.id.hex()),
         calculation=told.calculation,
@@ -166,6 +174,33 @@ def _visible_messages(
         if half.role is role
         for statement in half.statements
     )
+
+
+def _last_messages(trade: StoredTrade, role: Role, reader: Role) -> tuple[SaidOfTrade, ...]:
+    """Return one side's last messages about a cancelled trade.
+
+    Unless it was agreed, the counterparty's amounts are withheld: the same trade may be sent again.
+    """
+    is_withheld = role is not reader and trade.last_agreed is None
+    return tuple(
+        SaidOfTrade(
+            message=one.source,
+            terms=one.message.terms,
+            block=block_values(one.message.block) if one.message.block else None,
+            funds=tuple(_shown(map(_to_line, one.parts), lambda _: is_withheld)),
+        )
+        for one in trade.last_statements
+        if one.source.author is role
+    )
+
+
+def _to_line(part: Allocation | FundFigures) -> Line:
+    if isinstance(part, FundFigures):
+        return Line(account_key(part.account), figures_of(part), part.reference)
+    values = {"quantity": plain(part.quantity)}
+    if part.price is not None:
+        values |= {"price": plain(part.price.value), "currency": part.price.currency}
+    return Line(account_key(part.account), Figures(tuple(values), "\n".join(values.values())), part.reference)
 
 
 def _waits(view: StoreReader, half: Half, reader: Role) -> OfAccount:

@@ -118,7 +118,10 @@ def _parts(said: Sequence[SaidOfTrade]) -> dict[str, list[FundSide]]:
     for of_kind in kinds.values():
         for key, parts in of_kind.items():
             found[key] = [_merge(old, new) for old, new in _align(found.get(key, []), parts)]
-    return found
+    price = {name: one for name, one in _block(said).values.items() if name in ("price", "currency")}
+    return {  # an allocation without a price of its own has the block's
+        key: [replace(one, values={**price, **one.values}) for one in parts] for key, parts in found.items()
+    }
 
 
 def _merge(old: FundSide, new: FundSide) -> FundSide:

@@ -98,7 +98,11 @@ def search_trade_lines(
             securities,
             is_broker=is_broker,
         )
-        if trade.id in apart:
+        if trade.rejected_by is not None:
+            line = replace(
+                line, state="state_rejected_own" if is_silent else "state_rejected", is_open=not is_silent
+            )
+        elif trade.id in apart:
             line = replace(line, state="state_apart")
         elif is_silent and trade.status is TradeStatus.UNMATCHED:
             line = replace(line, state="state_unanswered")

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from adapters.links.http.call import HttpRequest
 from canonical.amounts import plain
 from canonical.message import Role
-from canonical.result import Difference
+from canonical.result import Difference, TradeStatus
 from node.core.store.archived_days import skip_if_unreadable
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.history.own_references import is_generated
@@ -27,7 +27,7 @@ from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import find_agreed_twins, find_corrected
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
-from node.web.api.trade_models import ListedTrade, TradeShown
+from node.web.api.trade_models import ListedTrade, TradeShown, build_agreement
 from node.web.api.trades import load_trade_details
 from node.web.page.actions_view import ActionPanel, build_action_panel, read_back
 from node.web.page.approvals_view import (
@@ -178,7 +178,7 @@ def build_trade_page(store: StoreReader, rights: AccessRights, name: str, at: da
     trade, is_whole = shown.trade, rights.hears is None
     reader = Role.BROKER if rights.institution == trade.broker_lei else Role.INVESTOR
     if is_whole:
-        trade = _with_own_terms(store, trade, reader)
+        shown, trade = _with_last_agreement(store, shown), _with_own_terms(store, trade, reader)
     names = {Role.BROKER: trade.broker, Role.INVESTOR: trade.investor}
     said = {Role.BROKER: shown.broker_said, Role.INVESTOR: shown.investor_said}
     calculation = shown.calculation or (calculate_trade(store, trade.trade) if is_whole else None)
@@ -225,6 +225,13 @@ def _with_own_terms(store: StoreReader, trade: ListedTrade, reader: Role) -> Lis
     return trade.model_copy(
         update=terms | {name: plain(one) for name, one in figures.items() if one is not None}
     )
+
+
+def _with_last_agreement(store: StoreReader, shown: TradeShown) -> TradeShown:
+    """Give a trade that both sides have cancelled the figures on which they had agreed."""
+    is_cancelled = shown.trade.status is TradeStatus.CANCEL_AGREED
+    stored = read_trade(store.connection, shown.trade.trade) if is_cancelled else None
+    return shown.model_copy(update={"agreed": build_agreement(stored.last_agreed)}) if stored else shown
 
 
 def _heading_references(own: tuple[str, ...]) -> tuple[str, ...]:
