@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 from rich.console import Console
-from rich.table import Table
+from rich.table import Column, Table
 
 from adapters.clock import current_time
 from adapters.messages import render
@@ -158,6 +158,9 @@ def _print(console: Console, one: Today, clock: MarketClock, earlier: date | Non
         if causes:
             console.print(f"\n{render(language, heading)}", style="bold")
             console.print(_table(causes, language))
+    if one.queued:
+        console.print(f"\n{render(language, 'terminal_queued')}", style="bold")
+        console.print(_queued_table(one, language))
     for line in _below(one, earlier, language):
         console.print()
         console.print(WrappedText(line))
@@ -184,6 +187,19 @@ def _table(causes: Sequence[OpenCause], language: str) -> Table:
             cause.count > 1 or cause.step is None or (cause.rows[0].reference or "") not in cause.step.en
         ):
             table.add_row("", WrappedText(format_references(cause, language), "dim"))
+    return table
+
+
+def _queued_table(one: Today, language: str) -> Table:
+    """Build a table of the work queue's other items, each group with its day and references."""
+    table = Table.grid(Column(justify="right", no_wrap=True), Column(overflow="fold"), padding=(0, 2))
+    for group in one.queued:
+        names, more = escape_controls(", ".join(group.references)), group.count - len(group.references)
+        names = render(language, "and_more", names=names, count=more) if more else names
+        table.add_row(str(group.count), WrappedText(choose_translation(group.title, language), "bold"))
+        table.add_row("", WrappedText(f"{group.day}: {names}", "dim"))
+    if one.queued_more:
+        table.add_row(str(one.queued_more), WrappedText(render(language, "terminal_queued_more")))
     return table
 
 

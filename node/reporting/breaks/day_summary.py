@@ -4,10 +4,12 @@ The caller must check access: only those who may read all of the institution's t
 """
 
 from calendar import SATURDAY
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from functools import partial
-from typing import NamedTuple
+from itertools import islice
+from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 from canonical.result import TradeStatus
@@ -21,11 +23,19 @@ from node.reporting.breaks.correction_rows import build_correction_rows
 from node.reporting.breaks.correction_terms import find_correction_term
 from node.reporting.breaks.counterparty_timing import describe_timing
 from node.reporting.breaks.delays import describe_delay, list_delays
-from node.reporting.breaks.models import Acts, FigurePair, OpenCause, Today, TradeExplanation, Words
+from node.reporting.breaks.models import (
+    Acts,
+    FigurePair,
+    OpenCause,
+    QueuedGroup,
+    Today,
+    TradeExplanation,
+    Words,
+)
 from node.reporting.breaks.open_trade import OTHER, BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader, read_open_trade
 from node.reporting.breaks.outbox_backlog import count_backlog
-from node.reporting.breaks.queue_models import WorkQueue
+from node.reporting.breaks.queue_models import QueueCause, WorkQueue
 from node.reporting.breaks.settlement_fails import list_settlement_fails
 from node.reporting.breaks.unknown_answers import list_unknown_answers
 from node.reporting.breaks.unlinked_rejections import group_rejections
@@ -40,6 +50,7 @@ Place = tuple[str, str, str | None]
 """A trade's broker, investor and ISIN."""
 
 EARLIER_MAX = 1_000
+QUEUED_GROUPS_MAX, QUEUED_REFERENCES_MAX = 20, 3
 _GONE = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 
 
@@ -89,7 +100,26 @@ def summarize_day(
             settlement=_settlement(view, index, reader, institution, (asked, now), rows_max),
             rejected=_rejected(view, institution, unresolved, (asked, latest), trades),
             delayed=list_delays(view, institution, asked, rows_max),
+            **_group_queued(queue, asked),
         )
+
+
+def _group_queued(queue: WorkQueue | None, day: date) -> dict[str, Any]:
+    """Group the queue's items that a day's breaks, rejections and settlement exceptions do not cover."""
+    groups = defaultdict[tuple[date, Words], list[str]](list)
+    for one in queue.items if queue is not None else ():
+        is_covered = (one.trade and not one.proposal) or one.cause in (
+            QueueCause.REJECTED,
+            QueueCause.SETTLEMENT,
+        )
+        if one.day != day or not is_covered:
+            title = words("cause_rejected") if one.cause is QueueCause.REJECTED else one.title
+            groups[one.day, title].append(one.reference)
+    first = tuple(
+        QueuedGroup(day=of, count=len(names), title=title, references=tuple(names[:QUEUED_REFERENCES_MAX]))
+        for (of, title), names in islice(groups.items(), QUEUED_GROUPS_MAX)
+    )
+    return {"queued": first, "queued_more": sum(map(len, groups.values())) - sum(one.count for one in first)}
 
 
 def _read_clocks(

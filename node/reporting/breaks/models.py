@@ -85,6 +85,15 @@ class OpenCause(OutputModel):
     habit: bool = False
 
 
+class QueuedGroup(OutputModel):
+    """Items of the work queue with one day and one explanation. references: those of the first few."""
+
+    day: date
+    count: int
+    title: Words
+    references: tuple[str, ...]
+
+
 class Today(OutputModel):
     """A summary of an institution's trades and breaks on one trade date.
 
@@ -99,7 +108,9 @@ class Today(OutputModel):
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
     custodian answers that match no instruction. rejected: the institution's messages of the day that were
     rejected, not resent and about no open trade; without rows. delayed: answers, instructions and matching of
-    any day that an error has put on hold at the service provider.
+    any day that an error has put on hold at the service provider. queued: the 20 most urgent groups of the
+    work queue that nothing above names: those of other days, approvals and unsent uploads. queued_more: the
+    number of items in further groups.
     """
 
     institution: str
@@ -122,6 +133,8 @@ class Today(OutputModel):
     settlement: tuple[OpenCause, ...] = ()
     rejected: tuple[OpenCause, ...] = ()
     delayed: tuple[OpenCause, ...] = ()
+    queued: tuple[QueuedGroup, ...] = ()
+    queued_more: int = 0
 
 
 class FigurePair(OutputModel):

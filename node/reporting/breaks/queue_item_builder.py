@@ -41,7 +41,7 @@ class QueueItemBuilder:
             deadline = self._matching_deadline(trade, clock)
         references = (trade.broker_references, trade.investor_references)
         own, theirs = references if trade.broker == self.institution else references[::-1]
-        amount = _gross_amount(trade)
+        amount = gross_amount(trade)
         found = {
             "key": trade.id,
             "group": cause.value,
@@ -60,6 +60,10 @@ class QueueItemBuilder:
         deadline = fields.pop("deadline", clock.moment(day, END_OF_DAY)).astimezone(UTC)
         found: dict[str, Any] = {"group": cause.value, "day": day} | fields
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
+
+    def is_after_trade_date(self, trade: IndexedTrade) -> bool:
+        """Return whether a trade's date has ended in its market."""
+        return self._clock(trade.isin, trade.trade_date).at(self.at).date() > trade.trade_date
 
     def _matching_deadline(self, trade: IndexedTrade, clock: TradingClock) -> datetime:
         """Return the rules' next deadline, or else their last; without any, the end of the trade date."""
@@ -90,7 +94,7 @@ class QueueItemBuilder:
         )
 
 
-def _gross_amount(trade: IndexedTrade) -> str | None:
+def gross_amount(trade: IndexedTrade) -> str | None:
     """Return quantity times price. The net amount is not used: it may be withheld from the viewer."""
     if trade.quantity is None or trade.price is None or trade.currency not in MINOR_UNITS:
         return None

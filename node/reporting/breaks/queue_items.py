@@ -3,7 +3,9 @@
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import date, timedelta
+from decimal import Decimal
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -15,12 +17,13 @@ from node.reporting.breaks.day_summary import build_viewer
 from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
 from node.reporting.breaks.models import Acts, FigurePair, OpenCause, OpenRow, Words
-from node.reporting.breaks.open_trade import BreakViewer, RejectionSummary
+from node.reporting.breaks.open_trade import BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
 from node.reporting.breaks.problem_texts import describe_problem
-from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder, gross_amount
 from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.breaks.reasons import REFUSING, Kind
+from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.settlement_fails import fail_key, find_settlement_issues
 from node.reporting.breaks.unknown_answers import describe_unknown_answer
 from node.reporting.breaks.unlinked_rejections import describe_files, suggest_resending
@@ -53,22 +56,27 @@ def list_break_items(
     facts: OpenTradeReader,
     rejected: UnresolvedRejections,
 ) -> Iterator[QueueItem]:
-    """Yield an item for each open trade on which the institution must act, and each other rejection."""
+    """Yield each open trade that needs the institution or is overdue, and each other rejection."""
     view, institution = builder.view, builder.institution
     trades, files = facts.of(view, institution, listed, builder.at), describe_files(rejected.messages)
-    indexed, refusals = {one.id: one for one in listed}, {one.id: one.refusal for one in trades}
+    indexed, details = {one.id: one for one in listed}, {one.id: one for one in trades}
     placed = set[str]()
     for cause in facts.causes.of(
         trades, build_viewer(view, institution), sys.maxsize, on_error=view.report_error
     ):
         rows = defaultdict[str, list[OpenRow]](list)
-        for row in cause.rows if cause.acts is not Acts.THEY else ():
+        for row in cause.rows:
             rows[row.trade].append(row)
+        if cause.acts is Acts.THEY:
+            yield from _list_overdue(builder, cause, (indexed[name] for name in rows))
+            continue
         for name, own in rows.items():
             fields, kind = _describe_break(cause, own), _classify(cause, own[0])
-            if kind is QueueCause.REJECTED and (refusal := refusals[name]) is not None:
+            if kind is QueueCause.REJECTED and (refusal := details[name].refusal) is not None:
                 fields |= _describe_rejection(refusal, files)
                 placed.add(refusal.key)
+            elif kind is QueueCause.REFUSED:
+                fields |= _describe_rejected_funds(indexed[name], details[name])
             yield builder.for_trade(indexed[name], kind, **fields)
     for one in rejected.messages:
         if one.key not in placed:
@@ -77,6 +85,40 @@ def list_break_items(
                 "reference": one.reference or one.file_name or NO_NAME,
             }
             yield builder.without_trade(one.at, QueueCause.REJECTED, **fields)
+
+
+def _list_overdue(
+    builder: QueueItemBuilder, cause: OpenCause, trades: Iterable[IndexedTrade]
+) -> Iterator[QueueItem]:
+    """Yield the trades that still wait for somebody else after their trade date and their deadline."""
+    kind = cause.key.partition("-")[0]
+    if kind == Kind.HELD:  # the providers' alarms cover that
+        return
+    title = words(
+        "queue_overdue_unsent" if kind == Kind.ONE_SIDED else "queue_overdue_other", cause=cause.title
+    )
+    texts: dict[str, Any] = {
+        "title": title,
+        "step": words("advice_overdue"),
+        "summary": None if kind == Kind.ONE_SIDED else title,
+    }
+    for trade in trades:
+        if trade.rejected_by is None and builder.is_after_trade_date(trade):
+            item = builder.for_trade(trade, QueueCause.OVERDUE, **texts)
+            if item.overdue:
+                yield item
+
+
+def _describe_rejected_funds(trade: IndexedTrade, details: OpenTrade) -> dict[str, Any]:
+    """Name the rejected funds and their value, unless they are the whole trade."""
+    quantity = Decimal(details.rejected_quantity or 0)
+    if quantity in (0, trade.quantity):
+        return {}
+    accounts = ", ".join(one.code for one in list_rejected_funds(details.funds))
+    return {
+        "note": words("queue_only_funds", accounts=accounts),
+        "amount": gross_amount(replace(trade, quantity=quantity)),
+    }
 
 
 def _classify(cause: OpenCause, row: OpenRow) -> QueueCause:
@@ -109,6 +151,7 @@ def _describe_rejection(refusal: RejectionSummary, files: Mapping[int, Words]) -
     return {
         "group": QueueCause.REJECTED.value,
         "title": _name_rejection(refusal, why),
+        "summary": words("queue_rejected_short", problems=why),
         "step": suggest_resending(refusal),
         "note": file,
         "message": refusal.reference or None,

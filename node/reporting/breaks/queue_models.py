@@ -25,6 +25,8 @@ class QueueCause(StrEnum):
     REFUSED = "refused"  # the counterparty or the trust bank does not accept the trade or its figures
     UNSENT = "unsent"  # the institution has not sent its side, or not all of it
     REJECTED = "rejected"  # a message of the institution was not accepted
+    UPLOAD = "upload"  # an upload was turned down, or not approved in time
+    OVERDUE = "overdue"  # the trade date and the deadline have passed, and the other side has yet to act
     CONSENT = "consent"
     APPROVAL = "approval"
     SETTLEMENT = "settlement"
@@ -60,7 +62,8 @@ class QueueItem(OutputModel):
 
     group: shared by items with the same explanation. title: what is wrong. step: what to do. note: more
     about it, such as the accepted trades of its file. day: the trade date, or else the day on which it arose.
-    amount, currency: the trade's quantity times price. figure: the first mismatch. more_figures: how many
+    amount, currency: quantity times price of the trade, or of its rejected funds.
+    figure: the first mismatch. more_figures: how many
     others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
     reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
     it off the queue. recurring: a change of the rules would end this difference. message, file: the

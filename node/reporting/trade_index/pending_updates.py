@@ -249,7 +249,7 @@ class PendingUpdates:
             if (old := self._entries.get(half)) is not None:
                 numbers |= {kept.trade.id: number for number, kept in old.shown.items()}
         places, shown = list[CountKey](), dict[int, PendingTrade]()
-        for one, _ in group.trades:
+        for one in (each.summary for each in group.trades):
             places.append((one.trade_date.toordinal(), one.broker, one.investor, one.status))
             self._opened.setdefault(places[-1][:3], one.opened)
             if one.id in to_list:

@@ -17,6 +17,7 @@ from node.pipeline.publishing.replication import Replication
 from node.reporting.inspection.store_reader import KnownRules
 from node.web.action_handlers import (
     approvals,
+    assignments,
     dismissals,
     notes,
     rule_changes,
@@ -41,6 +42,7 @@ HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "act on many": (trade_requests.handle_bulk_action, LockScope.TRADES),
     "answer": (approvals.handle_approval, None),  # takes the lock itself, and waits for the ledger without it
     "answer details": (ssi_changes.handle_ssi_approval, LockScope.DETAILS),
+    "assign": (assignments.handle_assignment, None),
     "correct": (trade_requests.handle_correction, LockScope.TRADES),
     "dismiss": (dismissals.handle_dismissal, None),
     "list": (uploads.handle_upload, LockScope.TRADES),

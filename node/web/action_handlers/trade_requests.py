@@ -17,6 +17,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.approval_gate import submit
 from node.web.action_handlers.preparation import ChosenAction, build_dispatch
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
+from node.web.trade_actions.amendments import build_figure_form
 from node.web.trade_actions.available_actions import (
     AvailableActions,
     find_available_actions,
@@ -24,7 +25,6 @@ from node.web.trade_actions.available_actions import (
     may_act,
 )
 from node.web.trade_actions.cancellations import clean_reason, is_valid_reason, with_reason
-from node.web.trade_actions.corrections import build_correction
 from node.web.trade_actions.offers import TradeAction, list_touched
 from node.web.users.user import User
 
@@ -53,7 +53,7 @@ async def handle_correction(tools: HandlerContext, person: User, what: Mapping[s
     def choose(now: AvailableActions) -> TradeAction | ActionStatus:
         if now.standing is None or now.standing.position != seen:
             return ActionStatus.CHANGED
-        return build_correction(now.standing, typed).offer or ActionStatus.CHANGED
+        return build_figure_form(now.standing, typed).offer or ActionStatus.CHANGED
 
     key = _digest(str(seen), *(f"{name} {typed[name]}" for name in sorted(typed)))
     return await _do(tools, person, _Request(str(what["trade"]), key, "", choose))

@@ -27,9 +27,10 @@ from node.web.api.endpoints import Endpoint
 from node.web.api.parameters import NoParameters
 from node.web.api.query_runner import QueryRunner
 from node.web.api.trades import load_trade_details
+from node.web.trade_actions.amendments import build_figure_form
 from node.web.trade_actions.available_actions import find_available_actions
 from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
-from node.web.trade_actions.corrections import FigureFault, build_correction
+from node.web.trade_actions.corrections import CorrectionForm, FigureFault
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.party_state import load_party_state
 from node.web.trade_actions.preview import list_changes
@@ -92,6 +93,7 @@ class TradeActs(OutputModel):
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
     and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
     request. further_acts: withdraw, dispute, retract, pair and release.
+    amendable: the figures of an agreed trade. Sent as `figures`, they ask the counterparty for its consent.
     """
 
     trade: str
@@ -100,6 +102,7 @@ class TradeActs(OutputModel):
     acts: tuple[OfferedAct, ...]
     figures: tuple[OwnFigure, ...]
     further_acts: tuple[FurtherAct, ...] = ()
+    amendable: tuple[OwnFigure, ...] = ()
 
 
 class ActWanted(OutputModel):
@@ -217,7 +220,11 @@ def _looked_at(
 
 def _wrong(standing: PartyTradeState, figures: Mapping[str, str]) -> Iterator[Problem]:
     """Yield a problem for each unknown or invalid figure."""
-    funds = build_correction(standing, figures).funds
+    form = build_figure_form(standing, figures)
+    if form.is_too_long:
+        text = "this replaces more messages than one request holds: amend fewer funds at a time"
+        yield _problem("figures", "", Rule.NOT_ALLOWED, text)
+    funds = form.funds
     known = {f"{fund.place}/{one.name}": one for fund in funds for one in fund.figures if not one.follows}
     for name, value in figures.items():
         if name not in known:
@@ -233,6 +240,7 @@ _FAULTS: Final = {
     FigureFault.NUMBER: (Rule.MALFORMED, 'not a number: write it as "56910"'),
     FigureFault.DECIMALS: (Rule.DECIMALS, "more decimals than the currency has: round it"),
     FigureFault.RANGE: (Rule.OUT_OF_RANGE, "negative, nothing or too long: correct it"),
+    FigureFault.DATE: (Rule.MALFORMED, 'not a date from the trade date on: write it as "2026-11-25"'),
     FigureFault.SUM: (Rule.SUM, "the funds do not add up to the whole trade any more: correct one of them"),
     FigureFault.CONVERSION: (Rule.SUM, "the net amount at this rate is {calculated}: correct amount or rate"),
     FigureFault.ARITHMETIC: (Rule.SUM, "the other figures give {calculated}: correct it, or leave it out"),
@@ -249,7 +257,13 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | 
         return None
     found = find_available_actions(view, rights, trade)
     standing = found.standing if not found.is_under_way else None
-    own = build_correction(standing, {}).funds if standing is not None else ()
+    form = build_figure_form(standing, {}) if standing is not None else CorrectionForm()
+    figures = tuple(
+        OwnFigure(field=f"{fund.place}/{one.name}", yours=one.own, theirs=one.theirs)
+        for fund in form.funds
+        for one in fund.figures
+        if not one.follows
+    )
     return TradeActs(
         trade=trade,
         seen=found.standing.position if found.standing is not None else 0,
@@ -262,12 +276,8 @@ def _acts_of(view: StoreReader, rights: AccessRights, name: str) -> TradeActs | 
         further_acts=tuple(
             _further(standing, one) for one in found.offers if standing and one.act in FURTHER
         ),
-        figures=tuple(
-            OwnFigure(field=f"{fund.place}/{one.name}", yours=one.own, theirs=one.theirs)
-            for fund in own
-            for one in fund.figures
-            if not one.follows
-        ),
+        figures=() if form.is_amendment else figures,
+        amendable=figures if form.is_amendment else (),
     )
 
 

@@ -13,6 +13,8 @@ from adapters.clock import current_time
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store import outcome_table
 from node.pipeline.clients.permissions import AccessRights
+from node.pipeline.trade_notes.case import TradeCase
+from node.reporting.breaks.assignments import find_assignments, is_in_force
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.dismissals import filter_dismissed
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
@@ -32,6 +34,7 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 from node.web.action_handlers.notes import NoteThread, load_note_thread
 from node.web.api.queue_approvals import ApprovalItems
+from node.web.api.queue_uploads import UnsentUploadItems
 
 ITEMS_MAX: Final = 1_000  # in one response
 ITEM_SOURCES: Final[tuple[Callable[[QueueItemBuilder], Iterable[QueueItem]], ...]] = ()
@@ -55,6 +58,7 @@ class WorkQueueReader:
         self._facts = OpenTradeReader()
         self._settlement = SettlementItems()
         self._approvals = ApprovalItems()
+        self._uploads = UnsentUploadItems()
         self._listed: Sequence[IndexedTrade] = ()
 
     def read(self, view: StoreReader, index: TradeIndex, at: datetime, seconds_max: float = 1.0) -> WorkQueue:
@@ -70,13 +74,11 @@ class WorkQueueReader:
         items = {one.key: one for one in list_break_items(builder, self._listed, self._facts, rejected)}
         items |= {one.key: one for one in self._approvals.list_items(builder, items)}
         items |= {one.key: one for one in self._settlement.list_items(builder, failing, rejected)}
+        items |= {one.key: one for one in self._uploads.list_items(builder)}
         further = [one for list_items in ITEM_SOURCES for one in list_items(builder)]
         dismissed = filter_dismissed(view.connection, institution, (one.dismissible or "" for one in further))
         items |= {one.key: one for one in further if one.dismissible not in dismissed}
-        trades = {one.id: one for one in listed}
-        for thread in list_open_threads(view, institution, halves):
-            if thread.trade in trades and (item := _with_notes(builder, trades[thread.trade], thread, items)):
-                items[item.key] = item
+        _add_notes_and_assignees(builder, items, listed, halves)
         return WorkQueue(
             institution=view.name_of(institution),
             institution_lei=institution,
@@ -120,13 +122,25 @@ def list_open_threads(view: StoreReader, institution: str, halves: set[str]) -> 
             yield thread
 
 
+def _add_notes_and_assignees(
+    builder: QueueItemBuilder, items: dict[str, QueueItem], listed: Sequence[IndexedTrade], halves: set[str]
+) -> None:
+    trades, cases = {one.id: one for one in listed}, dict[str, TradeCase]()
+    for thread in list_open_threads(builder.view, builder.institution, halves):
+        if thread.trade in trades and (item := _with_notes(builder, trades[thread.trade], thread, items)):
+            items[item.key], cases[item.key] = item, thread.case
+    for key, one in find_assignments(builder.view.connection, builder.institution, items).items():
+        if is_in_force(one, cases.get(key)):
+            items[key] = items[key].model_copy(update={"assignee": one.words or None, "assignee_firm": None})
+
+
 def _with_notes(
     builder: QueueItemBuilder, trade: IndexedTrade, thread: NoteThread, items: dict[str, QueueItem]
 ) -> QueueItem | None:
     """Return a trade's item with its assignee and reminder. A reminder queues a waiting trade too."""
     case, item, name_of = thread.case, items.get(trade.id), builder.view.name_of
     reminder = case.reminder if case.awaits_reply_from(builder.institution) else None
-    if item is None and reminder is not None:
+    if reminder is not None and (item is None or item.cause is QueueCause.OVERDUE):
         title = words("queue_reminded", name=name_of(reminder.institution))
         item = builder.for_trade(trade, QueueCause.REMINDER, title=title, step=words("advice_reminder"))
     if item is None:

@@ -14,6 +14,7 @@ from node.pipeline.settlement.on_hold import is_release
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
 from node.pipeline.trade_notes.trade_note import TradeNoteRecord
 from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
+from node.reporting.breaks.assignments import ASSIGN
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import resolve_trade_id
@@ -65,7 +66,9 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
             ),
             **_describe_trade(view, institution, record.trade),
         )
-    build = {DISMISSAL: _dismissal_entry, RULE_CHANGE: _rule_change_entry}.get(record.act, _action_entry)
+    build = {ASSIGN: _queue_item_entry, DISMISSAL: _queue_item_entry, RULE_CHANGE: _rule_change_entry}.get(
+        record.act, _action_entry
+    )
     return build(view, record, position)
 
 
@@ -83,7 +86,7 @@ def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> Au
     )
 
 
-def _dismissal_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
+def _queue_item_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
     about: dict[str, Any] = {"references": (action.offer,) if action.offer else ()}
     return AuditEntry(
         action=action.act,
@@ -91,7 +94,9 @@ def _dismissal_entry(view: StoreReader, action: UserAction, position: int | None
         channel="page",
         by=_step(view, action, position),
         **(
-            about if action.trade == WHOLE_UPLOAD else _describe_trade(view, action.institution, action.trade)
+            about
+            if action.trade in (WHOLE_UPLOAD, ASSIGN)
+            else _describe_trade(view, action.institution, action.trade)
         ),
     )
 

@@ -23,10 +23,11 @@ from node.web.page.change_tables import ChangeTable, tabulate_changes
 from node.web.page.fund_figures import field_label, field_order
 from node.web.page.node_client import ActionClient
 from node.web.page.views import Viewer
+from node.web.trade_actions.amendments import build_figure_form
 from node.web.trade_actions.amounts import WrongAmount
 from node.web.trade_actions.available_actions import find_available_actions
 from node.web.trade_actions.cancellations import REASON_CHARACTERS_MAX
-from node.web.trade_actions.corrections import CorrectionForm, build_correction
+from node.web.trade_actions.corrections import CorrectionForm
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.preview import TradeAmount, list_amounts, list_changes
 from node.web.trade_actions.simulation import PredictedResult, predict_result
@@ -92,7 +93,7 @@ def build_action_panel(
     found = find_available_actions(view, rights, trade)
     if found.standing is None or found.is_under_way:
         return ActionPanel(is_under_way=found.is_under_way)
-    own = build_correction(found.standing, typed)
+    own = build_figure_form(found.standing, typed)
     follows = predict_result(view, rights.institution, trade, own.offer.said) if own.offer else None
     pairings = [_content(one) for one in found.offers if one.act is Act.PAIR]
     offers = (

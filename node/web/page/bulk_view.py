@@ -5,7 +5,7 @@ Each trade is sent only as the review showed it, so that screen does not refresh
 
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
 from typing import Final
@@ -15,6 +15,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route, http_erro
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import Permission
 from node.reporting.breaks.models import Words
+from node.reporting.breaks.queue_models import QueueCause, QueueItem
 from node.reporting.inspection.security_names import SecurityNames
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import TradeSummary
@@ -24,6 +25,7 @@ from node.web.page.actions_view import NAME_CHARACTERS_MAX, ActionButton, descri
 from node.web.page.approvals_view import list_proposal_cards, own_reference, submit_approval
 from node.web.page.correct_view import Framed
 from node.web.page.node_client import ActionClient
+from node.web.page.queue_table import load_queue
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.trade_actions.bulk import (
@@ -81,11 +83,11 @@ class BulkRow:
 
 @dataclass(frozen=True, slots=True)
 class LeftOutRow:
-    """A trade that the action leaves out. label: None if the user's firm has no trade of that name."""
+    """An item that the action leaves out. label: of its trade, if any. why: has a text "excluded_WHY"."""
 
     name: str
     label: TradeLabel | None
-    why: Exclusion
+    why: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,6 +170,9 @@ class _BulkForms:
         page = await self.sources.ask(
             lambda store, _: _build_screen(store, reader, action, names), reader.language
         )
+        if keys := _repeated(call, "item"):
+            items = {one.key: one for one in (await load_queue(self.sources, reader)).items}
+            page = replace(page, left_out=(*page.left_out, *(_leave_out(items.get(key)) for key in keys)))
         values = {"page": page, "back": read_back(form), "reason": form.get("reason", ""), "fault": fault}
         return self.framed(ViewResult("bulk.html", values | {"path": PATH}), call, reader)
 
@@ -176,6 +181,15 @@ def _repeated(call: HttpRequest, field: str) -> list[str]:
     """Return the distinct values of a field of a form that the guard has already checked."""
     pairs = parse_qsl(call.body.decode())
     return list(dict.fromkeys(value for name, value in pairs if name == field))
+
+
+def _leave_out(item: QueueItem | None) -> LeftOutRow:
+    """Account for a selected item that is no open trade. item: None if it has left the queue."""
+    if item is None:
+        return LeftOutRow("–", None, "gone")
+    return LeftOutRow(
+        item.reference, None, "rejected_message" if item.cause is QueueCause.REJECTED else "other_item"
+    )
 
 
 def _limit(action: str) -> int:

@@ -14,10 +14,13 @@ from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import TOKEN, Form, PageAccess
 from node.web.page.actions_view import BACK, build_action_panel, read_back, redirect_to_trade
+from node.web.page.day_fields import to_iso_day
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.trade_view import TradeScreen, build_trade_page, show_trade_page
 from node.web.page.views import Viewer, ViewResult
+from node.web.trade_actions.amendments import DATE_FIELD
+from node.web.trade_actions.simulation import PredictedResult
 
 FORM_BYTES_MAX = 256 * 1024
 SEEN, SEEN_DIGITS_MAX = "seen", 18
@@ -49,6 +52,8 @@ class _Correcting:
         own, told = found.acts.own, ActionStatus.LATER.value
         if own.is_wrong:
             told = "wrong"
+        elif own.is_too_long or (own.is_amendment and found.acts.foreseen is PredictedResult.REFUSED):
+            told = "not_amendable"
         elif own.offer is None and found.acts.seen == _seen(form):
             told = "same"
         elif self.asking is not None:
@@ -88,7 +93,11 @@ class _Correcting:
 
 
 def _figures(form: Form) -> dict[str, str]:
-    return {name: text for name, text in form.items() if name not in (TOKEN, SEEN, BACK)}
+    return {
+        name: to_iso_day(text) if name == DATE_FIELD else text
+        for name, text in form.items()
+        if name not in (TOKEN, SEEN, BACK)
+    }
 
 
 def _seen(form: Form) -> int:

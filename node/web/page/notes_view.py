@@ -12,6 +12,7 @@ from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.pipeline.trade_notes.trade_note import TEXT_CHARACTERS, Saying, TradeNoteRecord
+from node.reporting.breaks.assignments import find_assignments, is_in_force
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.notes import load_note_thread
 from node.web.action_handlers.protocol import ActionStatus
@@ -43,7 +44,7 @@ class NotesPanel:
 
     turn, last: the ids of the last assignment and note, which the forms send back. can_write: the user may
     add notes. is_open: the trade can be assigned or reminded of. can_remind: no own reminder is unanswered.
-    reminder: the counterparty's, if unanswered.
+    reminder: the counterparty's, if unanswered. assignee: a colleague who was assigned in the queue since.
     """
 
     said: tuple[NoteLine, ...]
@@ -54,6 +55,7 @@ class NotesPanel:
     is_open: bool
     can_remind: bool
     reminder: NoteLine | None
+    assignee: str = ""
 
     @property
     def can_hand_back(self) -> bool:
@@ -75,9 +77,14 @@ def build_notes_panel(view: StoreReader, rights: AccessRights, trade: str) -> No
         else None
     )
     speaks = rights.institution in view.register.now.served_by(view.settings.sp) and not view.network.shadow
+    hand, assignee = shown(case.hand) if case.hand is not None else None, ""
+    for one in find_assignments(view.connection, rights.institution, [spoken.trade]).values():
+        if spoken.is_open and is_in_force(one, case):
+            hand, assignee = hand if hand and hand.firm else None, one.words
     return NotesPanel(
         said=notes,
-        hand=shown(case.hand) if case.hand is not None else None,
+        hand=hand,
+        assignee=assignee,
         turn=case.turn,
         last=case.last,
         can_write=may_act(rights) and speaks,

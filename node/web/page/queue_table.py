@@ -5,9 +5,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
+from decimal import Decimal
 from functools import partial
 from threading import Lock
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 from urllib.parse import quote, urlencode
 from weakref import WeakKeyDictionary
 from zoneinfo import ZoneInfo
@@ -37,8 +38,7 @@ from node.web.users.user import User
 
 PAGE_ITEMS: Final = 100
 GROUPS_MAX: Final = 6  # with their own advice; the others stand under their cause
-TEXT_CHARACTERS_MAX: Final = 240  # about two lines; a longer text is folded
-_LEAD: Final = re.compile(r"(.{20,180}(?:[.;](?= )|。)|.{180})\s*", re.DOTALL)
+TEXT_CHARACTERS_MAX: Final = 120  # a longer title takes one line, and opens
 _NUMBERS: Final = (*FIGURES, "funds_quantity", "settlement_amount")
 _DIFFERENCES: Final = (
     QueueCause.QUANTITY,
@@ -52,6 +52,7 @@ _BULK_ACTIONS: Final = {
     QueueCause.CONSENT: "consent refuse",
     QueueCause.REJECTED: "",
     QueueCause.REMINDER: "withdraw",
+    QueueCause.OVERDUE: "withdraw",
 }
 _READERS: Final = WeakKeyDictionary[PageData, dict[tuple[str, str], tuple[WorkQueueReader, Lock]]]()
 
@@ -59,12 +60,14 @@ _READERS: Final = WeakKeyDictionary[PageData, dict[tuple[str, str], tuple[WorkQu
 class TodayQuery(QueueFilter):
     """The home screen's URL parameters: the queue's filters, of which `day` also chooses the day's progress.
 
-    all_of: the key of a waiting group to expand. every: a section of the day to expand.
+    all_of: the key of a waiting group to expand. every: a section of the day to expand. sort: a column,
+    with "-" before it for descending order.
     """
 
     day: TypedDay | None = None
     mine: bool = False
     page: Annotated[int, Field(ge=1)] = 1
+    sort: Annotated[str, Field(pattern="^(-?(due|reference|security|counterparty|cause|value))?$")] = ""
     all_of: str = ""
     every: str = ""
 
@@ -104,9 +107,12 @@ class QueueRow:
         return "trade" if self.item.trade and self.item.key == self.item.trade.id else "item"
 
     def described(self, say: Translator) -> tuple[str, str]:
-        """Say what is wrong: the row's text, and the folded rest of a long one."""
+        """Say what is wrong: the row's text, and the details that it opens to, if any."""
         short = say.texts.get(f"queue_short_{self.item.group.partition('-')[0]}")
-        return split_long_text(short or in_language(self.item.title, say.language))
+        title = short or in_language(self.item.title, say.language)
+        if self.item.summary is not None:
+            return in_language(self.item.summary, say.language), title
+        return title, title if len(title) > TEXT_CHARACTERS_MAX else ""
 
     def compared(self, say: Translator) -> tuple[Pieces, Pieces]:
         """Format both sides' values of the first mismatch."""
@@ -170,7 +176,12 @@ def build_table(
     is_mine = partial(_is_mine, reader.person)
     items = [one for one in queue.items if asked.matches(one) and (not asked.mine or is_mine(one))]
     page = min(asked.page, max(1, -(-len(items) // PAGE_ITEMS)))
-    shown = select_page(queue, items, (page - 1) * PAGE_ITEMS, PAGE_ITEMS)
+    shown = select_page(
+        queue,
+        sort_by_column(items, asked.sort, say) if asked.sort else items,
+        (page - 1) * PAGE_ITEMS,
+        PAGE_ITEMS,
+    )
     back = asked.link(page=page)
     return QueueTable(
         whole=queue,
@@ -200,10 +211,32 @@ def compare_values(
     return highlight_difference(*both)
 
 
-def split_long_text(text: str) -> tuple[str, str]:
-    """Split a long text after its first clauses, into what a row shows and what opens on a click."""
-    lead = _LEAD.match(text) if len(text) > TEXT_CHARACTERS_MAX else None
-    return (lead[1], text[lead.end() :]) if lead else (text, "")
+def sort_by_column(items: Sequence[QueueItem], order: str, say: Translator) -> list[QueueItem]:
+    """Sort by a column, descending after "-". Empty cells come last, and ties keep the queue's order."""
+    column, is_descending = order.removeprefix("-"), order.startswith("-")
+    keys = {one.key: _sort_key(one, column, say) for one in items}
+    filled = sorted(
+        (one for one in items if keys[one.key]), key=lambda one: keys[one.key], reverse=is_descending
+    )
+    if column == "value":  # amounts of different currencies are not compared
+        filled.sort(key=lambda one: one.currency or "")
+    return [*filled, *(one for one in items if not keys[one.key])]
+
+
+def _sort_key(item: QueueItem, column: str, say: Translator) -> tuple[Any, ...]:
+    match column:
+        case "reference":  # A9 before A10
+            return (re.sub(r"\d+", lambda number: number[0].zfill(20), item.reference.casefold()),)
+        case "security":
+            return (in_language(item.trade.security, say.language).casefold(),) if item.trade else ()
+        case "counterparty":
+            return (item.trade.counterparty.casefold(),) if item.trade else ()
+        case "cause":
+            return say(f"cause_{item.cause}"), item.figure.field if item.figure else "", item.group
+        case "value":
+            return (Decimal(item.amount),) if item.amount is not None else ()
+        case _:
+            return (item.deadline,)
 
 
 def _can_approve(person: User, item: QueueItem) -> bool:
@@ -229,6 +262,7 @@ def _build_row(item: QueueItem, person: User, zone: ZoneInfo, back: str) -> Queu
         if item.trade is not None and item.key == item.trade.id:
             actions += _BULK_ACTIONS.get(item.cause, "accept withdraw dispute").split()
         actions += ["dismiss"] if item.dismissible else []
+    actions += ["assign"] if person.may(Permission.ACT) else []
     link = _link(item, back, can_approve=can_approve)
     return QueueRow(item, item.deadline.astimezone(zone), link, " ".join(actions), can_approve)
 

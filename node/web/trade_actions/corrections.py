@@ -53,6 +53,7 @@ class FigureFault(StrEnum):
     NUMBER = "number"  # not a number
     DECIMALS = "decimals"  # more than the currency has
     RANGE = "range"  # negative, or too long
+    DATE = "date"  # not a date, or before the trade date
     SUM = "sum"  # the quantities do not add up to the block's
     CONVERSION = "conversion"  # the settlement amount is not the net amount at the rate
     ARITHMETIC = "arithmetic"  # the gross or net amount does not follow from the other figures
@@ -99,10 +100,15 @@ class EditedFund:
 
 @dataclass(frozen=True, slots=True)
 class CorrectionForm:
-    """A correction form's state. offer: the action to send; None if invalid or unchanged."""
+    """A correction form's state. offer: the action to send; None if invalid or unchanged.
+
+    is_too_long: the amendment would replace more messages than one request can hold.
+    """
 
     funds: tuple[EditedFund, ...] = ()
     offer: TradeAction | None = None
+    is_amendment: bool = False
+    is_too_long: bool = False
 
     @property
     def is_wrong(self) -> bool:
@@ -110,7 +116,9 @@ class CorrectionForm:
         return any(figure.fault for fund in self.funds for figure in fund.figures)
 
 
-def build_correction(standing: PartyTradeState, typed: Mapping[str, str]) -> CorrectionForm:
+def build_correction(
+    standing: PartyTradeState, typed: Mapping[str, str], *, has_new_terms: bool = False
+) -> CorrectionForm:
     """Apply a user's edits, keyed like "JP:F1/0/commission", to their side's figures of a trade."""
     if not standing.is_open or standing.asked:
         return CorrectionForm()
@@ -137,9 +145,9 @@ def build_correction(standing: PartyTradeState, typed: Mapping[str, str]) -> Cor
     if own is not None and funds:
         funds.insert(0, _block_shown(standing, own, block or own, is_bond=is_bond))
     found = CorrectionForm(tuple(funds))
-    if found.is_wrong or not changed:
+    if found.is_wrong or not (changed or has_new_terms):
         return found
-    groups = tuple(_restated(standing, changed, block))
+    groups = tuple(_restated(standing, changed, block, is_whole=has_new_terms or bool(standing.superseded)))
     if not all(is_valid_message(message) for together in groups for message in together):
         return replace(found, funds=tuple(map(_not_adding_up, funds)))
     return replace(
@@ -386,13 +394,17 @@ def _of_block(block: BlockFigures, name: str, *, is_bond: bool) -> str:
 
 
 def _restated(
-    standing: PartyTradeState, changed: Mapping[str, FundFigures], block: BlockFigures | None
+    standing: PartyTradeState,
+    changed: Mapping[str, FundFigures],
+    block: BlockFigures | None,
+    *,
+    is_whole: bool,
 ) -> Iterator[Group]:
-    """Yield replacements for the groups that hold a changed fund or the changed block."""
+    """Yield replacements for the groups that hold a changed fund or the changed block, or for all."""
     places = {message.reference: found for message, found in _calculated(standing)}
     for together in standing.said:
         is_changed = any(place in changed for one in together for place in places.get(one.reference, ()))
-        if is_changed or (block is not None and last_block(together) is not None):
+        if is_whole or is_changed or (block is not None and last_block(together) is not None):
             yield tuple(
                 _with_their_days(
                     message, _with(message, places.get(message.reference, ()), changed, block), standing.heard

@@ -111,6 +111,7 @@ class PartyTradeState:
     partners: tuple[LikelyPartner, ...] = ()
     agreed: AgreedTrade | None = None
     has_trust_bank: bool = False
+    superseded: tuple[Group, ...] = ()  # own statements in whose place a consent to an amendment stands
     on_hold: tuple[SettlementInstruction, ...] = ()
 
     @property

@@ -1,18 +1,22 @@
 """Load a trade's state, as one party sees it, from the store."""
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from canonical.contracts.facade import Change, Half, change_key, half_key, link_in, links_of
 from canonical.hearing import waits
 from canonical.identifiers import Party
 from canonical.message import Kind, Message, Role
-from canonical.result import Partner, Source, TradeStatus, parting
+from canonical.result import Partner, Result, Source, TradeStatus, parting
 from canonical.rules import Rules
 from node.consortium.network_state.rules_history import RulesUnavailableError
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
+from node.pipeline.history.agreed_trades import states_agreement
+from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.sides import list_messages_in_force
+from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.on_hold import list_releasable
 from node.reporting.inspection.own_terms import find_record
 from node.reporting.inspection.released_state import read_released_state
@@ -20,6 +24,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import read_trade
 from node.reporting.inspection.trades import find_near_match
 from node.web.trade_actions.offers import DEFAULT_RULES, LikelyPartner, OwnResponse, PartyTradeState
+from node.web.trade_actions.restatement import Group, Stating
 
 _DISPUTING = (Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE)
 _OPEN = (
@@ -52,6 +57,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         position=max(sides.position, told.last.position if told.last is not None else 0),
         role=role,
         said=sides.said,
+        superseded=_load_superseded(view, trade, role, sides.said) if half.agreed else (),
         heard=sides.heard,
         waits=sides.waits,
         matched=frozenset(key for key, of in told.funds.items() if all(one.status.is_matched for one in of)),
@@ -72,6 +78,22 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         on_hold=list_releasable(view.connection, institution, trade),
         has_trust_bank=any(map(_has_trust_bank, filter(None, (half, paired)))),
     )
+
+
+def _load_superseded(view: StoreReader, trade: str, role: Role, said: Sequence[Group]) -> tuple[Group, ...]:
+    """Load the party's last agreed statements, if only its consent to an amendment is in force."""
+    if not said or any(isinstance(one, Stating) for together in said for one in together):
+        return ()
+    groups = defaultdict[str, list[Message]](list)
+    for result in filter(
+        states_agreement, map(Result.model_validate_json, iter_results(view.connection, trade))
+    ):
+        sources = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
+        for one in load_statements(view.connection, result, (one for one in sources if one.author is role)):
+            groups[one.source.raw].append(one.message)
+        if groups:
+            break
+    return tuple(map(tuple, groups.values()))
 
 
 def _has_trust_bank(half: Half) -> bool:

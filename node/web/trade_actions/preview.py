@@ -16,6 +16,7 @@ from canonical.rules.rounding import Mode
 from canonical.settlement.conditions import adopt_conditions, flatten_settlement
 from canonical.trade import Allocation, FundFigures, Side
 from node.consortium.setup.page_settings import Act
+from node.web.trade_actions.amendments import restate_as_agreed
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction
 from node.web.trade_actions.restatement import Calculated, Stating, figures_by_account, last_block
 
@@ -52,6 +53,7 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
         for place, values in before.items():  # within a tolerance, the firm's figures may be other ones
             values |= {name: value for name, value in ours.get(place, {}).items() if name in values}
     elif offer.act in _CORRECTING:
+        own = tuple(chain.from_iterable(restate_as_agreed(standing))) or own
         before, after = (_snapshot(one, with_links=True) for one in (own, _after(standing, offer)))
     elif offer.act is Act.ACCEPT:
         before = _snapshot(own)
@@ -91,7 +93,8 @@ def _agreed_amounts(agreed: AgreedTrade) -> tuple[TradeAmount, ...]:
 
 
 def _after(standing: PartyTradeState, offer: TradeAction) -> tuple[Message, ...]:
-    return _applied(tuple(chain.from_iterable(standing.said)), tuple(chain.from_iterable(offer.said)))
+    own = restate_as_agreed(standing) or standing.said
+    return _applied(tuple(chain.from_iterable(own)), tuple(chain.from_iterable(offer.said)))
 
 
 def _applied(before: Sequence[Message], sent: Sequence[Message]) -> tuple[Message, ...]:

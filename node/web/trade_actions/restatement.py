@@ -60,6 +60,12 @@ def restate_messages(
     yield from taking.beside
 
 
+def adopt_figures(said: Sequence[Group], source: Confirmation, *, with_block: bool) -> tuple[Group, ...]:
+    """Return all of a party's messages with another message's figures, under their own references."""
+    taking = _Restater(said, [source], frozenset(), with_block=with_block)
+    return tuple(tuple(map(taking.adopt, together)) for together in said)
+
+
 def build_confirmation(said: Sequence[Group], heard: Sequence[Message]) -> Group:
     """Build a broker's confirmation from the investor's figures, plus an execution notice if needed."""
     own = [one for together in said for one in together if isinstance(one, ExecutionNotice)]
@@ -114,11 +120,11 @@ class _Restater:
 
     def changes(self, message: Message) -> bool:
         """Return whether a message needs replacing."""
-        return self._taken(message) != message
+        return self.adopt(message) != message
 
     def instead(self, message: Message) -> Message:
         """Return a message's replacement, or its cancellation if no fund is left."""
-        taken = self._taken(message)
+        taken = self.adopt(message)
         if isinstance(taken, Calculated) and not taken.funds:
             return Cancellation(
                 reference=UNNAMED,
@@ -128,7 +134,8 @@ class _Restater:
             )
         return taken.model_copy(update={"reference": UNNAMED, "replaces": message.reference})
 
-    def _taken(self, message: Message) -> Message:
+    def adopt(self, message: Message) -> Message:
+        """Return a message with the counterparty's figures."""
         if not isinstance(message, Stating):
             return message
         changes: dict[str, object] = {}
