@@ -299,7 +299,7 @@ class PendingUpdates:
 def _read_listed(store: sqlite3.Connection, groups: Iterable[HalfGroup]) -> dict[str, PendingTrade]:
     """Read the trades that are open or would fail. The others are only counted."""
     trades = [trade for group in groups for trade in group.trades]
-    may_fail = _may_fail(store, [summary for summary, _ in trades])
+    may_fail = _may_fail(store, [one.summary for one in trades])
     entries = read_entries(
         store, [one for one in trades if one.summary.is_open or one.summary.id in may_fail]
     )

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
-from typing import Final
+from typing import Final, NamedTuple
 from zoneinfo import ZoneInfo
 
 from canonical.message import Cancellation
@@ -21,58 +21,62 @@ from node.web.trade_actions.approval import DAYS_BACK
 
 REFERENCES_MAX: Final = 20  # named of one upload
 _UNSENT: Final = """
-    SELECT own.id, answer.deed FROM deed AS own
+    SELECT own.id, answer.deed, answer.id IS NULL AND own.day >= ?2 FROM deed AS own
     LEFT JOIN deed AS answer ON answer.institution = ?1 AND answer.id = 'answer:' || own.id
     WHERE own.institution = ?1 AND own.id > 'propose:-:' AND own.id < 'propose:-;'
-    AND iif(answer.id IS NULL, own.day < ?2, answer.deed ->> 'did' = 'turned down')
+    AND answer.deed ->> 'did' IS NOT 'approved' ORDER BY own.position DESC
 """
-_UNLESS_REPLACED: Final = """
-    SELECT deed FROM deed AS own WHERE institution = ?1 AND id = ?2 AND NOT EXISTS (
-        SELECT 1 FROM deed AS later WHERE institution = ?1 AND day = own.day AND position > own.position
-        AND +trade = '-' AND later.deed ->> 'act' = 'list' AND later.deed ->> 'did' IN ('acted', 'proposed')
-        AND later.deed ->> 'words' = own.deed ->> 'words')
-"""  # on a later day, a file of the same name has other trades
+_PROPOSAL: Final = "SELECT deed FROM deed WHERE institution = ? AND id = ?"
+
+
+class _Upload(NamedTuple):
+    """A proposal without its file. missing: the firm's name of each unsent trade, by its new reference."""
+
+    proposal: UserAction
+    missing: dict[str, str]
 
 
 class UnsentUploadItems:
-    """Lister of unsent uploads, which skips those that it has once found resolved. Not thread-safe."""
+    """Lister of unsent uploads, which unpacks each only once. Not thread-safe."""
 
     def __init__(self) -> None:
-        self._resolved = set[str]()
+        self._known: dict[str, _Upload] = {}
 
     def list_items(self, builder: QueueItemBuilder) -> Iterator[QueueItem]:
-        """Yield each upload until its trades are sent, its file is uploaded again, or it is dismissed."""
+        """Yield each upload until its trades are sent or proposed again, or it is dismissed."""
         view, institution = builder.view, builder.institution
         first = builder.at.astimezone(ZoneInfo(view.network.time_zone)).date() - timedelta(days=DAYS_BACK)
         rows = fetch_all(view.connection, _UNSENT, institution, first.isoformat())
-        unsent = {build_item_key("upload", name): (name, answer) for name, answer in rows}
-        self._resolved |= filter_dismissed(view.connection, institution, unsent.keys() - self._resolved)
-        for key in unsent.keys() - self._resolved:
-            name, answer = unsent[key]
-            found = fetch_all(view.connection, _UNLESS_REPLACED, institution, name)
-            proposal = UserAction.model_validate_json(found[0][0]) if found else None
-            if proposal is not None and (missing := _list_missing(view, proposal)):
-                yield _build_item(
-                    builder, key, proposal, answer and UserAction.model_validate_json(answer), missing
-                )
-            else:
-                self._resolved.add(key)
+        keys, proposed = [build_item_key("upload", row[0]) for row in rows], set[str]()
+        dismissed = filter_dismissed(view.connection, institution, keys)
+        for key, (name, text, is_pending) in zip(keys, rows, strict=True):
+            if name not in self._known:
+                self._known[name] = _load_upload(view, institution, name)
+            proposal, missing = self._known[name]
+            if not is_pending and key not in dismissed:
+                _drop_sent(view, institution, missing)
+                if names := [one for reference, one in missing.items() if reference not in proposed]:
+                    answer = UserAction.model_validate_json(text) if text else None
+                    yield _build_item(builder, key, proposal, answer, names)
+            proposed.update(missing)
 
 
-def _list_missing(view: StoreReader, proposal: UserAction) -> list[str]:
-    """List the references of an upload's trades that the ledger lacks; the file's name if it names none."""
-    missing, sender = [group[0] for group in list_proposed(proposal) if group], proposal.institution
-    if not missing:
-        return [proposal.words]
+def _load_upload(view: StoreReader, institution: str, name: str) -> _Upload:
+    [(text,)] = fetch_all(view.connection, _PROPOSAL, institution, name)
+    proposal = UserAction.model_validate_json(text)
+    missing = {
+        one.reference: one.cancels if isinstance(one, Cancellation) else one.replaces or one.reference
+        for group in list_proposed(proposal)
+        for one in group[:1]
+    }
+    return _Upload(proposal.model_copy(update={"messages": ""}), missing or {name: proposal.words})
+
+
+def _drop_sent(view: StoreReader, institution: str, missing: dict[str, str]) -> None:
     with skip_if_unreadable(view.connection):
-        missing = [
-            one
-            for one in missing
-            if not decrypted_table.has_reference(view.connection, one.reference, sender, accepted=True)
-        ]
-    return [
-        one.cancels if isinstance(one, Cancellation) else one.replaces or one.reference for one in missing
-    ]
+        for reference in list(missing):
+            if decrypted_table.has_reference(view.connection, reference, institution, accepted=True):
+                del missing[reference]
 
 
 def _build_item(

@@ -362,15 +362,23 @@ async def test_a_sent_or_proposed_list_is_shown_but_not_left_on_disk(scene: Scen
 
 
 async def test_a_list_that_was_turned_down_or_overtaken_is_not_sent(scene: Scene, pages: dict[str, Page]):
+    async def unsent() -> str:
+        await pages["sp2"].look()
+        return (await author.get("/?cause=upload&mine=1")).text
+
     author, colleague = await signed_in(pages["sp2"], "tanaka"), pages["sp2"].browser()
     await colleague.sign_in(pages["sp2"].sign_ins, "suzuki")
     assert await sent_list(scene, author, "A7", "50000") == "done"
     with corrections_need_approval(scene):
         assert await sent_list(scene, author, "A7", "56910") == "proposed"
         place = await waiting_list(pages["sp2"], colleague, "A7")
-        assert (await colleague.post(f"{place}/answer")).to.endswith("answered=done")
+        assert (await colleague.post(f"{place}/answer", words="Wrong rate")).to.endswith("answered=done")
+        assert re.search(
+            r"A7.csv.*Suzuki turned this upload down: .*Wrong rate.*missing: A7\.", await unsent(), re.DOTALL
+        )
         assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=changed")
         assert await sent_list(scene, author, "A7", "56910") == "proposed"  # once more
+        assert "A7.csv" not in await unsent()
         place = await waiting_list(pages["sp2"], colleague, "A7")
     assert await sent_list(scene, author, "A7", "40000") == "done"
     assert "cannot be approved any more" in (await colleague.get(place)).text

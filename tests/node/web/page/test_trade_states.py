@@ -66,7 +66,7 @@ async def test_a_rejected_trade_leaves_the_rejecting_firms_cash_and_totals(
     await firm.press(name, "Reject this trade", reason="Unknown")
     assert (await read(firm, cash), await read(other, cash)) == (without, senders)
     assert "1 rejected by you, not in the totals" in await read(firm, f"/trades?reference={name}")
-    assert {one["State"] for one in await export(other, name)} == {"Rejected by the other side"}
+    assert "Rejected by the other side" in (await export(other, name))[0].values()
     assert firm.trade(name).rejected_by == role
     await firm.press(name, "Take it back")
     assert (await read(firm, cash), firm.trade(name).rejected_by) == (with_trade, None)

@@ -50,9 +50,15 @@ BREAKS = {
     Story.SETTLEMENT_DATE: "dates",
     Story.CURRENCY: "other",
 }
+LONE = {"broker": Story.BROKER_ONLY, "investor": Story.INVESTOR_ONLY}
 CAUSES = {
-    "broker": {**BREAKS, Story.INVESTOR_ONLY: "unsent"},
-    "investor": {**BREAKS, Story.BROKER_ONLY: "unsent", Story.REJECTED: "rejected"},
+    "broker": {**BREAKS, Story.INVESTOR_ONLY: "unsent", Story.BROKER_ONLY: "overdue"},
+    "investor": {
+        **BREAKS,
+        Story.BROKER_ONLY: "unsent",
+        Story.INVESTOR_ONLY: "overdue",
+        Story.REJECTED: "rejected",
+    },
 }
 
 
@@ -100,13 +106,14 @@ async def test_the_queue_equals_what_the_messages_imply(tmp_path: Path, seed: in
             delete_index(node.folder / INDEX_FILE)
             check_queue(queue_of(node, lei), lei, trades)
             years_later = queue_of(node, lei, current_time() + timedelta(days=1000))
-            assert sorted(references(years_later)) == sorted(references(queue_of(node, lei)))
+            check_queue(years_later, lei, trades)
             assert years_later.overdue == years_later.count
 
 
 def check_queue(queue: WorkQueue, lei: str, trades: list[PlannedTrade]) -> None:
     side = "broker" if lei == BROKER else "investor"
     needed = [one for one in trades if lei in (BROKER, one.investor) and one.story in CAUSES[side]]
+    needed = [one for one in needed if one.story is not LONE[side] or one.day < queue.at.date()]
     expected = Counter((reference_of(one, side), CAUSES[side][one.story]) for one in needed)
     assert Counter((one.reference, one.cause.value) for one in queue.items) == expected
     booked = [one for one in needed if one.story is not Story.REJECTED]
@@ -131,7 +138,9 @@ def check_queue(queue: WorkQueue, lei: str, trades: list[PlannedTrade]) -> None:
     ]
     assert (queue.count, queue.complete) == (len(needed), True)
     assert queue.totals == {currency: str(value) for currency, value in totals.items()}
-    assert sum(one.overdue for one in queue.items if one.trade) == sum(one.day < AT.date() for one in booked)
+    assert sum(one.overdue for one in queue.items if one.trade) == sum(
+        one.day < queue.at.date() for one in booked
+    )
 
 
 async def test_the_deadline_is_the_next_of_the_rules_and_then_their_last(tmp_path: Path):
@@ -159,6 +168,9 @@ async def test_a_new_day_does_not_hide_earlier_ones(tmp_path: Path):
             today = summarize_day(view, index, INVESTOR, None, AT, queue=queue)
     assert today.headline.en == "The only trade is open. 1 item of other days needs you."
     assert (today.needs_you, today.other_days) == (0, 1)
+    assert [(one.day, one.title.en[:5], one.references) for one in today.queued] == [
+        (early.day, "Price", ("A100",))
+    ]
 
 
 async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
@@ -187,18 +199,19 @@ async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
         assert left.note.en.endswith("Still missing: A2.")
 
 
-async def test_a_long_rejection_is_folded_after_its_cause(tmp_path: Path):
+async def test_a_rejection_takes_one_line_that_opens_to_its_details(tmp_path: Path):
     async with running(in_folder(tmp_path, MemoryLedger())) as scene, viewing(scene.sp2) as seen:
         await scene.sp2.arrives("investor", b"date,text\r\n1,2\r\n", from_file("other.csv"))
         await scene.settled()
         [(shown, folded)] = re.findall(
-            "<summary><bdi>(.*?)</bdi>.*?</summary><bdi>(.*?)</bdi>", await seen.text("/")
+            "<bdi>([^<]*)</bdi></summary><p><bdi>(.*?)</bdi>", await seen.text("/")
         )
         assert "既知の列名がありません" in await seen.text("/", language="ja")
-    assert unescape(shown) == (
+    assert unescape(shown).startswith('Not accepted. Line 1 is "date,text"')
+    assert unescape(folded).startswith(
         'Your file other.csv was not accepted. Line 1 is "date,text": The first line names no known column;'
     )
-    assert folded.startswith("it must be a header in cp932 such as: 取引参照番号,")
+    assert "it must be a header in cp932 such as: 取引参照番号," in folded
 
 
 async def test_a_reused_reference_is_not_called_missing(tmp_path: Path):
@@ -301,7 +314,7 @@ async def test_settlement_exceptions_consents_and_reminders_stay_until_they_are_
         assert (late.key, late.overdue, late.dismissible) == (fail.key, True, fail.key)
         assert scene.sp1.desk is not None
         what = {"items": [{"key": late.key, "trade": "", "reference": "B1"}], "reason": "settled by hand"}
-        for role, status, left in (("look", "forbidden", ["B3", "B1"]), ("act", "done", ["B3"])):
+        for role, status, left in (("look", "forbidden", ["B3", "B1", "B2"]), ("act", "done", ["B3", "B2"])):
             assert (
                 await scene.sp1.desk.handle_as(person("sato", BROKER, role), "dismiss", what)
             ).told == status
@@ -354,6 +367,17 @@ async def test_filters_and_pages_are_in_the_address(
     pages = [await listed(page, browser, path) for path in ("/?cause=price", unescape(following))]
     assert ([len(one) for one in pages], pages[0] | pages[1]) == ([3, 1], prices)
     assert await listed(page, browser, "/?cause=price&page=9") == pages[1]
+
+
+async def test_columns_sort_across_pages(served: tuple[Scene, Page], monkeypatch: pytest.MonkeyPatch):
+    browser = await signed_in(served[1], "tanaka")
+    rows = re.findall(r'value">([\d,.]+) <small>(\w+)', (await browser.get("/?sort=value")).text)
+    values = [(currency, float(amount.replace(",", ""))) for amount, currency in rows]
+    assert (len(values), values) == (5, sorted(values))
+    assert (await browser.get("/?sort=colour")).status == 400
+    monkeypatch.setattr(queue_table, "PAGE_ITEMS", 3)
+    for order, last in (("reference", "A103"), ("-reference", "A100")):
+        assert await listed(served[1], browser, f"/?cause=price&sort={order}&page=2") == {last}
 
 
 async def test_search_finds_a_rejected_trade_for_its_own_firm(served: tuple[Scene, Page]):
