@@ -37,6 +37,7 @@ BACK = "back"  # the parameter that holds the address of the queue that the user
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 _AS_STATED = CorrectionForm()
 Line = tuple[str, ...]
+_CHANGING = (Act.WITHDRAW, Act.RETRACT, Act.REFUSE)
 _UNSAID = ("", "0")
 _NO_FIGURES = ("currency", "gross", "settlement_currency")
 
@@ -64,6 +65,7 @@ class ActionPanel:
     own: the correction form. seen: the ledger position shown. foreseen: the predicted result of the edits.
     falls_short: accepting the counterparty's figures would not resolve the break. is_agreed: cancelling
     needs the counterparty's consent. wrong_amounts: the counterparty's, each with its field's name.
+    is_bound: the matching lets only the counterparty ask to change or cancel the agreed trade.
     """
 
     acts: tuple[ActionButton, ...] = ()
@@ -73,6 +75,7 @@ class ActionPanel:
     seen: int = 0
     foreseen: PredictedResult | None = None
     is_agreed: bool = False
+    is_bound: bool = False
     wrong_amounts: tuple[tuple[Words, WrongAmount], ...] = ()
     reason_max: int = REASON_CHARACTERS_MAX
 
@@ -106,6 +109,7 @@ def build_action_panel(
         seen=found.standing.position,
         foreseen=follows,
         is_agreed=found.standing.is_agreed,
+        is_bound=found.standing.is_agreed and all(one.act not in _CHANGING for one in found.offers),
         wrong_amounts=tuple((field_name(one.error.field), one) for one in found.wrong_amounts),
     )
 

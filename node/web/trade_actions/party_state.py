@@ -15,7 +15,7 @@ from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import is_known_to_all
 from node.pipeline.history.agreed_trades import states_agreement
 from node.pipeline.history.cancelled_trades import load_statements
-from node.pipeline.history.sides import list_messages_in_force
+from node.pipeline.history.sides import has_history, list_messages_in_force
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.on_hold import list_releasable
 from node.reporting.inspection.own_terms import find_record
@@ -57,7 +57,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         position=max(sides.position, told.last.position if told.last is not None else 0),
         role=role,
         said=sides.said,
-        superseded=_load_superseded(view, trade, role, sides.said) if half.agreed else (),
+        superseded=_load_superseded(view, trade, half if half.role is role else paired, sides.said),
         heard=sides.heard,
         waits=sides.waits,
         matched=frozenset(key for key, of in told.funds.items() if all(one.status.is_matched for one in of)),
@@ -80,16 +80,26 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
     )
 
 
-def _load_superseded(view: StoreReader, trade: str, role: Role, said: Sequence[Group]) -> tuple[Group, ...]:
+def _load_superseded(
+    view: StoreReader, trade: str, own: Half | None, said: Sequence[Group]
+) -> tuple[Group, ...]:
     """Load the party's last agreed statements, if only its consent to an amendment is in force."""
-    if not said or any(isinstance(one, Stating) for together in said for one in together):
+    if (
+        own is None
+        or not own.agreed
+        or any(isinstance(one, Stating) for together in said for one in together)
+    ):
+        return ()
+    if not has_history(view.connection, own):  # before matching/6, nothing can replace a consent
         return ()
     groups = defaultdict[str, list[Message]](list)
     for result in filter(
         states_agreement, map(Result.model_validate_json, iter_results(view.connection, trade))
     ):
         sources = (*result.block.sources, *(one for fund in result.funds for one in fund.sources))
-        for one in load_statements(view.connection, result, (one for one in sources if one.author is role)):
+        for one in load_statements(
+            view.connection, result, (one for one in sources if one.author is own.role)
+        ):
             groups[one.source.raw].append(one.message)
         if groups:
             break

@@ -329,6 +329,8 @@ async def test_a_rejected_fund_is_worth_its_own_amount(scene: Scene, desks: dict
     await scene.settled()
     [cause] = desks[BROKER].breaks(f"B{number}")
     assert cause.text.en.endswith("fund F2, worth 28,455,000 yen.")  # 10,000 of 30,000 at 2,845.5
+    await desks[BROKER].page.look()
+    assert re.search(r'Only for F2.*\n.*value">28,455,000', (await desks[BROKER].clerk.get("/")).text)
 
 
 @pytest.mark.smoke
