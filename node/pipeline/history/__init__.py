@@ -7,6 +7,7 @@ index_by_reference          an institution's earlier submissions, by reference
 pending_submissions         submissions that wait in the outbox, by reference or link
 sides                       the matching state of each side of a trade
 trade_results               a trade's results, and the one that gives its current state
+cancelled_trades            a cancelled trade's last statements
 short_references            resolves short aliases of long references
 partial_messages            messages that cover only some funds of a trade
 find_earlier_fund_message   earlier messages that already cover a fund

@@ -2,6 +2,7 @@
 
 import csv
 import io
+import json
 import re
 from contextlib import closing
 from html import unescape
@@ -15,6 +16,7 @@ from scene import Scene
 from unmatched_trades import trade
 
 from adapters.links.http.call import HttpError
+from node.pipeline.clients.staff import staff_name
 from node.pipeline.history.agreed_trades import find_agreed
 from node.reporting.trade_index.groups import filter_dropped
 
@@ -186,3 +188,26 @@ async def test_items_are_assigned_within_the_firm_and_a_bulk_review_names_each(
     assert "Assignment to a colleague" in (await firm.approver.get("/audit")).text
     await firm.clerk.post(f"/trades/{form['trade']}/say", saying="taken", after="")
     assert await assigned() == {"WRONG"}
+
+
+async def test_reports_name_the_cause_that_the_queue_names(scene: Scene, desks: dict[str, Desk]):
+    await trade(scene, investor="12347")
+    assert "yours does not follow the agreed rules" in await read(desks[INVESTOR], "/")
+    report = await read(desks[INVESTOR], "/reports?first=2026-11-20&last=2026-11-20")
+    assert "Commission: does not follow the agreed rules" in report
+
+
+async def test_an_investor_that_only_allocated_and_affirmed_can_amend(scene: Scene, desks: dict[str, Desk]):
+    firm, model = desks[INVESTOR], f"A{await trade(scene, broker=None)}"
+    await firm.press(model, "Cancel this trade")
+    query = "SELECT submission FROM said JOIN reference USING (position) WHERE reference = ?"
+    number, text = await trade(scene, investor=None), scene.sp2.rows(query, model)[0][0]
+    allocation = json.loads(re.sub(rf'"([AT]){model[1:]}\b', rf'"\g<1>{number}', text))["messages"][0]
+    await scene.sp2.arrives(staff_name(INVESTOR), json.dumps({"messages": [allocation]}).encode())
+    await scene.settled()
+    name = f"B{number}"
+    assert [row["Price (yours)"] for row in await export(firm, name)] == ["2845.5"] * 2
+    await firm.press(name, "Affirm")
+    await amend(firm, name, commission="56,900")
+    await desks[BROKER].press(name, "Consent")
+    assert (firm.status(name), agreed_figures(firm, name)) == ("MAGR", (30_000, 85_458_891, "2026-11-25"))
