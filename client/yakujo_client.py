@@ -308,6 +308,8 @@ QueueCause = Literal[
     "refused",
     "unsent",
     "rejected",
+    "upload",
+    "overdue",
     "consent",
     "approval",
     "settlement",
@@ -1392,6 +1394,7 @@ class ListedTrade(TypedDict):
     changed: NotRequired[int]
     waiting: NotRequired[Waiting]
     bond: NotRequired[BondTerms]
+    rejected_by: NotRequired[Role]
     broker_lei: str
     investor_lei: str
     finality: str
@@ -1565,11 +1568,13 @@ class QueueItem(TypedDict):
 
     group: shared by items with the same explanation. title: what is wrong. step: what to do. note: more
     about it, such as the accepted trades of its file. day: the trade date, or else the day on which it arose.
-    amount, currency: the trade's quantity times price. figure: the first mismatch. more_figures: how many
+    amount, currency: quantity times price of the trade, or of its rejected funds.
+    figure: the first mismatch. more_figures: how many
     others have this cause. assignee, assignee_firm: who works on it; the firm is None for a colleague.
     reminded: when the counterparty sent an unanswered reminder. dismissible: the key by which a user can take
     it off the queue. recurring: a change of the rules would end this difference. message, file: the
-    reference of a rejected message, and the name of the file that held it.
+    reference of a rejected message, and the name of the file that held it. summary: a long title in one
+    line. link: the path of the page's screen that resolves the item, if that is not its trade's.
     """
 
     key: str
@@ -1595,6 +1600,17 @@ class QueueItem(TypedDict):
     reminded: NotRequired[str]
     dismissible: NotRequired[str]
     recurring: bool
+    summary: NotRequired[Words]
+    link: NotRequired[str]
+
+
+class QueuedGroup(TypedDict):
+    """Items of the work queue with one day and one explanation. references: those of the first few."""
+
+    day: str
+    count: int
+    title: Words
+    references: list[str]
 
 
 class QueuedProposal(TypedDict):
@@ -1717,7 +1733,7 @@ class SaidLine(TypedDict):
 
 
 class SaidOfTrade(TypedDict):
-    """One side's current message about a trade. block: its figures for the block trade, if it has any."""
+    """One side's current message about a trade, or its last about a cancelled one. block: if it has one."""
 
     message: Source
     terms: Terms
@@ -1769,6 +1785,14 @@ class SecurityCode(TypedDict):
     code: str
     market: NotRequired[str]
     scheme: SecurityScheme
+
+
+class SecurityTerms(TypedDict):
+    """The master data of one security, as the matching gets it. coupon: None if nothing can be calculated."""
+
+    coupon: NotRequired[Coupon]
+    isin: str
+    kind: NotRequired[SecurityKind]
 
 
 class SentAffirmation(TypedDict):
@@ -1986,6 +2010,22 @@ class SentConfirmation(TypedDict):
     terms: SentTerms
 
 
+class SentCoupon(TypedDict):
+    """The terms of a fixed coupon. percent: a year, of the face amount. frequency: payments a year.
+
+    Coupon dates are counted back from maturity. dated: the day from which interest accrues. first_coupon: the
+    first payment, where the first period is long. A bond that matures on the last day of a month pays on the
+    last days of months, unless its first coupon is on another day.
+    """
+
+    convention: AccrualConvention
+    dated: NotRequired[str | None]
+    first_coupon: NotRequired[str | None]
+    frequency: Literal[1, 2, 4, 12]
+    maturity: str
+    percent: str
+
+
 class SentExecutionNotice(TypedDict):
     """Step 1: the broker reports the executed block.
 
@@ -2091,6 +2131,14 @@ class SentSecurityCode(TypedDict):
     scheme: SecurityScheme
 
 
+class SentSecurityTerms(TypedDict):
+    """The master data of one security, as the matching gets it. coupon: None if nothing can be calculated."""
+
+    coupon: NotRequired[SentCoupon | None]
+    isin: str
+    kind: NotRequired[SecurityKind | None]
+
+
 class SentSettlement(TypedDict):
     """Both sides' settlement details for one allocation, as stated by one side.
 
@@ -2147,6 +2195,7 @@ class SentTerms(TypedDict):
     transaction_type: always None before matching/4. bond: always None before matching/5.
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
     listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
+    security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
     """
 
     bond: NotRequired[SentBondTerms | None]
@@ -2155,6 +2204,7 @@ class SentTerms(TypedDict):
     matching_model: NotRequired[MatchingModel | None]
     order_format: NotRequired[OrderFormat | None]
     per_piece: NotRequired[Literal[True] | None]
+    security_terms: NotRequired[SentSecurityTerms | None]
     settlement_date: str
     side: Side
     trade_date: str
@@ -2330,6 +2380,7 @@ class Terms(TypedDict):
     transaction_type: always None before matching/4. bond: always None before matching/5.
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
     listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
+    security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
     """
 
     bond: NotRequired[BondTerms]
@@ -2338,6 +2389,7 @@ class Terms(TypedDict):
     matching_model: NotRequired[MatchingModel]
     order_format: NotRequired[OrderFormat]
     per_piece: NotRequired[Literal[True]]
+    security_terms: NotRequired[SecurityTerms]
     settlement_date: str
     side: Side
     trade_date: str
@@ -2359,7 +2411,9 @@ class Today(TypedDict):
     ones due later or in the last ten days; cancelled trades that can still settle; and, without rows,
     custodian answers that match no instruction. rejected: the institution's messages of the day that were
     rejected, not resent and about no open trade; without rows. delayed: answers, instructions and matching of
-    any day that an error has put on hold at the service provider.
+    any day that an error has put on hold at the service provider. queued: the 20 most urgent groups of the
+    work queue that nothing above names: those of other days, approvals and unsent uploads. queued_more: the
+    number of items in further groups.
     """
 
     institution: str
@@ -2382,6 +2436,8 @@ class Today(TypedDict):
     settlement: list[OpenCause]
     rejected: list[OpenCause]
     delayed: list[OpenCause]
+    queued: list[QueuedGroup]
+    queued_more: int
 
 
 class ToldAnswer(TypedDict):
@@ -2445,6 +2501,7 @@ class TradeActs(TypedDict):
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
     and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
     request. further_acts: withdraw, dispute, retract, pair and release.
+    amendable: the figures of an agreed trade. Sent as `figures`, they ask the counterparty for its consent.
     """
 
     trade: str
@@ -2453,6 +2510,7 @@ class TradeActs(TypedDict):
     acts: list[OfferedAct]
     figures: list[OwnFigure]
     further_acts: list[FurtherAct]
+    amendable: list[OwnFigure]
 
 
 class TradeNote(TypedDict):

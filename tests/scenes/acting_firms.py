@@ -135,11 +135,13 @@ class Desk:
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene]:
-    """Two running nodes that take actions."""
+async def scene(
+    tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
+) -> AsyncIterator[Scene]:
+    """Two running nodes that take actions. A test module's NETWORK has further arguments of `founded`."""
     found = in_folder(tmp_path_factory.mktemp("desks"), MemoryLedger())
     for node in found.nodes.values():
-        node.network = founded(SERVED)
+        node.network = founded(SERVED, **getattr(request.module, "NETWORK", {}))
         node.desk = ActionDispatcher(node.settings, node.network)
         node.today = business_date(node.network)
     found.sp1.clients = tuple(

@@ -10,7 +10,7 @@ from html import unescape
 import pytest
 from acting_firms import Desk, desks, firms, scene
 from messages import block, file
-from network_setup import BROKER, INVESTOR
+from network_setup import BROKER, INVESTOR, OPEN_FIGURES
 from page_forms import signed_in
 from scene import Scene
 from unmatched_trades import trade
@@ -23,6 +23,8 @@ from node.reporting.trade_index.groups import filter_dropped
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 __all__ = ["desks", "firms", "scene"]
 
+TARIFF = {"tariffs": [{"bands": [{"rate": "0.001"}]}]}
+NETWORK = {"contract": "matching/6", "agreeing": OPEN_FIGURES, "commission": TARIFF}
 DATE = "amend/block/settlement_date"
 
 
