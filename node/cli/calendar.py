@@ -1,11 +1,17 @@
-"""`yakujo calendar`: draft a market's business days as master data."""
+"""`yakujo calendar`: draft or extend a market's business days as master data."""
 
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
+from adapters.clock import current_time
+from node.cli.change_review import DryRun, Review, Yes
+from node.cli.governance_submit import submit_and_exit
+from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.core.rules.calendar_draft import draft_calendar, format_calendar
+from node.operations.governance.calendar_extension import build_extension
+from node.reporting.inspection.store_reader import load_current_network
 
 calendar = typer.Typer(
     name="calendar",
@@ -13,11 +19,6 @@ calendar = typer.Typer(
     no_args_is_help=True,
     rich_markup_mode=None,
 )
-
-
-@calendar.callback()
-def _group() -> None:
-    """Keep `make` a subcommand, although it is the only one."""
 
 
 @calendar.command()
@@ -49,3 +50,39 @@ def make(
     else:
         with output.open("x", encoding="utf-8") as file:
             file.write(text)
+
+
+@calendar.command()
+def extend(
+    name: Annotated[
+        str, typer.Argument(metavar="NAME", help="The calendar: JPX, T2 or LONDON.", show_default=False)
+    ],
+    folder: Folder = HERE,
+    *,
+    last: Annotated[
+        int | None,
+        typer.Option(
+            "--to",
+            metavar="YEAR",
+            min=1,
+            max=9999,
+            help="The last year. By default the next one.",
+            show_default=False,
+        ),
+    ] = None,
+    dry_run: DryRun = False,
+    yes: Yes = False,
+    wait: Wait = PATIENCE,
+    no_wait: NoWait = False,
+    as_json: AsJson = False,
+) -> None:
+    """Vote to extend one of the network's calendars to the end of next year.
+
+    The command lists the new holidays: compare them with the published calendar. They come with the release,
+    or for later years from the libraries that `make` uses. The other members run the same command, or approve
+    the proposal.
+    """
+    settings = load_node_settings(folder)
+    act = build_extension(load_current_network(settings), name, last or current_time().year + 1)
+    review = Review(dry_run=dry_run, asks=not yes)
+    submit_and_exit(settings, act, 0 if no_wait else wait, as_json=as_json, review=review)

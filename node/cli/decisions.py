@@ -7,6 +7,7 @@ import typer
 from rich.console import Console
 
 from adapters.secret_files import read_secret
+from node.cli.change_review import DryRun, Replace, Review
 from node.cli.governance_submit import submit_and_exit
 from node.cli.options import (
     HERE,
@@ -80,6 +81,8 @@ def approve(
     identity: AsInstitution = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
+    replace: Replace = False,
+    dry_run: DryRun = False,
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
     as_json: AsJson = False,
@@ -89,6 +92,8 @@ def approve(
     Read the proposal first with `yakujo decisions`, and the document that it names with `yakujo document`.
     Exit code 1: the approval does not count, or is not on the ledger yet.
     """
+    if dry_run and identity is not None:
+        raise SetupError("--identity only writes a statement: give --dry-run to `yakujo submit`")
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
         register = load_network_state(view.connection, view.network)
@@ -109,7 +114,8 @@ def approve(
         save_statement(countersign(own, proposal.act, view.network, number), output)
         return
     act: GovernanceAct = proposal.act  # type: ignore[assignment] # the network state holds only these acts
-    submit_and_exit(settings, act, 0 if no_wait else wait, as_json=as_json)
+    review = Review(replace=replace, dry_run=dry_run)
+    submit_and_exit(settings, act, 0 if no_wait else wait, as_json=as_json, review=review)
 
 
 def withdraw(

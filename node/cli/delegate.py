@@ -16,8 +16,7 @@ from node.cli.options import (
     Until,
     make_console,
 )
-from node.cli.statement_files import save_statement
-from node.consortium.network.loader import load_network
+from node.cli.statement_files import prepare_signing, save_statement
 from node.consortium.setup.cards import SetupError, load_card, sign_card, validate_sp_name
 from node.consortium.setup.node_folder import write_toml
 from node.core.keys.identity import InstitutionIdentity, load_identity
@@ -42,18 +41,11 @@ def delegate(
         Path | None,
         typer.Option(
             metavar="FILE",
-            help="The network file of a running network: write a statement for it.",
+            help="For a running network: a node's folder, a snapshot, or the network file.",
             show_default=False,
         ),
     ] = None,
-    number: Annotated[
-        int | None,
-        typer.Option(
-            min=1,
-            help="With --network: the statement's number. `yakujo members` shows the next one.",
-            show_default=False,
-        ),
-    ] = None,
+    number: Number = None,
     until: Until = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
@@ -67,12 +59,12 @@ def delegate(
     last = until.date() if until else None
     if founding is not None and network is None and number is None:
         _sign(card, founding, own, last)
-    elif network is not None and number is not None and founding is None:
-        statement = sign_delegation(own, load_card(card), load_network(network), number, last)
+    elif network is not None and founding is None:
+        statement = sign_delegation(own, load_card(card), *prepare_signing(network, own.lei, number), last)
         save_statement(statement, output)
         _print_fingerprints(card, own)
     else:
-        raise SetupError("give either --founding NAME, or --network FILE with --number N")
+        raise SetupError("give either --founding NAME, or --network FILE")
 
 
 def revoke(
@@ -80,7 +72,7 @@ def revoke(
     sp: Annotated[str, typer.Argument(metavar="SP", help="The SP's name.", show_default=False)],
     *,
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
@@ -90,7 +82,9 @@ def revoke(
     and gets no new keys for reading. It can still read what it could before.
     """
     own = load_identity(identity, read_secret(passphrase_file))
-    save_statement(sign_revocation(own, validate_sp_name(sp), load_network(network), number), output)
+    save_statement(
+        sign_revocation(own, validate_sp_name(sp), *prepare_signing(network, own.lei, number)), output
+    )
 
 
 def _sign(path: Path, name: str, identity: InstitutionIdentity, until: date | None) -> None:

@@ -6,6 +6,7 @@ from typing import NoReturn
 
 import typer
 
+from node.cli.change_review import SHOW_ONLY, Review, review_change
 from node.cli.options import make_console, print_json
 from node.cli.prose import print_prose
 from node.consortium.encryption.document import PrivateDocument
@@ -32,9 +33,11 @@ def submit_and_exit(
     *,
     as_json: bool,
     document: PrivateDocument | None = None,
+    review: Review = SHOW_ONLY,
 ) -> NoReturn:
     """Submit a governance act, print the result and exit: 1 if it is invalid or not yet on the ledger."""
     _warn(settings, act)
+    review_change(settings, [act], document, review, as_json=as_json)
     found = submit_act(settings, act, wait_seconds, document)
     if as_json:
         print_json(found)
@@ -50,10 +53,12 @@ def submit_all_and_exit(
     *,
     as_json: bool,
     document: PrivateDocument | None = None,
+    review: Review = SHOW_ONLY,
 ) -> NoReturn:
     """Submit one or more governance acts, print one combined result and exit."""
     if len(acts) == 1:
         _warn(settings, acts[0])
+    review_change(settings, acts, document, review, as_json=as_json)
     found = combine_outcomes(submit_acts(settings, acts, wait_seconds, document))
     if as_json:
         print_json(found)

@@ -7,9 +7,8 @@ import typer
 
 from adapters.secret_files import read_secret
 from node.cli.options import IdentityFolder, NetworkFile, Number, Output, PassphraseFile, make_console
-from node.cli.statement_files import save_statement
+from node.cli.statement_files import prepare_signing, save_statement
 from node.consortium.network.act_descriptions import fingerprint
-from node.consortium.network.loader import load_network
 from node.core.keys.identity import CARD_FILE, create_identity, load_identity
 from node.operations.governance.statements import sign_identity_change
 
@@ -47,7 +46,7 @@ def replace_identity(
     ],
     *,
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
     successor_passphrase_file: PassphraseFile = None,
@@ -59,4 +58,4 @@ def replace_identity(
     """
     old = load_identity(identity, read_secret(passphrase_file))
     new = load_identity(successor, read_secret(successor_passphrase_file))
-    save_statement(sign_identity_change(old, new, load_network(network), number), output)
+    save_statement(sign_identity_change(old, new, *prepare_signing(network, old.lei, number)), output)

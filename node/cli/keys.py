@@ -25,8 +25,7 @@ from node.cli.options import (
     load_node_settings,
     make_console,
 )
-from node.cli.statement_files import save_statement
-from node.consortium.network.loader import load_network
+from node.cli.statement_files import prepare_signing, save_statement
 from node.consortium.setup.cards import SetupError, validate_sp_name
 from node.consortium.setup.key_protection import load_key_protection
 from node.consortium.setup.settings import NodeSettings
@@ -176,7 +175,7 @@ def shred(
     day: Day,
     *,
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
@@ -186,7 +185,7 @@ def shred(
     hold. All proofs stay valid. The counterparty keeps its own keys until it makes the same statement.
     """
     own = load_identity(identity, read_secret(passphrase_file))
-    save_statement(sign_day_destruction(own, day.date(), load_network(network), number), output)
+    save_statement(sign_day_destruction(own, day.date(), *prepare_signing(network, own.lei, number)), output)
 
 
 def _submit(

@@ -1,21 +1,40 @@
 """`yakujo members`: list members, delegations, open votes and governance history."""
 
+from pathlib import Path
+from typing import Annotated
+
+import typer
 from rich.console import Console
 
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
 from node.cli.plain_table import print_wide_table
 from node.consortium.network.act_descriptions import shorten_description
 from node.operations.governance.membership import GovernanceActInfo, Membership, read_membership
+from node.operations.governance.signing_base import write_snapshot
 from node.reporting.inspection.store_reader import open_reader
 
 
-def members(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
+def members(
+    folder: Folder = HERE,
+    *,
+    snapshot: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE",
+            help="Also write the network's state to this file, for --network of an offline signer.",
+            show_default=False,
+        ),
+    ] = None,
+    as_json: AsJson = False,
+) -> None:
     """List the members, delegations, open votes and all past governance acts.
 
     It shows the ledger as far as this node has applied it. Keys are shown as fingerprints.
     """
     with open_reader(load_lenient_settings(folder)) as view:
         found = read_membership(view)
+        if snapshot is not None:
+            write_snapshot(view, snapshot)
     if as_json:
         print_json(found)
     else:

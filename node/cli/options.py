@@ -60,12 +60,17 @@ PassphraseFile = Annotated[
     typer.Option(metavar="FILE", help="The file with the private key's passphrase.", show_default=False),
 ]
 NetworkFile = Annotated[
-    Path, typer.Option(metavar="FILE", help="The network file. Any member has it.", show_default=False)
+    Path,
+    typer.Option(
+        metavar="FILE",
+        help="A node's folder, a snapshot from `yakujo members`, or the network file.",
+        show_default=False,
+    ),
 ]
 Number = Annotated[
-    int,
+    int | None,
     typer.Option(
-        min=1, help="The statement's number. `yakujo members` shows the next one.", show_default=False
+        min=1, help="The statement's number. Needed only with a bare network file.", show_default=False
     ),
 ]
 Output = Annotated[

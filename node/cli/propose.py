@@ -4,7 +4,7 @@ Votes on members are also top-level commands.
 """
 
 import re
-from datetime import datetime
+from datetime import date, datetime
 from pathlib import Path
 from typing import Annotated
 
@@ -13,6 +13,7 @@ import typer
 from adapters.file_errors import describe_os_error
 from adapters.secret_files import read_secret
 from canonical.contracts import DRAFTS
+from node.cli.change_review import Replace, Review, print_remark
 from node.cli.governance_submit import submit_all_and_exit, submit_and_exit
 from node.cli.options import (
     HERE,
@@ -31,21 +32,22 @@ from node.cli.options import (
 )
 from node.cli.prose import print_prose
 from node.cli.ssi_import import propose_details
-from node.cli.statement_files import save_statement, save_statements
+from node.cli.statement_files import prepare_signing, save_statement, save_statements
 from node.cli.votes import admit, remove, replace_key
 from node.consortium.network.act import (
     ActivateContract,
     AdmitInstitution,
     EnableTakeover,
+    MembersAct,
     SetQuorum,
     StopContract,
 )
-from node.consortium.network.loader import load_network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError
 from node.core.keys.identity import load_identity
 from node.core.rules.document import load_rules
 from node.operations.governance.admissions import draft_admission_rules, without_unsigned_rules
+from node.operations.governance.differences import compare_acts
 from node.operations.governance.documents import format_rules
 from node.operations.governance.master_files import (
     build_deadlines_vote,
@@ -54,12 +56,24 @@ from node.operations.governance.master_files import (
     sign_correction,
     sign_relationship,
 )
+from node.operations.governance.merging import Merger
+from node.operations.governance.preview import format_differences
+from node.operations.governance.signing_base import load_signing_base
 from node.operations.governance.statements import sign_rules_agreement, validate_act
 from node.pipeline.contracts.versions import installed_contracts
 from node.reporting.inspection.store_reader import open_reader
 
 _CONTRACT_ID = re.compile("[a-z][a-z0-9_]*/[1-9][0-9]*:[0-9a-f]{64}")
 _FRACTION = re.compile("([0-9]{1,4})/([1-9][0-9]{0,3})")
+
+MasterFile = Annotated[
+    Path,
+    typer.Argument(
+        metavar="FILE",
+        help="TOML in the network file's format, or a list as CSV or an Excel workbook.",
+        show_default=False,
+    ),
+]
 
 propose = typer.Typer(
     name="propose",
@@ -226,7 +240,7 @@ def rules(
     ],
     *,
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
@@ -238,20 +252,13 @@ def rules(
     read the document.
     """
     who = load_identity(identity, read_secret(passphrase_file))
-    said, made = sign_rules_agreement(who, load_rules(document), load_network(network), number)
+    said, made = sign_rules_agreement(who, load_rules(document), *prepare_signing(network, who.lei, number))
     save_statement(said, output, made)
 
 
 @propose.command("master-data")
 def master_data(
-    file: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FILE",
-            help="TOML in the network file's format, or a list as CSV or an Excel workbook.",
-            show_default=False,
-        ),
-    ],
+    file: MasterFile,
     folder: Folder = HERE,
     *,
     since: Annotated[
@@ -264,6 +271,7 @@ def master_data(
             show_default=False,
         ),
     ] = None,
+    replace: Replace = False,
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
     as_json: AsJson = False,
@@ -278,32 +286,25 @@ def master_data(
     A list of securities has the column isin and optionally japan_code and name. From matching/5 on it may
     have english_name and kind, and for bonds coupon, frequency, convention, maturity, dated and first_coupon.
     For a long list, the members vote on the new entries in batches: the other members propose the same file.
+
+    The file is merged into the current data. `yakujo apply --dry-run` shows its effect without voting.
     """
     settings = load_node_settings(folder)
     with open_reader(settings) as view:
         state = view.register
-    known = frozenset(state.now.securities)
-    acts = load_member_votes(file, since.date() if since is not None else None, known=known)
-    if isinstance(admission := acts[0], AdmitInstitution):
-        _save_rules_to_sign(file, admission, state)
-        acts = (without_unsigned_rules(admission),)
-    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json)
+    review = Review(replace=replace)
+    acts = load_votes(file, since.date() if since is not None else None, state, review)
+    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json, review=review)
 
 
 @propose.command("own-data")
 def own_data(
     identity: IdentityFolder,
-    file: Annotated[
-        Path,
-        typer.Argument(
-            metavar="FILE",
-            help="TOML in the network file's format, or a list as CSV or an Excel workbook.",
-            show_default=False,
-        ),
-    ],
+    file: MasterFile,
     *,
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
+    replace: Replace = False,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
@@ -315,9 +316,24 @@ def own_data(
     A list of funds has the column account and optionally alias, bic, jasdec, omgeo and dtcc: the codes by
     which brokers know the fund. Separate several codes in one cell with a semicolon. A long list uses several
     statement numbers, which the command prints.
+
+    With a node's folder or snapshot for --network, values that the file leaves out are kept.
     """
     who = load_identity(identity, read_secret(passphrase_file))
-    save_statements(load_own_changes(file, who, load_network(network), number), output)
+    base = load_signing_base(network)
+    number = base.number(who.lei, number)
+    known = base.before(who.lei, number)
+    acts = load_own_changes(
+        file, who, base.network, number, Merger(known, replace=replace, notify=print_remark)
+    )
+    if known is None:
+        print_remark("The current data is not known here. `yakujo submit` checks that nothing is removed.")
+    else:
+        differences = [each for one in compare_acts(known, acts) for each in one.differences]
+        print_remark("\n".join(format_differences(differences)))
+        if any(one.omitted for one in differences):
+            print_remark("For these removals, `yakujo submit` needs --replace too.")
+    save_statements(acts, output)
 
 
 @propose.command()
@@ -327,7 +343,13 @@ def relationship(
     broker: Annotated[str, typer.Option(metavar="LEI", help="One side.", show_default=False)],
     investor: Annotated[str, typer.Option(metavar="LEI", help="The other side.", show_default=False)],
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
+    end: Annotated[
+        datetime | None,
+        typer.Option(
+            metavar="DAY", formats=["%Y-%m-%d"], help="End it: the last trade date.", show_default=False
+        ),
+    ] = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
@@ -335,9 +357,14 @@ def relationship(
 
     The relationship starts once both sides have made the statement. Until they agree on rules, all figures
     are compared exactly and nothing is calculated.
+
+    With --end, one side alone ends the relationship. Trades up to that day can still be completed, corrected
+    and cancelled, and their instructions stay live. Messages about later trades are rejected.
     """
     who = load_identity(identity, read_secret(passphrase_file))
-    said = sign_relationship(who, load_network(network), number, (broker, investor))
+    said = sign_relationship(
+        who, *prepare_signing(network, who.lei, number), (broker, investor), end.date() if end else None
+    )
     save_statement(said, output)
 
 
@@ -355,7 +382,7 @@ def correction(
     broker: Annotated[str, typer.Option(metavar="LEI", help="One side.", show_default=False)],
     investor: Annotated[str, typer.Option(metavar="LEI", help="The other side.", show_default=False)],
     network: NetworkFile,
-    number: Number,
+    number: Number = None,
     output: Output = None,
     passphrase_file: PassphraseFile = None,
 ) -> None:
@@ -367,7 +394,9 @@ def correction(
     """
     who = load_identity(identity, read_secret(passphrase_file))
     sides = (broker, investor)
-    said, made = sign_correction(who, document, load_network(network), number, sides=sides, position=position)
+    said, made = sign_correction(
+        who, document, *prepare_signing(network, who.lei, number), sides=sides, position=position
+    )
     save_statement(said, output, made)
 
 
@@ -411,6 +440,17 @@ def details(
 propose.command()(admit)
 propose.command()(remove)
 propose.command()(replace_key)
+
+
+def load_votes(file: Path, since: date | None, state: NetworkState, review: Review) -> tuple[MembersAct, ...]:
+    """Merge a file of shared master data into votes. An admission's rules are set aside for signing."""
+    merger = Merger(state.now, replace=review.replace, notify=print_remark)
+    acts = load_member_votes(file, since, known=frozenset(state.now.securities), merger=merger)
+    if not isinstance(admission := acts[0], AdmitInstitution):
+        return acts
+    if not review.dry_run:
+        _save_rules_to_sign(file, admission, state)
+    return (without_unsigned_rules(admission),)
 
 
 def _save_rules_to_sign(file: Path, admission: AdmitInstitution, state: NetworkState) -> None:

@@ -7,7 +7,15 @@ from node.cli.options import make_console
 from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import InstitutionAct
 from node.consortium.network.act_descriptions import describe_act
+from node.consortium.network.network_file import Network
+from node.operations.governance.signing_base import load_signing_base
 from node.operations.governance.statements import write_opening, write_statements
+
+
+def prepare_signing(path: Path, lei: str, number: int | None) -> tuple[Network, int]:
+    """Return the network and the statement's number, from the options --network and --number."""
+    base = load_signing_base(path)
+    return base.network, base.number(lei, number)
 
 
 def save_statement(

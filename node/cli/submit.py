@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from node.cli.change_review import DryRun, Replace, Review
 from node.cli.governance_submit import submit_all_and_exit
 from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.consortium.network.loader import load_network
@@ -26,6 +27,8 @@ def submit(
             show_default=False,
         ),
     ] = None,
+    replace: Replace = False,
+    dry_run: DryRun = False,
     wait: Wait = PATIENCE,
     no_wait: NoWait = False,
     as_json: AsJson = False,
@@ -41,4 +44,7 @@ def submit(
     opened = open_signed_document(signed, network) if signed is not None else None
     if document is not None:
         opened = read_opening(document, network)
-    submit_all_and_exit(settings, acts, 0 if no_wait else wait, as_json=as_json, document=opened)
+    review = Review(replace=replace, dry_run=dry_run)
+    submit_all_and_exit(
+        settings, acts, 0 if no_wait else wait, as_json=as_json, document=opened, review=review
+    )

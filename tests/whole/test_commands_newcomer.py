@@ -1,9 +1,12 @@
 """An institution that comes while the network runs, by an operator's commands, up to its first trade."""
 
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 from running_node import Daemon, as_data, free_ports, until, yakujo
+
+from node.core.store.store import STORE_FILE, read_store
 
 BROKER, NEWCOMER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALNEWFD0044"
 OWN = """\
@@ -74,11 +77,18 @@ def report_to(bic: str, sample: Path, path: Path) -> Path:
     return path
 
 
+def is_final(node: Path) -> bool:
+    """Whether all results are attested for both sides, which takes the newcomer's keys."""
+    with closing(read_store(node / "data" / STORE_FILE)) as store:
+        return store.execute("SELECT DISTINCT finality FROM decided").fetchall() == [("final",)]
+
+
 def test_an_institution_comes_and_trades(tmp_path: Path):
     """Admitted by members, it states all else itself: its SP, its names, its funds, with whom it trades."""
     node = tmp_path / "node"
     assert yakujo("init", node, "--port", str(free_ports(3))).returncode == 0
-    with Daemon(node):
+    (node / "node.toml").write_text("processes = 2\n" + (node / "node.toml").read_text())
+    with Daemon(node) as daemon:
         newcomer = admitted(tmp_path, node)
         said("keys", "add", node, "--institution", NEWCOMER)
         own = newcomer.identity
@@ -90,9 +100,9 @@ def test_an_institution_comes_and_trades(tmp_path: Path):
         names, funds = written(tmp_path / "own.toml", OWN), written(tmp_path / "funds.toml", FUNDS)
         newcomer.states("propose", "own-data", own, names)
         newcomer.states("propose", "own-data", own, funds)
-    give_client(node)
-    assert "New Funds" in said("check", node)
-    with Daemon(node) as daemon:
+        give_client(node)
+        assert "New Funds" in said("check", node)
+        assert "restart" not in said("reload", node)
         daemon.drop(
             "broker-files", report_to("NEWFJPJT", node / "samples" / "report.fix", tmp_path / "r.fix")
         )
@@ -101,6 +111,7 @@ def test_an_institution_comes_and_trades(tmp_path: Path):
         trades: list[dict[str, Any]] = as_data("trades", node)
         assert trades[0]["investor"] == "New Funds"
         assert trades[0]["trade"] in said("trace", "A20261120-1", node)
+        until(lambda: is_final(node))
 
 
 def test_deadlines_and_a_drafted_calendar_are_voted_on(tmp_path: Path):

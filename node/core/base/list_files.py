@@ -4,9 +4,10 @@ Empty rows, and titles above the column names, are skipped.
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from decimal import Decimal
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -18,7 +19,7 @@ from adapters.formats.delimited.layout import DelimitedLayout
 from adapters.formats.delimited.rows import FileRejectedError
 from adapters.formats.delimited.workbook import is_workbook, open_workbook
 from adapters.toml_text import parse_toml
-from canonical.problems import Problem
+from canonical.problems import Problem, Rule
 
 LIST_SUFFIXES: Final = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".xlsm")
 """File name suffixes of CSV files and workbooks."""
@@ -49,10 +50,13 @@ def read_list_rows(
     needed: Sequence[str],
     refused: type[YakujoError],
     percentages: Sequence[str] = (),
+    *,
+    skipped: Callable[[list[str]], None] | None = None,
 ) -> list[ListRow]:
     """Read a CSV file or workbook. needed: required columns. Raises `refused` listing the errors.
 
     percentages: the columns in which a workbook's 0.008, formatted as a percentage, is read as "0.8%".
+    skipped: is given the names of unknown columns, which are then no error unless they look misspelt.
     """
     try:
         raw = path.read_bytes()
@@ -63,6 +67,13 @@ def read_list_rows(
         name="list", columns=tuple(dict.fromkeys((*columns, *spaced.values()))), required=tuple(needed)
     )
     found = DelimitedFormat(layout).decode(raw)
+    unknown = [
+        problem.value for one in found for problem in one.problems if problem.rule is Rule.UNKNOWN_FIELD
+    ]
+    if skipped is not None and unknown and not any(_is_misspelt(name, columns) for name in unknown):
+        skipped(unknown)
+        layout = layout.model_copy(update={"unknown_columns": "ignore"})
+        found = DelimitedFormat(layout).decode(raw)
     if problems := [problem for one in found for problem in one.problems]:
         told = [f"{path}: {_place(one)}{one.text}" for one in problems[:FAULTS_MAX]]
         if any(one.line is not None and one.field not in columns for one in problems):
@@ -83,6 +94,10 @@ def read_list_rows(
         if (row.line, row.cells[name]) in formatted:
             row.cells[name] = f"{Decimal(row.cells[name]).scaleb(2):f}%"
     return rows
+
+
+def _is_misspelt(name: str, columns: Sequence[str]) -> bool:
+    return bool(get_close_matches(name.lower(), columns, n=1, cutoff=0.8))
 
 
 def _find_percent_cells(raw: bytes, layout: DelimitedLayout) -> set[tuple[int, str]]:

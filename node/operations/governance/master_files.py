@@ -23,6 +23,7 @@ from node.consortium.network.act import (
     CorrectEntry,
     DeclareCodes,
     DeclareFunds,
+    EndRelationship,
     InstitutionAct,
     ListSecurities,
     MembersAct,
@@ -41,6 +42,7 @@ from node.core.rules.document import read_rules_toml
 from node.operations.governance.code_validation import code_faults, normalize_codes
 from node.operations.governance.long_lists import FILE_MAX, ListAct, build_list_act, split_act
 from node.operations.governance.master_lists import MasterList, read_fund_list, read_securities
+from node.operations.governance.merging import AS_STATED, Merger
 from node.operations.governance.statements import add_signature, build_document, build_statement, validate_act
 
 DAYS_TO_VOTE = 7
@@ -56,19 +58,21 @@ def load_member_votes(
     *,
     today: datetime.date | None = None,
     known: Collection[Security] = (),
+    merger: Merger = AS_STATED,
 ) -> tuple[MembersAct, ...]:
     """Read a file of shared master data as acts for members to vote on.
 
     since: a market's first trade date; by default from the file or `today`. known: securities already listed,
     which are dropped from a long list. Raises SetupError, RulesDocumentError.
     """
-    act = _common_change(path, since, today)
+    act = _common_change(path, since, today, merger)
     if not isinstance(act, ListSecurities):
         return (act,)
     by_isin = {one.isin: one for one in known}
     codes = {one.japan_code for one in act.securities}
-    listed = tuple(_with_known_terms(one, by_isin.get(one.isin), codes) for one in act.securities)
-    act = act.model_copy(update={"securities": listed})
+    if not merger.replace:
+        listed = tuple(_with_known_terms(one, by_isin.get(one.isin), codes) for one in act.securities)
+        act = act.model_copy(update={"securities": listed})
     parts = split_act(act, f"{path}: ")
     if len(parts) == 1:
         return parts
@@ -93,12 +97,14 @@ def _with_known_terms(security: Security, known: Security | None, codes: Collect
     )
 
 
-def _common_change(path: Path, since: datetime.date | None, today: datetime.date | None) -> MembersAct:
+def _common_change(
+    path: Path, since: datetime.date | None, today: datetime.date | None, merger: Merger
+) -> MembersAct:
     if since is None and is_list_file(path):
         return _of_list(path, ListSecurities, {}, "securities", read_securities(path))
     tree = _alone(read_rules_toml(path))
     if "market" in tree:
-        return _market(path, tree, since, today or current_time().date())
+        return _market(path, tree, since, today or current_time().date(), merger)
     if since is not None:
         raise SetupError(f"{path} has no market: a first trade date is only for that")
     if "institution" in tree:
@@ -106,7 +112,8 @@ def _common_change(path: Path, since: datetime.date | None, today: datetime.date
     if "securities" in tree:
         return _validate_codes(f"{path}: ", build_list_act(ListSecurities, tree, "securities", f"{path}: "))
     if "calendar" in tree:
-        return validate_act(SetCalendar, tree, f"{path}: ")
+        merged = merger.merge_calendar(validate_act(SetCalendar, tree, f"{path}: ").calendar)
+        return validate_act(SetCalendar, {"calendar": merged}, f"{path}: ")
     _refuse_misspelt(path, tree, ("institution", "securities", "calendar", "market"))
     known = "institution, securities, calendar or market"
     raise SetupError(f"{path} has no {known}: members vote only on those")
@@ -149,12 +156,16 @@ def _refuse_misspelt(path: Path, tree: Mapping[str, Any], known: Sequence[str]) 
             raise SetupError(f"{path}: there is no {name} here: do you mean {meant[0]}?")
 
 
-def _market(path: Path, tree: dict[str, Any], since: datetime.date | None, today: datetime.date) -> SetMarket:
+def _market(
+    path: Path, tree: dict[str, Any], since: datetime.date | None, today: datetime.date, merger: Merger
+) -> SetMarket:
     """Build a market act. By default it applies in a week, so that members have time to vote."""
     market = tree["market"]
     if isinstance(market, dict):
         named = {"from_trade_date": since} if since is not None else {}
-        market = with_clock({**market, **named}, today + datetime.timedelta(days=DAYS_TO_VOTE))
+        market = with_clock(
+            merger.merge_market({**market, **named}), today + datetime.timedelta(days=DAYS_TO_VOTE)
+        )
     return validate_act(SetMarket, {**tree, "market": market}, f"{path}: ")
 
 
@@ -170,31 +181,46 @@ def build_deadlines_vote(times: str, since: datetime.date, *, at_once: bool) -> 
     return SetDeadlines(deadlines=deadlines)
 
 
+def is_own_data(path: Path) -> bool:
+    """Return whether a file holds an institution's names or funds. Raises RulesDocumentError."""
+    if not is_list_file(path):
+        return not (_FUNDS | _NAMES).isdisjoint(read_rules_toml(path))
+    try:
+        return bool(read_fund_list(path, AS_STATED.notify).tables)
+    except SetupError:
+        return False
+
+
 def load_own_changes(
-    path: Path, identity: InstitutionIdentity, network: Network, number: int
+    path: Path, identity: InstitutionIdentity, network: Network, number: int, merger: Merger = AS_STATED
 ) -> tuple[InstitutionAct, ...]:
     """Read an institution's funds or codes as signed statements. Raises SetupError, RulesDocumentError."""
-    act = _own_change(path, identity, number)
-    parts: tuple[DeclareCodes | DeclareFunds, ...] = (act,)
+    act = _own_change(path, identity, number, merger)
+    parts: tuple[DeclareCodes | DeclareFunds, ...]
     if isinstance(act, DeclareFunds):
         last = act.model_copy(update={"number": number + FILE_MAX})  # the longest possible number
-        parts = split_act(last, f"{path}: ")
+        parts = split_act(merger.merge_funds(last), f"{path}: ")
+    else:
+        parts = (validate_act(DeclareCodes, dict(merger.merge_codes(act)), f"{path}: "),)
     numbered = (part.model_copy(update={"number": number + at}) for at, part in enumerate(parts))
     return tuple(add_signature(identity, network, part) for part in numbered)
 
 
-def _own_change(path: Path, identity: InstitutionIdentity, number: int) -> DeclareCodes | DeclareFunds:
+def _own_change(
+    path: Path, identity: InstitutionIdentity, number: int, merger: Merger
+) -> DeclareCodes | DeclareFunds:
     by = {"institution": identity.lei, "number": number}
     if is_list_file(path):
-        found = read_fund_list(path)
+        found, accounts = read_fund_list(path, merger.notify), merger.index_accounts(identity.lei)
         for fund in found.tables:
             fund["investor"] = identity.lei
+            fund["account"] = accounts.get(fund["account"]["code"], fund["account"])
         return _of_list(path, DeclareFunds, by, "funds", found)
     said = read_rules_toml(path)
     tree = {**said, **by}
     has_funds, has_names = not _FUNDS.isdisjoint(said), not _NAMES.isdisjoint(said)
     if has_funds and has_names:
-        raise SetupError(f"{path} has names and funds: write two files, and state each with its own number")
+        raise SetupError(f"{path} has names and funds: write two files")
     if has_funds:
         if isinstance(tree.get("funds"), dict):  # one fund, written as [funds] instead of [[funds]]
             tree["funds"] = [tree["funds"]]
@@ -203,6 +229,7 @@ def _own_change(path: Path, identity: InstitutionIdentity, number: int) -> Decla
                 fund.setdefault("investor", identity.lei)
         return _validate_codes(f"{path}: ", build_list_act(DeclareFunds, tree, "funds", f"{path}: "))
     if has_names:
+        tree = merger.with_known_name(identity.lei, tree)
         return _validate_codes(f"{path}: ", validate_act(DeclareCodes, tree, f"{path}: "))
     _refuse_misspelt(path, said, (*sorted(_FUNDS), *sorted(_NAMES)))
     raise SetupError(f"{path} has neither funds nor a name: an institution can state only those")
@@ -234,15 +261,22 @@ def sign_correction(
 
 
 def sign_relationship(
-    identity: InstitutionIdentity, network: Network, number: int, sides: tuple[str, str]
-) -> StartRelationship:
-    """Sign one side's statement that it confirms trades with the other.
+    identity: InstitutionIdentity,
+    network: Network,
+    number: int,
+    sides: tuple[str, str],
+    end: datetime.date | None = None,
+) -> StartRelationship | EndRelationship:
+    """Sign one side's statement that it confirms trades with the other, or none after trade date `end`.
 
     sides: the LEIs of broker and investor. Raises SetupError.
     """
     if identity.lei not in sides:
         raise SetupError(f"{identity.lei} is not a party to it: the parties are {sides[0]} and {sides[1]}")
-    return build_statement(StartRelationship, identity, network, number, broker=sides[0], investor=sides[1])
+    between = {"broker": sides[0], "investor": sides[1]}
+    if end is not None:
+        return build_statement(EndRelationship, identity, network, number, **between, last_trade_date=end)
+    return build_statement(StartRelationship, identity, network, number, **between)
 
 
 def _alone(tree: dict[str, Any]) -> dict[str, Any]:

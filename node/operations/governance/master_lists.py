@@ -1,6 +1,7 @@
 """Read tabular lists of securities and funds into the structure of a network file."""
 
 import re
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -44,10 +45,20 @@ def read_securities(path: Path) -> MasterList:
     return MasterList([table for table, _ in converted], [row.line for row in rows])
 
 
-def read_fund_list(path: Path) -> MasterList:
-    """Read a list file of funds. Raises SetupError."""
-    rows = read_list_rows(path, FUND, ("account",), SetupError)
-    return MasterList([_fund(row) for row in rows], [row.line for row in rows])
+def read_fund_list(path: Path, notify: Callable[[str], None]) -> MasterList:
+    """Read a list file of funds, joining the rows of one fund. notify: gets remarks. Raises SetupError."""
+
+    def name_skipped(columns: list[str]) -> None:
+        notify(f"{path}: columns not used: {', '.join(columns)}. The list may have {', '.join(FUND)}.")
+
+    funds: dict[str, dict[str, Any]] = {}
+    lines: dict[str, int] = {}
+    for row in read_list_rows(path, FUND, ("account",), SetupError, skipped=name_skipped):
+        stated, code = _fund(row), row.cells["account"]
+        lines.setdefault(code, row.line)
+        aliases = funds.setdefault(code, stated)["aliases"]
+        aliases.extend([one for one in stated["aliases"] if one not in aliases])
+    return MasterList(list(funds.values()), list(lines.values()))
 
 
 def _fund(row: ListRow) -> dict[str, Any]:

@@ -1,0 +1,99 @@
+"""Master data commands at a running node: previews, statement numbers and explicit removal."""
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from running_node import Daemon, as_data, free_ports, until, yakujo
+
+BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """The folder of a running node with one open trade."""
+    folder = tmp_path_factory.mktemp("apply") / "node"
+    run("init", folder, "--port", str(free_ports(3)))
+    with Daemon(folder) as daemon:
+        daemon.drop("broker-files", folder / "samples" / "report.fix")
+        until(lambda: as_data("trades", folder) and as_data("decisions", folder)["installed"])
+        yield folder
+
+
+def run(*arguments: str | Path, code: int = 0) -> str:
+    done = yakujo(*arguments)
+    assert done.returncode == code, done.stderr + done.stdout
+    return done.stderr + done.stdout
+
+
+def write(path: Path, text: str) -> Path:
+    path.write_text(text)
+    return path
+
+
+def test_a_dry_run_lists_the_open_trade_of_a_fund_and_submits_nothing(node: Path, tmp_path: Path):
+    file, history = (
+        write(tmp_path / "a.toml", 'closed = [{ code = "F1" }]'),
+        as_data("members", node)["history"],
+    )
+    assert "give --identity" in run("apply", file, node, code=2)
+    command = ("apply", file, node, "--identity", node / "institutions" / MANAGER, "--dry-run")
+    [trade], [touched] = as_data("trades", node), as_data(*command)["trades"]
+    assert touched["trade"] == trade["trade"]
+    assert run(*command).startswith("- fund F1\nOpen trades that it touches at this node: 1\n")
+    assert as_data("members", node)["history"] == history
+
+
+def test_an_offline_signer_merges_with_a_snapshot_and_removes_nothing_without(node: Path, tmp_path: Path):
+    identity, snapshot = node / "institutions" / BROKER, tmp_path / "snapshot.json"
+    run("apply", write(tmp_path / "bic.toml", 'bic = "NEWBJPJT"'), node, "--identity", identity)
+    sign = ("propose", "own-data", identity, write(tmp_path / "name.toml", 'name = "Renamed"'), "--network")
+    run("members", node, "--snapshot", snapshot)
+    run(*sign, snapshot, "--output", tmp_path / "merged.json")
+    assert "-> Renamed" in run("submit", tmp_path / "merged.json", node)
+    run(
+        *sign,
+        shutil.copy(node / "network.toml", tmp_path),
+        "--number",
+        "3",
+        "--output",
+        tmp_path / "bare.json",
+    )
+    assert f"would remove {BROKER}: BIC NEWBJPJT" in run("submit", tmp_path / "bare.json", node, code=2)
+    assert "in effect" in run("submit", tmp_path / "bare.json", node, "--replace")
+    snapshot.write_text(snapshot.read_text().replace("NEWBJPJT", "ELSEJPJT"))
+    assert "is damaged" in run(*sign, snapshot, "--output", tmp_path / "never.json", code=2)
+
+
+def test_a_calendar_grows_year_by_year(node: Path, tmp_path: Path):
+    days = '[calendar]\nname = "JPX"\nfirst = 2026-01-01\nlast = 2026-12-31\nclosed = [2026-11-23]'
+    assert "Open trades that it touches" in run("apply", write(tmp_path / "a.toml", days), node)
+    extended = run("calendar", "extend", "JPX", node, "--to", "2027")
+    assert "+ calendar JPX: holiday 2027-01-11" in extended
+    assert "touches no open trade" in extended
+    later = write(tmp_path / "b.toml", days.replace("2026", "2028"))
+    assert "from 2026-01-01 to 2028-12-31" in run("propose", "master-data", later, node)
+
+
+def test_one_side_ends_a_relationship_and_sees_the_open_trade(node: Path, tmp_path: Path):
+    sides, file = ("--broker", BROKER, "--investor", MANAGER, "--end", "2026-11-20"), tmp_path / "end.json"
+    run(
+        "propose",
+        "relationship",
+        node / "institutions" / MANAGER,
+        *sides,
+        "--network",
+        node,
+        "--output",
+        file,
+    )
+    shown = run("submit", file, node)
+    assert as_data("trades", node)[0]["trade"] in shown
+    assert "in effect" in shown
+
+
+def test_a_reload_loads_new_keys_once(node: Path):
+    run("keys", "add", node, "--institution", "YAKUJOTRIALNEWFD0044")
+    assert run("reload", node) == "the keys of YAKUJOTRIALNEWFD0044 are added\n"
+    assert "nothing has changed" in run("reload", node)
