@@ -22,6 +22,8 @@ from node.consortium.network.act import (
     DestroyDay,
     GovernanceAct,
     InstitutionStatement,
+    SetCalendar,
+    decode_act,
     encode_act,
     proposal_id,
 )
@@ -34,7 +36,7 @@ from node.consortium.setup.data_folder import is_running, lock_data_folder
 from node.consortium.setup.settings import NodeSettings, SettingsError
 from node.core.base.output_model import OutputModel
 from node.core.keys.identity import verify_statement
-from node.core.ledger.entry import ActEntry, Entry
+from node.core.ledger.entry import ActEntry, Entry, decode_entry
 from node.core.rules.needed_version import find_version_problem
 from node.core.store.connections import connect
 from node.core.store.seal import seal_path
@@ -172,6 +174,8 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
             raise IneffectiveActError(f"it would have no effect: {error}{_remedy(register, act)}") from error
         _check_rules(register, act, position)
         _check_consent(view, act)
+        if isinstance(act, SetCalendar):
+            _check_no_queued_calendar(view, act)
 
 
 def _check_rules(register: NetworkState, act: GovernanceAct, position: int) -> None:
@@ -187,6 +191,16 @@ def _check_consent(view: StoreReader, act: GovernanceAct) -> None:
         raise ActSubmissionError(text)
     if isinstance(act, ActivateContract) and (text := find_rollback_problem(view, act)):
         raise ActSubmissionError(text)
+
+
+def _check_no_queued_calendar(view: StoreReader, act: SetCalendar) -> None:
+    """Raise if the act would overwrite a change that it was not merged with, as that is still queued."""
+    for (body,) in fetch_all(view.connection, "SELECT body FROM outbox WHERE kind = 'act'"):
+        entry = decode_entry(body)
+        queued = decode_act(entry.act) if isinstance(entry, ActEntry) else None
+        if isinstance(queued, SetCalendar) and queued.calendar.name == act.calendar.name and queued != act:
+            text = f"another change of calendar {act.calendar.name} waits in the outbox"
+            raise ActSubmissionError(f"{text}: repeat this command once that is on the ledger")
 
 
 def _remedy(register: NetworkState, act: GovernanceAct) -> str:

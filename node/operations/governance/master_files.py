@@ -201,7 +201,7 @@ def load_own_changes(
         last = act.model_copy(update={"number": number + FILE_MAX})  # the longest possible number
         parts = split_act(merger.merge_funds(last), f"{path}: ")
     else:
-        parts = (validate_act(DeclareCodes, dict(merger.merge_codes(act)), f"{path}: "),)
+        parts = (validate_act(DeclareCodes, merger.merge_codes(act).model_dump(), f"{path}: "),)
     numbered = (part.model_copy(update={"number": number + at}) for at, part in enumerate(parts))
     return tuple(add_signature(identity, network, part) for part in numbered)
 

@@ -63,8 +63,7 @@ class Merger:
         known = self.network.by_lei.get(act.institution) if self.network and not self.replace else None
         if known is None:
             return act
-        if "codes" in act.model_fields_set:
-            self._note_kept(f"{one.code} ({one.issuer})" for one in known.codes if one not in act.codes)
+        self._note_kept(f"{one.code} ({one.issuer})" for one in known.codes if one not in act.codes)
         return act.model_copy(update={"bic": act.bic or known.bic, "codes": _union(known.codes, act.codes)})
 
     def merge_funds(self, act: DeclareFunds) -> DeclareFunds:

@@ -97,3 +97,13 @@ def test_a_reload_loads_new_keys_once(node: Path):
     run("keys", "add", node, "--institution", "YAKUJOTRIALNEWFD0044")
     assert run("reload", node) == "the keys of YAKUJOTRIALNEWFD0044 are added\n"
     assert "nothing has changed" in run("reload", node)
+
+
+def test_a_calendar_does_not_overwrite_one_that_waits_in_the_outbox(tmp_path: Path):
+    folder, days = tmp_path / "node", '[calendar]\nname = "OWN"\nfirst = 2026-01-01\nlast = 2026-12-31'
+    run("init", folder, "--port", str(free_ports(3)))
+    with Daemon(folder):
+        pass
+    run("apply", write(tmp_path / "a.toml", days), folder, "--no-wait")
+    later = write(tmp_path / "b.toml", days.replace("2026", "2027"))
+    assert "another change of calendar OWN waits" in run("apply", later, folder, "--no-wait", code=2)
