@@ -14,7 +14,7 @@ from node.consortium.network.act import GovernanceAct
 from node.consortium.setup.cards import SetupError
 from node.core.keys.identity import load_identity
 from node.operations.governance.master_files import is_own_data, load_own_changes
-from node.operations.governance.merging import Merger
+from node.operations.governance.merger import Merger
 from node.reporting.inspection.store_reader import open_reader
 
 

@@ -12,7 +12,7 @@ from node.consortium.encryption.document import PrivateDocument
 from node.consortium.network.act import GovernanceAct
 from node.consortium.setup.settings import NodeSettings
 from node.operations.governance.act_submission import ActSubmissionError, build_act_entries
-from node.operations.governance.merging import join_briefly
+from node.operations.governance.merger import join_briefly
 from node.operations.governance.preview import format_preview, preview_change
 from node.reporting.inspection.store_reader import open_reader
 

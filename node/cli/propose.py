@@ -56,7 +56,7 @@ from node.operations.governance.master_files import (
     sign_correction,
     sign_relationship,
 )
-from node.operations.governance.merging import Merger
+from node.operations.governance.merger import Merger
 from node.operations.governance.preview import format_differences
 from node.operations.governance.signing_base import load_signing_base
 from node.operations.governance.statements import sign_rules_agreement, validate_act

@@ -1,5 +1,6 @@
 """An institution that comes while the network runs, by an operator's commands, up to its first trade."""
 
+import re
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -87,7 +88,9 @@ def test_an_institution_comes_and_trades(tmp_path: Path):
     """Admitted by members, it states all else itself: its SP, its names, its funds, with whom it trades."""
     node = tmp_path / "node"
     assert yakujo("init", node, "--port", str(free_ports(3))).returncode == 0
-    (node / "node.toml").write_text("processes = 2\n" + (node / "node.toml").read_text())
+    (node / "node.toml").write_text(
+        re.sub(r"(?m)^processes = \d+", "processes = 2", (node / "node.toml").read_text())
+    )
     with Daemon(node) as daemon:
         newcomer = admitted(tmp_path, node)
         said("keys", "add", node, "--institution", NEWCOMER)

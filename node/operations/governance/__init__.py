@@ -2,7 +2,7 @@
 
 statements, master_files    build and sign acts
 signing_base                gives a signer its next number and current data
-merging, calendar_extension complete a change with the known master data
+merger, calendar_extension  complete a change with the known master data
 differences, preview        show a change's effect before it is submitted
 security_rows               reads kind and coupon terms from a row of a list of securities
 documents                   the documents that two sides agree on by an act

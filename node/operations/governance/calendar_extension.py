@@ -9,7 +9,7 @@ from node.consortium.network.network_file import Network
 from node.consortium.setup.cards import SetupError
 from node.core.rules.calendar_draft import can_draft, draft_calendar
 from node.core.rules.document import read_rules_toml
-from node.operations.governance.merging import Merger
+from node.operations.governance.merger import Merger
 
 
 def build_extension(network: Network, name: str, year: int) -> SetCalendar:

@@ -42,7 +42,7 @@ from node.core.rules.document import read_rules_toml
 from node.operations.governance.code_validation import code_faults, normalize_codes
 from node.operations.governance.long_lists import FILE_MAX, ListAct, build_list_act, split_act
 from node.operations.governance.master_lists import MasterList, read_fund_list, read_securities
-from node.operations.governance.merging import AS_STATED, Merger
+from node.operations.governance.merger import AS_STATED, Merger
 from node.operations.governance.statements import add_signature, build_document, build_statement, validate_act
 
 DAYS_TO_VOTE = 7

@@ -336,9 +336,6 @@ def test_founders_and_institutions_sign_what_is_theirs(folder: Path, tmp_path: P
     for options in ([], ["--founding", "example", "--number", "1"]):
         done = yakujo("delegate", identity, card, *options)
         assert (done.returncode, "give either --founding NAME, or" in done.stderr) == (2, True)
-    (tmp_path / "copy.toml").write_bytes((folder / "network.toml").read_bytes())
-    offline = yakujo("delegate", identity, card, "--network", tmp_path / "copy.toml")
-    assert (offline.returncode, "or give --number" in offline.stderr) == (2, True)
     not_an_lei = yakujo("identity", tmp_path / "x", "--institution", "nobody")
     assert (not_an_lei.returncode, "is not an LEI" in not_an_lei.stderr) == (2, True)
     not_a_signature = yakujo("sign", folder, folder / "node.toml")

@@ -60,6 +60,7 @@ def test_an_offline_signer_merges_with_a_snapshot_and_removes_nothing_without(no
         "--output",
         tmp_path / "bare.json",
     )
+    assert "or give --number" in run(*sign, tmp_path / "network.toml", code=2)
     assert f"would remove {BROKER}: BIC NEWBJPJT" in run("submit", tmp_path / "bare.json", node, code=2)
     assert "in effect" in run("submit", tmp_path / "bare.json", node, "--replace")
     snapshot.write_text(snapshot.read_text().replace("NEWBJPJT", "ELSEJPJT"))

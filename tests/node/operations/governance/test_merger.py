@@ -15,7 +15,7 @@ from node.consortium.setup.cards import SetupError
 from node.operations.governance.calendar_extension import build_extension
 from node.operations.governance.differences import compare_acts
 from node.operations.governance.master_files import load_member_votes, load_own_changes
-from node.operations.governance.merging import Merger
+from node.operations.governance.merger import Merger
 from node.operations.governance.preview import format_differences
 from node.operations.governance.signing_base import SigningBase
 from node.operations.monitoring.calendar_alarms import check_calendars
