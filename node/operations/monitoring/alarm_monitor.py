@@ -14,7 +14,7 @@ from adapters.messages import CodedText
 from node.consortium.network_state.ledger_time import to_local_time
 from node.consortium.setup.settings import NodeSettings
 from node.core.ledger.ledger import Ledger
-from node.core.store.alarms import active_alarms, clear_alarm, raise_alarm, reword_alarm
+from node.core.store.alarms import active_alarms, clear_alarm, raise_alarm, reword_alarm, sync_alarms
 from node.core.store.file import StoreError
 from node.core.store.store import Store
 from node.operations.monitoring import connectivity
@@ -34,7 +34,6 @@ _KINDS: Final = (
     "certificate",
     "swift",
     "in doubt",
-    "calendar",
 )
 
 log = structlog.get_logger(__name__)
@@ -127,12 +126,12 @@ class AlarmMonitor:
         before = datetime.timedelta(seconds=settings.alarms.before_deadline_seconds)
         found = {
             **known,
-            **check_calendars(self._handlers.register.now, now.date()),
             **check_deadlines(connection, self._handlers, now, before),
             **check_custodian_answers(connection, settings.clients, epoch_microseconds()),
             **check_swift_reports(connection, settings.clients, epoch_microseconds()),
             **check_doubtful_deliveries(connection),
         }
+        sync_alarms(connection, "calendar/", check_calendars(self._handlers.register.now, now.date()))
         for kind in _KINDS:
             _keep(connection, kind, {about: text for about, text in found.items() if about.startswith(kind)})
 

@@ -10,7 +10,7 @@ from forged_blocks import act, delegate, say
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import INVESTOR, keys_of
-from scene import Scene, in_folder, outcomes, running
+from scene import Scene, in_folder, outcomes, running, until
 
 from canonical.calendar import Calendar
 from canonical.diagnosis.english import in_english
@@ -69,6 +69,15 @@ async def test_each_trade_is_judged_by_the_calendar_of_its_position(tmp_path: Pa
         await say(scene, scene.sp2, *grants(scene.sp1))
         await traded(scene, 4)  # whose secret follows on those that were granted
         assert outcomes(scene.sp3) == outcomes(scene.sp1)
+
+
+async def test_the_node_warns_of_an_ended_calendar_until_it_is_extended(tmp_path: Path):
+    ended = Calendar(name="JPX", first=FIRST.replace(year=2020), last=LAST.replace(year=2020))
+    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+        await decided(scene, ended)
+        await until(lambda: "calendar/JPX/2020-12-31" in scene.sp1.alarms())
+        await decided(scene, ended.model_copy(update={"last": LAST.replace(year=2099)}))
+        await until(lambda: not any(key.startswith("calendar/") for key in scene.sp1.alarms()))
 
 
 def test_an_audit_has_the_calendar_of_each_position(tmp_path: Path):
