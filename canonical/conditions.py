@@ -134,6 +134,20 @@ def merge_conditions(prevailing: Conditions | None, other: Conditions | None) ->
     return Conditions.model_validate(merged) if merged else None
 
 
+def accept_conditions(prevailing: Conditions | None, own: Conditions | None) -> Conditions | None:
+    """Return a side's binding conditions once it has accepted the prevailing ones.
+
+    Only special ex or cum becomes its own. Any other condition stays its author's, who can amend it away.
+    """
+    merged, kept = merge_conditions(prevailing, own), dict[str, object]()
+    for name in BINDING if merged is not None else ():
+        if codes := tuple(
+            one for one in list_codes(merged, name) if one in (*_SPECIAL, *list_codes(own, name))
+        ):
+            kept[name] = codes if name in CODE_LISTS else codes[0]
+    return Conditions.model_validate(kept) if kept else None
+
+
 def overlay_conditions(general: Conditions | None, specific: Conditions | None) -> Conditions | None:
     """Combine two statements of one side, such as its block's and a fund's. The specific one prevails."""
     if general is None or specific is None:

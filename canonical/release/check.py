@@ -1,6 +1,7 @@
 """Compare the record of an agreed trade with what each side stated, affirmed or signed."""
 
 from collections.abc import Iterator
+from datetime import date
 from decimal import Decimal, localcontext
 from functools import cached_property
 from itertools import chain
@@ -9,12 +10,13 @@ from typing import Final
 from canonical.agreed.record import AgreedFund, AgreedPart, AgreedTrade
 from canonical.amounts import Price, total
 from canonical.calculation.calculation import Calculation
-from canonical.message import CalculationRequest, Role
+from canonical.message import CalculationRequest, ExecutionNotice, Role
 from canonical.release.arithmetic import CONTEXT, find_amount_error, price_step
 from canonical.release.comparison import Deviation, compare_claim, compare_terms, format_number
 from canonical.release.evidence import Claim, Evidence
 from canonical.release.finding import Finding, Supplier, build_finding
 from canonical.release.signed_rules import TradeRules, is_tolerated
+from canonical.settlement.annotations import list_parts
 from canonical.settlement.instruction import Movement, SettlementInstruction
 from canonical.trade import BlockFigures, FundFigures, Side, Terms
 
@@ -31,8 +33,18 @@ class ReleaseCheck:
         self._funds = {fund.account.code: fund for fund in record.funds}
         self._numbers = {part.id: number for number, part in enumerate(record.parts)}
         amendments = evidence.list_amendments() if rules.follows_amendments else []
-        self._is_amended_by_fund = any(one.block is None for one in amendments)
-        self._amended_days = {one.terms.settlement_date for one in amendments if one.block is not None}
+        self._is_unstated = rules.follows_amendments and evidence.rests_on_consents()
+        singles = [
+            one for one in amendments if one.block is None or len(list_parts(one)) == 1 < len(self._numbers)
+        ]
+        self._is_amended_by_fund = self._is_unstated or bool(singles)
+        # A notice moves all funds, and a confirmation all parts of its own.
+        self._amended_days: set[tuple[str | None, date]] = {
+            (None, one.terms.settlement_date) for one in amendments if isinstance(one, ExecutionNotice)
+        }
+        self._amended_days.update(
+            (part.account.code, one.terms.settlement_date) for one in singles for part in list_parts(one)
+        )
 
     def check_instruction(self, instruction: SettlementInstruction) -> Finding | None:
         """Check an instruction's fund, and that the instruction moves what is recorded for it."""
@@ -61,17 +73,21 @@ class ReleaseCheck:
         stated = (one.block for role in Role for one in self._evidence.list_statements(role))
         summed = map(self._evidence.sum_single_funds, Role)
         blocks = [one for one in chain(stated, summed) if one is not None] or [self._record.block]
+        blocks += [self._record.block] if self._is_unstated else []
         parts = [part.figures for part in self._record.parts]
         others = self._evidence.list_stepped_out()
-        priced = [(one.quantity, (one.price or blocks[0].price).value) for one in others]
-        priced += ((one.quantity, one.price.value) for one in parts)
-        quantity = total(units for units, _ in priced)
-        if all(quantity != one.quantity for one in blocks):
+        own = [(one.quantity, one.price.value) for one in parts]
+        priced = own + [(one.quantity, (one.price or blocks[0].price).value) for one in others]
+        # A broker's block may leave out the funds that another broker settles.
+        is_apart = bool(own) and all(one.account.code not in self._funds for one in others)
+        quantity, settled = (total(units for units, _ in each) for each in (priced, own))
+        if all(one.quantity not in (quantity, settled if is_apart else None) for one in blocks):
             values = {"recorded": format_number(quantity), "stated": format_number(blocks[0].quantity)}
             return build_finding("sum", Supplier.BOTH, **values)
         average = total(units * price for units, price in priced) / quantity
         blocks += [self._record.block] if self._is_amended_by_fund else []  # nobody restates the average
-        if not any(self._is_average(average, one, parts) for one in blocks):
+        averages = {average, total(units * price for units, price in own) / settled if own else average}
+        if not any(self._is_average(each, one, parts) for each in averages for one in blocks):
             scale = 100 if self._record.terms.bond is not None else 1
             prices = (format_number(round(one * scale, 8)) for one in (average, blocks[0].price.value))
             return build_finding("average", Supplier.BOTH, recorded=next(prices), stated=next(prices))
@@ -124,7 +140,7 @@ class ReleaseCheck:
         stated = self._evidence.list_stated(role, account)
         for claim in chain(stated, self._evidence.iter_affirmed(role, account)):
             deviations = compare_claim(Claim(part.terms, part.figures), claim, role, self._rules)
-            if part.terms.settlement_date in self._amended_days:  # the notice has moved all funds
+            if any((one, part.terms.settlement_date) in self._amended_days for one in (None, account.code)):
                 deviations = (one for one in deviations if one.field != "settlement_date")
             yield [*deviations, *self._compare_conversion(part, claim)]
         if (adoption := self._evidence.find_adoption(role, account)) is not None:

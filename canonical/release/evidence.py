@@ -114,16 +114,29 @@ class Evidence:
         messages = self._in_force(role, account).items()
         return any(isinstance(one, _Response) and self._accepts_amounts(key, one) for key, one in messages)
 
-    def list_amendments(self) -> list[ExecutionNotice | Confirmation]:
-        """List the broker's replacing notices and single confirmations that the investor has accepted."""
+    def list_amendments(self) -> list[Statement]:
+        """List the replacing statements in force that the counterparty has accepted or crossed."""
         in_force = {key: one for each in (self._block, *self._funds.values()) for key, one in each.items()}
+        replacing = [
+            (key[0], one) for key, one in in_force.items() if isinstance(one, Statement) and one.replaces
+        ]
+        days = {(role, one.terms.settlement_date) for role, one in replacing}
         return [
             one
-            for one in in_force.values()
-            if (isinstance(one, ExecutionNotice) or (isinstance(one, Confirmation) and one.block is None))
-            and one.replaces is not None
-            and (Role.INVESTOR, one.reference) in self._acceptances
+            for role, one in replacing
+            for other in Role
+            if other is not role
+            and ((other, one.reference) in self._acceptances or (other, one.terms.settlement_date) in days)
         ]
+
+    def rests_on_consents(self) -> bool:
+        """Return whether a side has changed single funds of its consent, so that nobody states the block."""
+        consenting = {
+            key[0]
+            for key, one in self._block.items()
+            if isinstance(one, _Response) and self._accepts_amounts(key, one)
+        }
+        return consenting == set(Role)
 
     def list_accepted_blocks(self, role: Role) -> list[Statement]:
         """List the counterparty's replacing statements that a side has accepted for the block."""
@@ -179,7 +192,7 @@ class Evidence:
         found: list[Allocation | FundFigures] = []
         for code, parts in self._allocations.items():
             if any(one.step_out for one in parts):
-                statements = self.list_statements(Role.INVESTOR, parts[0].account)
+                statements = self._list_allocating(parts[0].account)
                 splits = (
                     getattr(one, "allocations", None) or getattr(one, "funds", None) or ()
                     for one in statements
@@ -189,6 +202,13 @@ class Evidence:
                 )
                 found += next(filter(None, own), ())
         return found
+
+    def _list_allocating(self, account: FundAccount) -> list[Statement]:
+        """List the investor's statements of a fund, or the broker's if its consent has replaced them."""
+        for role in (Role.INVESTOR, Role.BROKER):
+            if found := [one for one in self._in_force(role, account).values() if isinstance(one, Statement)]:
+                return found
+        return self.list_statements(Role.INVESTOR)[::-1]
 
     def list_allocations(self, account: FundAccount) -> list[Allocation | FundFigures]:
         """List the parts of a fund in either side's messages, with or without amounts."""

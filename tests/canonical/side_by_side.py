@@ -76,7 +76,9 @@ class Pair:
         consents = filter(
             None, (one.superseded for one in self.six.state.values() if isinstance(one, History))
         )
-        self.superseded.update(source.reference for one in consents for source in one.messages)
+        for consent in consents:
+            sources = (*consent.messages, *(one.source for one in consent.parts))
+            self.superseded.update(one.reference for one in sources)
         affirmed = count_affirmed(self.six)
         self.old, self.new = self.five.apply(entry), self.six.apply(entry)
         if count_affirmed(self.six) < affirmed:
@@ -123,6 +125,10 @@ class Pair:
 
 def normalize(outcome: AnyOutcome) -> AnyOutcome:
     """Leave out the record, the order of a change's addressees, and the bond mark of a cancelled trade."""
+    if isinstance(outcome, Rejection):
+        return replace(
+            outcome, problems=tuple(replace(one, text=unify_wording(one.text)) for one in outcome.problems)
+        )
     if not isinstance(outcome, Result):
         return outcome
     changes: dict[str, object] = {"agreed": None}
@@ -131,6 +137,20 @@ def normalize(outcome: AnyOutcome) -> AnyOutcome:
     if outcome.status is TradeStatus.CANCEL_AGREED:
         changes["terms"] = outcome.terms.model_copy(update={"bond": None})
     return outcome.model_copy(update=changes)
+
+
+REWORDED = {
+    "take that back first": "send this again once it is answered",
+    "say it by itself": "send it separately",
+    "take or refuse that first": "accept or reject that first",
+    "is said alone": "the only message of its entry",
+    "take the calculated figures over": "adopt the calculation",
+}
+"""The endings of the rejections that version 6 words differently."""
+
+
+def unify_wording(text: str) -> str:
+    return next((new for old, new in REWORDED.items() if text.endswith((old, new))), text)
 
 
 def get_status(outcomes: Sequence[AnyOutcome]) -> str:

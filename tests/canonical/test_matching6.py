@@ -4,7 +4,7 @@ from dataclasses import replace
 from decimal import Decimal
 
 import pytest
-from amended_trades import CONVERSATIONS
+from amended_trades import CONVERSATIONS, CORRECTIONS, SINGLES, Step, answer, figures, mt515, single
 from pydantic import TypeAdapter
 from release_checks import iter_agreements
 from trades import BROKER, INVESTOR, Replica, message, submission
@@ -389,15 +389,60 @@ def test_one_module_imports_earlier_versions():
     ] == ["storage.py"]
 
 
-@pytest.mark.parametrize("name", CONVERSATIONS)
-def test_later_messages_change_only_what_they_mean(name: str):
-    rules, steps = CONVERSATIONS[name]
-    desk, amounts = Desk(**rules), []
+def play(steps: list[Step], **rules: object):
+    """Check what each step expects, and return the last outcome."""
+    desk, amounts, outcome = Desk(**rules), [], None
     for step in steps:
         outcome = desk.send(BROKER if step.party == "broker" else INVESTOR, *map(message, step.messages))
         amounts = nets(outcome) if getattr(outcome, "agreed", None) else amounts
         assert step.status in (None, getattr(outcome, "status", outcome.kind)), step
         assert step.status != "MAGR" or tuple(amounts) == step.nets, step
+    return outcome
+
+
+@pytest.mark.parametrize("name", [*CONVERSATIONS, *CORRECTIONS])
+def test_later_messages_change_only_what_they_mean(name: str):
+    rules, steps = CONVERSATIONS.get(name) or ({}, CORRECTIONS[name])
+    play(steps, **rules)
+
+
+@pytest.mark.parametrize("own", ["", "stamp_duty=CRST/GBSX"])
+def test_a_condition_lasts_while_a_party_states_it_itself(own: str):
+    steps = [figures("J", [f"A 1000 {own}"]), single("K", "A 1000")]
+    steps += single("K2", "A 1000 stamp_duty=CRST/GBSX", replaces="K"), answer("manager", "K2")
+    stamped = Conditions(stamp_duty="CRST/GBSX")
+    assert play(steps).agreed.parts[0].conditions == stamped
+    steps += single("K3", "A 1000", replaces="K2"), answer("manager", "K3")
+    assert play(steps).agreed.parts[0].conditions == (stamped if own else None)
+
+
+def test_a_second_request_is_advised_to_wait():
+    steps = [*SINGLES, single("K2", "A 600 tax=0", replaces="K"), single("L2", "B 400 tax=0", replaces="L")]
+    assert "K2 waits for the other side's consent: send this again" in play(steps).problems[0].text
+
+
+@pytest.mark.parametrize("party", ["broker", "manager"])
+def test_a_message_about_one_fund_moves_no_other(party: str):
+    steps = [mt515("C", "A 600"), mt515("D", "B 400")]
+    steps += figures("I", ["A 600"], quantity="600"), figures("J", ["B 400"], quantity="400")
+    if party == "broker":
+        steps += mt515("X", "A 600", replaces="C", settlement_date=LATE), answer("manager", "X")
+    else:
+        steps += (
+            figures("X", ["A 600"], quantity="600", replaces="I", settlement_date=LATE),
+            answer("broker", "X"),
+        )
+    assert {one.account.code: one.terms.settlement_date.day for one in play(steps).agreed.funds} == {
+        "A": 27,
+        "B": 25,
+    }
+
+
+def test_a_bond_that_only_one_provider_knows_stays_a_bond():
+    steps = [figures("J", ["A 1000"], price="1", bond=True), single("K", "A 1000", price="1")]
+    assert play(steps).agreed.terms.bond is not None
+    steps += single("K2", "A 1000 commission=0", price="1", replaces="K"), answer("manager", "K2")
+    assert play(steps).agreed.parts[0].terms.bond is not None
 
 
 def test_a_superseded_confirmation_of_one_fund_cannot_cancel_the_block():
@@ -405,7 +450,8 @@ def test_a_superseded_confirmation_of_one_fund_cannot_cancel_the_block():
     desk.agree_singly(FUNDS, has_notice=True)
     desk.investor(calculation="K2", replaces="K", funds=["A 600", "B 400 commission=0"])
     desk.broker(change_response="S", answers="K2", agreed=True)
-    assert desk.broker(cancellation="X", cancels="C0").kind == "rejection"
+    assert not desk.broker(cancellation="X", cancels="C0").change.cancels
+    desk.investor(change_response="R", answers="X", agreed=False)
     assert desk.broker(cancellation="Y", cancels="N", account="A").kind == "rejection"
     assert desk.broker(cancellation="Z", cancels="N").change.cancels
 

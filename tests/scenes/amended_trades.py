@@ -144,3 +144,151 @@ CONVERSATIONS: dict[str, tuple[dict[str, Any], list[Step]]] = {
     ),
 }
 """The rules and steps of each conversation."""
+
+
+def notice(reference: str, **more: Any) -> Step:
+    return state("broker", "notice", reference, **more)
+
+
+def mt515(reference: str, fund: str, **more: Any) -> Step:
+    """Confirm one fund of a named block, as a node reads an MT515."""
+    more = {"links": {"client_order": "O1", "broker_block": "M"}, "quantity": fund.split()[1]} | more
+    return Step("broker", notice(reference, **more).messages + single(reference, fund, **more).messages)
+
+
+LATE = {"settlement_date": "2026-11-27"}
+STEPPED, SPLIT = ["A 600", "B 400 step_out=yes"], ["A 600 price=996", "A 400 price=1006"]
+ONE_FUND = [notice("N"), single("K", "A 1000"), figures("J", ["A 1000"])]
+SINGLES = [notice("N"), single("K", "A 600"), single("L", "B 400"), figures("J")]
+REALLOCATED = [
+    mt515("C", "A 1000"),
+    figures("J", ["A 1000"]),
+    figures("J2", replaces="J"),
+    answer("broker", "J2"),
+]
+BOND = {"bond": True, "price": "1"}
+
+CORRECTIONS: dict[str, list[Step]] = {
+    "a partial bust, then both corrections": [
+        notice("N", links={"client_order": "O1", "execution": "E"}),
+        report("S", ["A 1000"]),
+        figures("J", ["A 1000"]),
+        notice("N2", replaces="N", quantity="600"),
+        answer("manager", "N2").gives("MISM"),
+        report("S2", ["A 600"], replaces="S", quantity="600"),
+        figures("J2", ["A 600"], replaces="J", quantity="600").gives("MAGR", 600_660),
+    ],
+    "an equal allocation crosses a notice's price": [
+        *ONE_FUND,
+        notice("N2", replaces="N", price="1100"),
+        figures("J2", ["A 1000"], replaces="J", price="1200").gives("rejection", 1_001_100),
+        figures("J3", ["A 1000"], replaces="J", price="1100").gives("MISM"),
+        single("K2", "A 1000", replaces="K", price="1100").gives("MAGR", 1_101_210),
+    ],
+    "an equal allocation crosses a partial bust": [
+        *ONE_FUND,
+        notice("N2", replaces="N", quantity="600"),
+        figures("J2", ["A 600"], replaces="J", quantity="600").gives("DISQ"),
+        single("K2", "A 600", replaces="K").gives("MAGR", 600_660),
+    ],
+    "an equal allocation crosses a notice's date": [
+        *SINGLES,
+        notice("N2", replaces="N", **LATE),
+        figures("J2", FREE_A, replaces="J", **LATE).gives("rejection", *USUAL),
+        figures("J3", replaces="J", **LATE).gives("MAGR", *USUAL),
+    ],
+    "an equal allocation crosses a confirmation's price": [
+        *ONE_FUND,
+        single("K2", "A 1000", replaces="K", price="1100"),
+        figures("J2", ["A 1000"], replaces="J", price="1100").gives("MAGR", 1_101_210),
+    ],
+    "a confirmation's price beside a step-out": [
+        state("manager", "instruction", "J", STEPPED),
+        *SINGLES[:2],
+        Step("manager", [{"affirmation": "U", "answers": "K", "affirmed": True}]),
+        single("K2", "A 600", replaces="K", price="1100"),
+        answer("manager", "K2").gives("MAGR", 660_726),
+    ],
+    "a report without the stepped-out fund": [
+        figures("J", [*FUNDS, "C 300 step_out=yes"], quantity="1300"),
+        report("S").gives("MAGR", *USUAL),
+        report("S2", replaces="S", price="1100"),
+        answer("manager", "S2").gives("MAGR", 660_726, 440_484),
+        report("S3", ["A 600"], replaces="S2", quantity="600"),
+        answer("manager", "S3").gives("MAGR", 600_660),
+    ],
+    "the broker steps a fund out and in": [
+        *CONSENTED[:2],
+        report("S2", STEPPED, replaces="S"),
+        answer("manager", "S2").gives("MAGR", 600_660),
+        report("S3", replaces="S2"),
+        answer("manager", "S3").gives("MAGR", *USUAL),
+    ],
+    "single confirmations change after a consent": [
+        *SINGLES,
+        figures("J2", FREE_B, replaces="J"),
+        answer("broker", "J2"),
+        single("K2", "A 600", replaces="K", price="1100").gives("CREQ", 600_660, 400_000),
+        answer("manager", "K2").gives("MAGR", 660_726, 400_000),
+        single("K3", "A 600", replaces="K").gives("rejection", 660_726, 400_000),
+        single("L2", "B 400", replaces="L"),
+        answer("manager", "L2").gives("MAGR", 660_726, 400_440),
+        cancel("broker", "N"),
+        answer("manager", "XN").gives("CANA"),
+    ],
+    "a reallocated fund is confirmed": [
+        *REALLOCATED,
+        mt515("D", "B 400"),
+        answer("manager", "D").gives("MAGR", *USUAL),
+        mt515("C2", FREE_A[0], replaces="C"),
+        answer("manager", "C2").gives("MAGR", 600_000, 400_440),
+        cancel("broker", "D"),
+        answer("manager", "XD").gives("MAGR", 600_000),
+        cancel("broker", "C2"),
+        answer("manager", "XC2").gives("CANA"),
+    ],
+    "a superseded confirmation cancels its own fund": [
+        *REALLOCATED,
+        cancel("broker", "C"),
+        answer("manager", "XC").gives("MAGR", 400_440),
+    ],
+    "single allocations change after a consent": [
+        figures("I", ["A 600"], quantity="600"),
+        figures("J", ["B 400"], quantity="400"),
+        *CONSENTED[1:],
+        figures("J2", FREE_B[1:], replaces="J", quantity="400"),
+        answer("broker", "J2").gives("MAGR", 600_000, 400_000),
+        cancel("manager", "I"),
+        answer("broker", "XI").gives("PEND"),
+        report("S3", FREE_B[1:], replaces="S2", quantity="400").gives("MAGR", 400_000),
+    ],
+    "one part moves its fund's date": [
+        single("K", SPLIT[0]),
+        single("L", SPLIT[1]),
+        figures("J", SPLIT),
+        single("K2", SPLIT[0], replaces="K", **LATE),
+        answer("manager", "K2").gives("MAGR", 1_001_098),
+    ],
+    "a notice moves a bill": [
+        notice("N", **BOND),
+        single("K", "A 1000", **BOND),
+        figures("J", ["A 1000"], **BOND),
+        notice("N2", replaces="N", **BOND, **LATE),
+        answer("manager", "N2").gives("MAGR", 1001),
+    ],
+    "a bond's new date needs new interest": [
+        notice("N", **BOND),
+        single("K", "A 1000 accrued=5", **BOND),
+        figures("J", ["A 1000 accrued=5"], **BOND),
+        notice("N2", replaces="N", **BOND, **LATE),
+        answer("manager", "N2").gives("MISM"),
+        single("K2", "A 1000 accrued=7", replaces="K", **BOND, **LATE),
+        Step("manager", [{"affirmation": "U", "answers": "K2", "affirmed": True}]).gives("MAGR", 1008),
+    ],
+    "an order's second block follows a consent": [
+        *CONSENTED,
+        figures("I"),
+        report("T").gives("MAGR", *USUAL),
+    ],
+}
+"""Further conversations under the default rules."""

@@ -158,7 +158,7 @@ class _Part:
             found["price"] = {"value": self.price, "currency": self.currency}
         if "settles" in self.said:
             found["settlement_currency"] = self.said["settles"]
-        return found | self._reference() | self._settlement()
+        return found | self._extras()
 
     def figures(self, side: str, factor: str = "1") -> dict[str, Any]:
         gives_gross = self.said.get("gross") != "none" and "net" not in self.said
@@ -183,7 +183,11 @@ class _Part:
             found["gross"] = self._money(gross)
         if "accrued" in self.said:
             found["accrued"] = self._money(Decimal(self.said["accrued"]))
-        return found | self._reference() | self._settlement() | self._converted()
+        return found | self._extras() | self._converted()
+
+    def _extras(self) -> dict[str, Any]:
+        step_out = {"step_out": {}} if "step_out" in self.said else {}
+        return self._reference() | self._settlement() | step_out
 
     def _converted(self) -> dict[str, Any]:
         if "settles" not in self.said:
@@ -210,6 +214,8 @@ class _Part:
                 found.setdefault(first, {})[last] = self.said[name]
             else:
                 found[{"settlement": "place", "standing": "standing"}[first]] = self.said[name]
+        if "stamp_duty" in self.said:
+            found["conditions"] = {"stamp_duty": self.said["stamp_duty"]}
         return {"settlement": found} if found else {}
 
     def _reference(self) -> dict[str, str]:

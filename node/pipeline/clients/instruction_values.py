@@ -18,7 +18,6 @@ _PARTS: Final = ("gross", "commission", "consumption_tax", "accrued")
 _EX_COUPON: Final = "@ex_coupon"  # present if the listed accrued interest is negative
 _RATE_DIGITS_MAX: Final = {"swift_mt": 14, "iso20022": 11}
 _PRICE_DIGITS_MAX: Final = {"swift_mt": 14, "iso20022": 14}
-_UNSIGNED_AMOUNTS: Final = ("iso20022",)
 _OFF_EXCHANGE: Final = "@off_exchange"
 _NO_EXCHANGE: Final = ("XOFF", "XXXX", "SINT", "BILT")  # these codes stand in the place of a market's
 _ISSUER_CHARACTERS: Final = 4  # ISO 20022 splits a data source scheme into its issuer and the rest
@@ -34,12 +33,6 @@ def prepare_values(instruction: SettlementInstruction, mappings: Sequence[Mappin
         return None if amount is None else {"amount": amount, "currency": instruction.trade_net.currency}
 
     parts = break_down(instruction)
-    if (
-        parts
-        and min(parts.fees.values(), default=0) < 0
-        and any(one.format in _UNSIGNED_AMOUNTS for one in mappings)
-    ):
-        parts = None  # its amounts have no sign
     if parts is not None:
         values[FEES] = {kind.value: money(amount) for kind, amount in parts.fees.items()}
     if any(find_reader(one.message) for one in mappings):

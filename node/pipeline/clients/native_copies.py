@@ -9,20 +9,25 @@ from adapters.format import NativeMessage
 from adapters.mapping.paths import find, parse_path, replace_text
 from adapters.mapping.stated_conditions import SHORT_SALES
 from canonical.amounts import plain
+from canonical.identifiers import REMARK_CHARACTERS_MAX
 from canonical.message import Said
 from canonical.settlement.annotations import (
     AnnotationKind,
+    list_parts,
     list_settlements,
     read_annotations,
     without_annotations,
 )
 from canonical.settlement.instruction import SettlementInstruction
+from canonical.trade import FundFigures
 from node.pipeline.clients.native_settlement import (
     complete_copies,
     complete_instruction,
+    direct_credits,
     with_conditions_in_remarks,
 )
 
+_DISCLOSED_MAX: Final = 4  # more would not fit into the text field of every format
 _SALES: Final = {"fix": "2", "iso20022": "SELL"}
 _PRICE_DIGITS_MAX: Final = {
     "swift_mt": {"CONFDET/90DEAL/price": 14, "ORDRDET/90DEAL/price": 14},
@@ -32,13 +37,29 @@ _PRICE_DIGITS_MAX: Final = {
 
 def prepare_copy(kind: str, message: Said) -> Said:
     """Give a message the remarks that its copy shows. kind: of the format."""
-    return with_conditions_in_remarks(kind, without_annotations(message))
+    return with_conditions_in_remarks(kind, _with_disclosed_in_remarks(without_annotations(message)))
+
+
+def _with_disclosed_in_remarks(message: Said) -> Said:
+    """Name the charges that are part of price or commission. In a fee's field they would count twice."""
+    funds = (one for one in list_parts(message) if isinstance(one, FundFigures))
+    fees = [(fund.account.code, fee) for fund in funds for fee in fund.disclosed or ()]
+    if not fees:
+        return message
+    texts = [
+        f"{fee.kind.replace('_', ' ')} {fee.charge.currency} {plain(fee.charge.amount)} ({code})"
+        for code, fee in fees
+    ]
+    if len(texts) > _DISCLOSED_MAX:
+        texts = sorted({fee.kind.replace("_", " ") for _, fee in fees})
+    remarks = f"Included charges: {', '.join(texts)}. {message.remarks or ''}"
+    return message.model_copy(update={"remarks": remarks[:REMARK_CHARACTERS_MAX].strip()})
 
 
 def adjust_written(kind: str, value: object, written: list[NativeMessage]) -> list[NativeMessage]:
     """Adjust the messages that were written for a copy or an instruction."""
     if isinstance(value, SettlementInstruction):
-        return [complete_instruction(kind, value, one) for one in written]
+        return [complete_instruction(kind, value, direct_credits(value, one)) for one in written]
     return adjust_copies(kind, value, written) if isinstance(value, Said) else written
 
 

@@ -28,6 +28,7 @@ _WRITERS: Final = {
 }
 _INSTRUCTIONS: Final = ("MT541", "MT543", "sese.023")
 _TRADES: Final = ("MT513", "MT514", "MT515", "MT518", "setr.027")
+_BLOCKING: Final = ("do_not_instruct", "hold")  # in its field, a receiver would take one for its own
 _ACCOUNT: Final = re.compile(r"[A-Za-z0-9/?:().,'+ -]{1,35}")
 _Message = TypeVar("_Message", bound=Said)
 
@@ -48,6 +49,24 @@ def complete_instruction(
             conditions = replace(conditions, hold=None, standing_fx=None)
         write_conditions(fields, mark_short_delivery(conditions))
     return replace(native, fields=fields)
+
+
+def direct_credits(instruction: SettlementInstruction, native: NativeMessage) -> NativeMessage:
+    """Write a sese.023's negative fees as ISO 20022 does: unsigned, with their direction."""
+    if (direction := find_credit_direction(instruction)) is None or "OthrAmts" not in native.fields:
+        return native
+    fields = deepcopy(native.fields)
+    for part in fields["OthrAmts"].values():
+        if part["Amt"]["#"].startswith("-"):
+            part["Amt"]["#"], part["CdtDbtInd"] = part["Amt"]["#"][1:], direction
+    return replace(native, fields=fields)
+
+
+def find_credit_direction(instruction: SettlementInstruction) -> str | None:
+    """Return how the instruction's owner books a fee that is credited to the fund; None without one."""
+    if all(fee.charge.amount >= 0 for fee in instruction.fees):
+        return None
+    return "CRDT" if instruction.role is Role.INVESTOR else "DBIT"
 
 
 def complete_copies(kind: str, message: Said, copies: Sequence[NativeMessage]) -> Sequence[NativeMessage]:
@@ -76,7 +95,7 @@ def _complete_fund(kind: str, message: Stating, level: Tree, details: Settlement
             else:
                 write_fix_chain(level, chain, role)
     if details.conditions is not None and kind in _WRITERS:
-        _WRITERS[kind][1](level, details.conditions)
+        _WRITERS[kind][1](level, details.conditions.model_copy(update=dict.fromkeys(_BLOCKING)))
 
 
 def _fit_account(party: ChainParty) -> ChainParty:
@@ -85,7 +104,7 @@ def _fit_account(party: ChainParty) -> ChainParty:
 
 
 def with_conditions_in_remarks(kind: str, message: _Message) -> _Message:
-    """Begin a copy's remarks with the conditions for which its format has no field."""
+    """Begin a copy's remarks with the conditions that are in none of its fields."""
     stated, funds_of = list_settlements(message), dict[tuple[str, str], list[int]]()
     for number, details in enumerate(stated):
         for condition in _list_for_remarks(kind, details) if details else ():
@@ -93,8 +112,9 @@ def with_conditions_in_remarks(kind: str, message: _Message) -> _Message:
     texts = []
     for (name, code), funds in funds_of.items():
         codes = [list_parts(message)[one].account.code for one in funds if len(funds) < len(stated)]
-        if not has_copy_field(kind, name, code) or (codes and name == "short_sale"):
+        if name in _BLOCKING or not has_copy_field(kind, name, code) or (codes and name == "short_sale"):
             text = f"{name} {code}".replace("_", " ").removesuffix(" true").removesuffix(" short")
+            text += f" for the {message.author}'s side only" if name in _BLOCKING else ""
             texts.append(f"{text} ({' '.join(codes)})" if codes else text)
     if not texts:
         return message

@@ -14,6 +14,7 @@ from canonical.settlement.instruction import Function, QuantityType, SettlementI
 from canonical.settlement.participants import identify_agent, is_among, list_details
 from canonical.trade import SettlementSide, Side, TransactionType
 from node.pipeline.clients.instruction_address import sets_account, takes_receiver
+from node.pipeline.clients.native_settlement import find_credit_direction
 from node.pipeline.clients.settlement_read_back import compare_standard, list_unwritten
 from node.pipeline.clients.standard_instructions import Reading, find_reader
 
@@ -92,7 +93,12 @@ def _compare(instruction: SettlementInstruction, reading: Reading, mapping: Mapp
     if instruction.function is Function.NEW:  # a cancellation repeats its original, even a wrong one
         yield from _compare_parties(instruction, reading, mapping)
     if reading.get("amounts") and instruction.function is Function.NEW:  # a cancellation moves no money
-        yield from _compare_amounts(instruction, reading["amounts"])
+        credit, directions = find_credit_direction(instruction), reading.get("directions", {})
+        amounts = [
+            (name, currency, -amount if credit and directions.get(name) == credit else amount)
+            for name, currency, amount in reading["amounts"]
+        ]
+        yield from _compare_amounts(instruction, amounts)
 
 
 def _compare_parties(

@@ -114,6 +114,7 @@ def _read_iso_instruction(decoded: NativeMessage) -> Reading:
         or at(f"{firm}/Id/PrtryId/Id")
         or at(f"{firm}/Id/NmAndAdr/Nm"),
         "counterparty's account": at(f"{firm}/SfkpgAcct/Id") or at(f"{chain}/Pty1/SfkpgAcct/Id"),
+        "directions": {name: part.get("CdtDbtInd") for name, part in (at("OthrAmts") or {}).items()},
         "amounts": [
             (_ISO_AMOUNTS.get(name, name), part["Amt"].get("@Ccy"), _iso_amount(name, part, usual))
             for name, part in (at("OthrAmts") or {}).items()

@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 from canonical.amounts import plain
 from canonical.contracts.facade import (
+    OWN_BLOCK,
     Alone,
     Half,
     MessageRecord,
@@ -40,6 +41,7 @@ from node.core.store.store import fetch_all
 from node.pipeline.contracts.likely_corrections import find_agreed_duplicates
 from node.pipeline.history.own_references import find_own_references
 from node.pipeline.history.short_references import find_aliased_references
+from node.pipeline.history.sides import find_linked_sides
 from node.pipeline.history.trade_results import find_current_result, find_last, has_results
 from node.reporting.inspection.own_terms import find_record, with_agreed_terms
 from node.reporting.inspection.security_names import bond_terms_of
@@ -154,7 +156,22 @@ def find_trade_ids(view: StoreReader, reference: str, of: str = "") -> list[str]
     where = "(reference.reference = ?1 OR short = ?1) AND ?2 IN ('', reference.sender, counterparty)"
     names = (reference, *find_aliased_references(view.connection, reference))
     found = (_trades_where(view, where, name, of, reference=1, alias=1, party=2) for name in names)
-    return list(dict.fromkeys(trade for trades in found for trade in trades))
+    return list(dict.fromkeys(trade for trades in found for trade in trades)) or _find_by_block(
+        view, reference, of
+    )
+
+
+def _find_by_block(view: StoreReader, name: str, of: str) -> list[str]:
+    """Return the ids of the trades whose messages name a block, as a setr.027 does by its BlckId."""
+    sides = [
+        side
+        for one in view.register.now.relationships
+        if of in ("", one.broker, one.investor)
+        for kind in OWN_BLOCK.values()
+        for side in find_linked_sides(view.connection, relationship(one.broker, one.investor), kind, name)
+    ]
+    sides.sort(key=lambda one: one.opened, reverse=True)
+    return list(dict.fromkeys(resolve_trade_id(view, one.id) for one in sides))
 
 
 def list_sharing_id(view: StoreReader, name: str, of: str = "") -> dict[str, tuple[str, str]]:

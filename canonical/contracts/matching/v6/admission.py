@@ -24,8 +24,8 @@ from canonical.problems import Problem, Rule, shortened
 from canonical.source import Source
 from canonical.trade import TransactionType
 
-Stating = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
-Responding = Affirmation | BlockResponse | AllocationResponse
+StatementMessage = ExecutionNotice | AllocationInstruction | Confirmation | InvestorCalculation
+ResponseMessage = Affirmation | BlockResponse | AllocationResponse
 COUNTERPARTY: Final = {Role.BROKER: Role.INVESTOR, Role.INVESTOR: Role.BROKER}
 
 
@@ -44,7 +44,7 @@ def reject(field: str, value: str, rule: Rule, text: str, path: str = "") -> Rej
     )
 
 
-class Incoming(NamedTuple):
+class AdmittedMessage(NamedTuple):
     """A message with its place on the ledger. number: within its entry, from 0."""
 
     message: Message
@@ -54,15 +54,15 @@ class Incoming(NamedTuple):
     number: int
 
 
-def admit_entry(entry: Entry) -> list[Incoming]:
+def admit_entry(entry: Entry) -> list[AdmittedMessage]:
     """Return an entry's messages. Raises RejectedError if the sender may not send any of them."""
-    submission, admitted, problems = entry.submission, list[Incoming](), list[Problem]()
+    submission, admitted, problems = entry.submission, list[AdmittedMessage](), list[Problem]()
     digests = entry.digests or tuple(map(digest, submission.messages))
     for number, message in enumerate(submission.messages):
         try:
             source = build_source(message, check_author(message, submission.sender), submission.source)
             _check_transaction(message)
-            admitted.append(Incoming(message, source, digests[number], entry.position, number))
+            admitted.append(AdmittedMessage(message, source, digests[number], entry.position, number))
         except RejectedError as error:
             problems += error.problems
     if problems:
@@ -92,13 +92,13 @@ def check_author(message: Message, sender: str) -> Role:
 
 
 def _check_transaction(message: Message) -> None:
-    kind = message.terms.transaction_type if isinstance(message, Stating) else None
+    kind = message.terms.transaction_type if isinstance(message, StatementMessage) else None
     if kind not in (None, TransactionType.TRADE):
         text = "only purchases and sales are confirmed here: agree on this transaction by other means"
         raise reject("transaction_type", str(kind), Rule.UNSUPPORTED, text, "terms/transaction_type")
 
 
-def is_acceptance(message: Responding | ChangeResponse) -> bool:
+def is_acceptance(message: ResponseMessage | ChangeResponse) -> bool:
     """Return whether a response accepts the message that it answers."""
     return message.affirmed if isinstance(message, Affirmation) else message.agreed
 
@@ -126,7 +126,7 @@ class Register:
         live = {one.source.kind: one for one in self.list_records(author, reference) if one.live}
         return [live[kind] for kind in kinds if kind in live] if live else []
 
-    def check_unused(self, incoming: Incoming) -> None:
+    def check_unused(self, incoming: AdmittedMessage) -> None:
         """Raise RejectedError if a message's reference was used before."""
         source = incoming.source
         if (earlier := self.find(source.author, source.reference, source.kind)) is None:

@@ -5,7 +5,7 @@ from datetime import datetime
 from decimal import Decimal
 
 from canonical.amounts import plain
-from canonical.contracts.matching.v6.admission import Incoming, Register, reject
+from canonical.contracts.matching.v6.admission import AdmittedMessage, Register, reject
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.side import Revision, TradeSide
 from canonical.contracts.matching.v6.statement import Statement
@@ -97,7 +97,7 @@ class Book:
         other = self.find(side.counterpart) or side
         return min((side.stored.opened, side.id), (other.stored.opened, other.id))[1]
 
-    def open_side(self, incoming: Incoming, terms: Terms) -> TradeSide:
+    def open_side(self, incoming: AdmittedMessage, terms: Terms) -> TradeSide:
         """Open an empty side for a message."""
         role = incoming.source.author
         name = derive_side_id(self.relationship, role, incoming.position, incoming.number)
@@ -140,7 +140,7 @@ class Book:
         side.content.responses += tuple(responses)
         self.touch(side)
 
-    def record_message(self, incoming: Incoming, name: str, *, is_request: bool = False) -> None:
+    def record_message(self, incoming: AdmittedMessage, name: str, *, is_request: bool = False) -> None:
         """Register an accepted message under the side that it is about, so that both are erased together."""
         source = incoming.source
         self.register.store(MessageRecord(digest=incoming.digest, source=source, half=name, asks=is_request))

@@ -7,20 +7,21 @@ from dataclasses import dataclass
 
 from canonical.contracts.matching.v6.admission import (
     COUNTERPARTY,
-    Incoming,
+    AdmittedMessage,
     RejectedError,
-    Responding,
-    Stating,
+    ResponseMessage,
+    StatementMessage,
     build_source,
     is_acceptance,
     reject,
 )
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.comparison import compare_trade
-from canonical.contracts.matching.v6.consent import accept_amendment, list_in_force
+from canonical.contracts.matching.v6.consent import accept_amendment, follow_amendment, list_in_force
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
@@ -43,19 +44,19 @@ from canonical.source import Source
 
 
 @dataclass(frozen=True, slots=True)
-class ChangeDesk:
+class ChangeHandler:
     """Handles the change requests of one entry, and the responses to earlier ones."""
 
     book: Book
     context: Context
     effects: Effects
 
-    def request(self, side: TradeSide, messages: list[Incoming]) -> None:
+    def request(self, side: TradeSide, messages: list[AdmittedMessage]) -> None:
         """File a request, or carry it out with the counterparty's of the same kind. Raises RejectedError."""
         book, first = self.book, messages[0].source
         for one in messages:
             if isinstance(one.message, ChangeResponse):
-                text = "this comes with a change of an agreed trade of yours, which waits: say it by itself"
+                text = "this response comes with a change request of your own: send it separately"
                 raise reject("answers", one.message.answers, Rule.NOT_ALLOWED, text)
             book.record_message(one, side.id, is_request=True)
         entry, trade = self.context.entry, book.get_trade_id(side)
@@ -76,7 +77,7 @@ class ChangeDesk:
 
     def _is_cancellation(self, side: TradeSide, change: Change) -> bool:
         """Try a change on a copy of the book. Return whether it leaves its author without a statement."""
-        trial = ChangeDesk(self.context.open_book(self.book.state.view), self.context, Effects())
+        trial = ChangeHandler(self.context.open_book(self.book.state.view), self.context, Effects())
         copy = trial.book.get(side.id)
         for one in trial.book.list_pair(copy):
             one.phase = Phase.AMENDING
@@ -88,7 +89,7 @@ class ChangeDesk:
         processor = Processor(self.book, self.context, self.effects, change.messages)
         for number, (message, source) in enumerate(zip(change.messages, list_sources(change), strict=True)):
             try:
-                processor.process(Incoming(message, source, digest(message), change.position, number))
+                processor.process(AdmittedMessage(message, source, digest(message), change.position, number))
             except ConsentNeededError as error:  # it would change a second agreed trade
                 raise RejectedError(*error.problems) from error
 
@@ -96,11 +97,12 @@ class ChangeDesk:
         """Carry out both sides' requests, unless they contradict each other."""
         reference = change.messages[0].reference
         if pending.by is change.by:
-            text = "a change of this trade waits for the other side's word already: take that back first"
+            waiting = pending.messages[0].reference
+            text = f"your {waiting} waits for the other side's consent: send this again once it is answered"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         if pending.cancels is not change.cancels:
             asked = "cancel" if pending.cancels else "amend"
-            text = f"the other side has asked to {asked} this trade: take or refuse that first"
+            text = f"the other side has asked to {asked} this trade: accept or reject that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         if not self._carry_out(side, (pending, change)):
             return
@@ -108,13 +110,11 @@ class ChangeDesk:
         if theirs and ours and theirs.isdisjoint(ours):
             text = "the other side has asked to change other funds: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
-        # A party that amends message by message answers only for what this one states.
-        named = collect_accounts(change.messages)
-        has_block = _states_block(change)
-        breaks = compare_trade(read_trade(self.book, self.context, side)).breaks
-        if fields := sorted(
-            {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
-        ):
+        requests = {one.by: one for one in (pending, change)}
+        trade = read_trade(self.book, self.context, side)
+        if trade.broker.has_amounts:
+            follow_amendment(trade, requests[Role.BROKER], list_sources(requests[Role.INVESTOR])[0])
+        if fields := _list_contradictions(read_trade(self.book, self.context, side), pending, change):
             names = ", ".join(fields[:5])
             text = f"the other side has asked for an amendment with another {names}: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
@@ -127,7 +127,7 @@ class ChangeDesk:
         cancelled = self.effects.cancelled_funds.get(own.id, ())
         return collect_accounts(change.messages) | {line.account for line, _ in cancelled}
 
-    def respond(self, incoming: Incoming) -> bool:
+    def respond(self, incoming: AdmittedMessage) -> bool:
         """Apply a message that answers or cancels a pending request. Return False for any other."""
         message, source = incoming.message, incoming.source
         if isinstance(message, Cancellation) and (
@@ -137,7 +137,9 @@ class ChangeDesk:
             self.effects.cancellations.setdefault(found[0].id, []).append(source)
             self._decline(*found)
             return True
-        if not isinstance(message, Responding | ChangeResponse) or isinstance(message, TrustBankAffirmation):
+        if not isinstance(message, ResponseMessage | ChangeResponse) or isinstance(
+            message, TrustBankAffirmation
+        ):
             return False
         if (found := self._find_request(COUNTERPARTY[source.author], message.answers)) is None:
             if isinstance(message, ChangeResponse):
@@ -200,6 +202,22 @@ class ChangeDesk:
         return False
 
 
+def _list_contradictions(trade: Trade, pending: Change, change: Change) -> list[str]:
+    """List the fields in which a crossing request breaks the trade, among those that it states.
+
+    A notice with a new block outdates the broker's confirmations, which therefore contradict nothing.
+    """
+    named, has_block, broker = collect_accounts(change.messages), _states_block(change), trade.sides[0]
+    if has_block and _states_block(pending) and not collect_accounts(pending.messages):
+        before = next((one.block for one in reversed(broker.stored.statements) if one.block), None)
+        days = {one.terms.settlement_date for one in broker.headers}
+        if before != broker.block or len(days) > 1 or not is_same_deal(broker.stored.terms, broker.terms):
+            named = set[str]()
+    breaks = compare_trade(trade).breaks
+    fields = {one.field for fund, one in breaks if (account_key(fund) in named if fund else has_block)}
+    return sorted(fields if named or trade.investor.is_overallocated else fields - {"funds_quantity"})
+
+
 def _read_amounts(trade: Trade, role: Role) -> dict[str, list[Values]]:
     """Return a party's figures for each fund that has amounts, without settlement details."""
     return {
@@ -214,7 +232,7 @@ def _is_adoption(change: Change) -> bool:
 
 
 def _states_block(change: Change) -> bool:
-    return any(isinstance(one, Stating) and one.block for one in change.messages)
+    return any(isinstance(one, StatementMessage) and one.block for one in change.messages)
 
 
 def list_sources(change: Change) -> tuple[Source, ...]:

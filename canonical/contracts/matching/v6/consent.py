@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import fields
+from datetime import date
 from decimal import Decimal
 
 from canonical.amounts import Price
@@ -9,17 +10,19 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.calculation import find_part, is_left_to_calculation
 from canonical.contracts.matching.v6.consistency import average_prices, is_average
 from canonical.contracts.matching.v6.figures import format_block, parse_conditions, parse_price
-from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten
+from canonical.contracts.matching.v6.pairing import name_securities
+from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
-from canonical.contracts.matching.v6.side import Superseded, TradeSide
-from canonical.contracts.matching.v6.single_funds import total_investor_block
+from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
-from canonical.contracts.matching.v6.trade import Position, Trade, imply_block
+from canonical.contracts.matching.v6.supersession import supersede
+from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, imply_block
 from canonical.contracts.matching.v6.trust_bank import collect_affirmations
 from canonical.message import Role
 from canonical.source import Source
-from canonical.trade import BlockFigures, Terms
+from canonical.trade import BlockFigures, BondTerms, Terms
 
 
 def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
@@ -37,13 +40,12 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
         return
     block = theirs.side.block
     if change.by is Role.BROKER:
-        block = _follow_amendment(trade, theirs.side, change, consent)
+        block = follow_amendment(trade, change, consent)
     if ours.side is None or (is_calculated and change.by is Role.BROKER):
         _affirm_lines(book, ours.side, theirs.side, consent)
         return
     own = ours.side
-    model = next((one.terms.matching_model for one in own.headers if one.terms.matching_model), None)
-    terms = theirs.side.terms.model_copy(update={"matching_model": model})
+    terms = _accept_terms(own, theirs.side)
     parts = flatten(derive_parts(theirs.side.statements))
     parts += (
         other
@@ -56,10 +58,25 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
     book.register.retire(*(one for one in list_in_force(own) if one not in kept))
     own.content.summed_quantity = None
     header = Header(source=consent, terms=terms, block=block, funds=len(lines), links=own.links)
-    own.content.superseded = Superseded(messages=_list_whole(own), consent=consent)
+    added = (line.account for line in lines if line.account not in ours.parts)
+    own.content.superseded = supersede(book, own, consent, added)
     book.restate(own, (Statement(header, lines),))
     book.add_responses(own, affirmations)
     total_investor_block(book, own)
+
+
+def _accept_terms(own: TradeSide, requester: TradeSide) -> Terms:
+    """Return the requester's terms, with a quantity type and factor that only the other party states."""
+    model = next((one.terms.matching_model for one in own.headers if one.terms.matching_model), None)
+    terms = requester.terms.model_copy(update={"matching_model": model})
+    stated = (one.terms for one in (*requester.stored.statements, *requester.headers))
+    ours, theirs = name_securities(own.terms.instrument, terms.instrument)
+    if ours != theirs or any(one.bond or one.per_piece for one in stated):
+        return terms
+    bond = get_stated_bond(own)
+    return terms.model_copy(
+        update={"bond": bond and BondTerms(factor=bond.factor), "per_piece": own.terms.per_piece}
+    )
 
 
 def _accept_block(book: Book, own: TradeSide, requester: TradeSide, consent: Source) -> None:
@@ -109,15 +126,6 @@ def _affirm_lines(book: Book, investor: TradeSide | None, broker: TradeSide, con
         accept_figures(book, investor, broker, broker.lines, consent, takes_block=False)
 
 
-def _list_whole(side: TradeSide) -> tuple[Source, ...]:
-    """List a side's messages about its whole block, with those that an earlier consent has superseded."""
-    if side.content.superseded is not None:
-        return side.content.superseded.messages
-    count = len(flatten(derive_parts(side.statements)))
-    partial = {one.source.raw for one in side.statements if 0 < len(one.stated_lines) < count}
-    return tuple(one.source for one in side.headers if one.block and one.source.raw not in partial)
-
-
 def list_in_force(side: TradeSide) -> tuple[Source, ...]:
     """List the messages of a side's statements, and of the responses to them."""
     return (*side.sources, *(one.source for one in side.responses))
@@ -129,7 +137,7 @@ def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms) -> 
         part.statement is not None
         and (day := part.statement.header.terms.settlement_date) != terms.settlement_date
     ):
-        values["settlement_date"] = day.isoformat()
+        values.setdefault("settlement_date", day.isoformat())
     own = find_part(consenting.parts, part.account, part.price)
     values = keep_own_details(
         values, trade.read_part(own) if own else {}, parse_conditions(trade.read_part(part))
@@ -145,29 +153,60 @@ def _carry_affirmations(side: TradeSide, lines: tuple[Line, ...], consent: Sourc
             yield response.model_copy(update={"answers": consent, "lines": (number,)})
 
 
-def _follow_amendment(trade: Trade, broker: TradeSide, change: Change, consent: Source) -> Values | None:
+def follow_amendment(trade: Trade, change: Change, consent: Source) -> Values | None:
     """Carry a new date or price over to the broker's other messages, and return the block that results.
 
     A broker that confirms by notice and single confirmations can amend only one of them at a time.
     """
+    broker = trade.sides[0]
     amended = [one for one in broker.statements if one.source.raw == change.raw]
-    days = sorted({one.header.terms.settlement_date for one in broker.statements if one.lines})
     block, day = broker.block, broker.terms.settlement_date
-    by_fund = bool(amended) and all(one.is_single for one in amended)
-    if by_fund:
-        block, day = _derive_block(trade), days[0] if len(days) == 1 else day
-    elif day == broker.stored.terms.settlement_date or trade.terms.bond is not None:
-        return block  # a bond's interest changes with the date, so each confirmation must be replaced
-    statements = []
-    for one in broker.statements:
-        old = one.header
-        keeps_date = (by_fund and one.lines) or day < old.terms.trade_date
-        terms = None if keeps_date else old.terms.model_copy(update={"settlement_date": day})
-        new_block = block if by_fund and old.block and block != broker.block else None
-        adjustment = Adjustment(reason=Reason.AMENDED, by=consent, terms=terms, block=new_block)
-        statements.append(one.adjust(adjustment) if new_block or old.terms.settlement_date != day else one)
-    trade.book.restate(broker, statements)
+    days: dict[Statement, date] = {}
+    if _amends_single_funds(trade, amended):
+        days = _derive_dates(trade, amended)
+        day = min(days.values()) if len(set(days.values())) == 1 else day
+        if broker.superseded or not any(one.is_report for one in amended):  # else nobody states an average
+            block = _derive_block(trade)
+    elif day == broker.stored.terms.settlement_date or _accrues_interest(trade):
+        return block
+
+    def adjust(one: Statement) -> Statement:
+        old, due = one.header.terms, days.get(one, day)
+        terms = old.model_copy(update={"settlement_date": due}) if due >= old.trade_date else None
+        new_block = block if one.header.block and block != broker.block else None
+        if new_block is None and old.settlement_date == due == day:
+            return one
+        return one.adjust(Adjustment(reason=Reason.AMENDED, by=consent, terms=terms, block=new_block))
+
+    trade.book.restate(broker, map(adjust, broker.statements))
     return block
+
+
+def _amends_single_funds(trade: Trade, amended: list[Statement]) -> bool:
+    """Return whether an amendment is about some funds. A block that only totals them may come with it."""
+    broker, count = trade.sides[0], sum(len(one.lines) for one in amended)
+    if count == 1 < len(broker.lines) and sends_singly(trade.book, broker):
+        return True
+    return bool(amended) and all(one.is_single for one in amended)
+
+
+def _accrues_interest(trade: Trade) -> bool:
+    """Return whether the amounts depend on the settlement date, so that a new date needs new amounts."""
+    has_coupon = trade.security is not None and trade.security.coupon is not None
+    return has_coupon or any(line.figures.values.get("accrued", "0") != "0" for line in trade.sides[0].lines)
+
+
+def _derive_dates(trade: Trade, amended: list[Statement]) -> dict[Statement, date]:
+    """Return each confirmation's settlement date. A fund's parts settle together, so they move together."""
+    days = {one: one.header.terms.settlement_date for one in trade.sides[0].statements if one.lines}
+    if _accrues_interest(trade):
+        return days
+    moved = {line.account: days[one] for one in amended for line in one.lines.values()}
+    for one, day in days.items():
+        due = {moved.get(line.account, day) for line in one.lines.values()}
+        if one not in amended and len(due) == 1:
+            days[one] = min(due)
+    return days
 
 
 def _derive_block(trade: Trade) -> Values | None:
@@ -175,7 +214,7 @@ def _derive_block(trade: Trade) -> Values | None:
     broker, block = trade.broker, trade.sides[0].block
     if block is None and trade.investor.block is not None:
         block = imply_block(broker.parts, broker.quantity, trade.investor.block)
-    if block is None or broker.quantity != Decimal(block["quantity"]):
+    if block is None or Decimal(block["quantity"]) not in (broker.quantity, sum_quantities(broker.parts)):
         return block
     parts = [
         (Decimal(one.figures.quantity), parse_price(one.figures.values)) for one in flatten(broker.parts)
@@ -183,4 +222,4 @@ def _derive_block(trade: Trade) -> Values | None:
     if is_average(trade, parse_price(block), parts):
         return block
     price = Price(value=average_prices(parts), currency=block["currency"])
-    return format_block(BlockFigures(quantity=broker.quantity, price=price))
+    return format_block(BlockFigures(quantity=Decimal(block["quantity"]), price=price))

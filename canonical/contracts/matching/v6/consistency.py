@@ -12,8 +12,9 @@ from canonical.amounts import Price, plain, total
 from canonical.contracts.matching.v6.fields import is_within
 from canonical.contracts.matching.v6.figures import PAID_AMOUNT, parse_price
 from canonical.contracts.matching.v6.pairing import name_securities
+from canonical.contracts.matching.v6.parts import get_either
 from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.statement import Reason
+from canonical.contracts.matching.v6.statement import CONSENT_KINDS, Reason
 from canonical.contracts.matching.v6.trade import Trade
 from canonical.currencies import MINOR_UNITS
 from canonical.result import Difference
@@ -24,7 +25,7 @@ Breaks = tuple[Difference, ...]
 
 _ROUNDING_UNITS: Final = 2  # minor units, for rounding the gross amount and the sum
 _CONVERSION_UNITS: Final = 5  # minor units, where each charge is converted by itself
-_TELLING_UNITS: Final = 100  # minor units: a smaller charge may equal a rounding difference by chance
+_DISTINCT_UNITS: Final = 100  # minor units: a smaller charge may equal a rounding difference by chance
 _BOND_DECIMALS: Final = 6  # four of a price in percent
 _COARSE_AVERAGE: Final = Decimal("0.0005")  # an average rounded to four digits
 _AVERAGE_DECIMALS: Final = 8
@@ -34,7 +35,9 @@ def check_record(trade: Trade, record: AgreedTrade) -> tuple[Breaks, list[Breaks
     """Return the breaks of the block, and those of each part."""
     statements = trade.sides[0].statements
     amended = {
-        one.source for one in statements if any(each.reason is Reason.AMENDED for each in one.adjustments)
+        one.source
+        for one in statements
+        if one.source.kind in CONSENT_KINDS or any(each.reason is Reason.AMENDED for each in one.adjustments)
     }
     of_parts = []
     for fund, part in ((one, each) for one in record.funds for each in one.parts):
@@ -89,7 +92,7 @@ def _check_amount(fund: FundFigures, terms: Terms, rules: Rules) -> Breaks:
     is_charge = any(
         abs(gap - times * one) <= unit for one in (*charges, sum(charges)) for times in (-1, 1, 2)
     )
-    is_wrong = abs(gap) > bound or (is_charge and abs(gap) >= _TELLING_UNITS * unit)
+    is_wrong = abs(gap) > bound or (is_charge and abs(gap) >= _DISTINCT_UNITS * unit)
     return _build_break("net", fund.net.amount, net) if is_wrong else ()
 
 
@@ -125,9 +128,8 @@ def _check_block(trade: Trade, record: AgreedTrade) -> Breaks:
     """Check that the parts add up to a side's block, and that their prices average to its price."""
     block = record.block
     parts = [(one.figures.quantity, one.figures.price) for one in record.parts]
-    parts += ((one.quantity, one.price or block.price) for one in record.stepped_out or ())
     blocks = [one.block for one in (trade.broker, trade.investor) if one.block is not None]
-    quantity = total([units for units, _ in parts])
+    quantity = total([units for units, _ in parts] + [one.quantity for one in record.stepped_out or ()])
     if all(quantity != Decimal(one["quantity"]) for one in blocks):
         return _build_break("quantity", block.quantity, quantity)
     if all(price.value == block.price.value for _, price in parts):
@@ -145,7 +147,13 @@ def _prices_singly(side: TradeSide) -> bool:
 
 
 def is_average(trade: Trade, stated: Price, parts: Sequence[tuple[Decimal, Price]]) -> bool:
-    """Return whether a block's price is the average of its parts' quantities and prices."""
+    """Return whether a block's price is the average of its parts, with or without the stepped-out ones."""
+    lines = (get_either((theirs, ours)).figures.values for ours, theirs in trade.stepped_out)
+    others = [(Decimal(one["quantity"]), parse_price(one) if "price" in one else stated) for one in lines]
+    return _is_near_average(trade, stated, parts) or _is_near_average(trade, stated, [*parts, *others])
+
+
+def _is_near_average(trade: Trade, stated: Price, parts: Sequence[tuple[Decimal, Price]]) -> bool:
     average, prices = _average_exactly(parts), dict.fromkeys(price for _, price in parts)
     bound = max(_get_price_step(one, trade.terms, trade.rules) for one in (stated, *prices))
     if len(prices) > 1 and trade.broker.parts:  # the broker has stated each price itself

@@ -6,7 +6,7 @@ from datetime import date, datetime, time
 from typing import Any, Final
 
 from canonical.calendar import Calendar
-from canonical.contracts.matching.v6.admission import Stating
+from canonical.contracts.matching.v6.admission import StatementMessage
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.state import Entry, View, Working
 from canonical.market import Market, market_of
@@ -82,7 +82,7 @@ def find_market(book: Book, entry: Entry) -> Market | None:
 
 
 def _iter_terms(book: Book, messages: tuple[Message, ...]) -> Iterator[Terms]:
-    yield from (one.terms for one in messages if isinstance(one, Stating))
+    yield from (one.terms for one in messages if isinstance(one, StatementMessage))
     cited = (getattr(one, name, None) for one in messages for name in ("answers", "cancels", "about"))
     for reference in (each for one in cited if one for each in (one, whole_reference(one)[0])):
         records = (one for role in Role for one in book.register.list_records(role, reference))

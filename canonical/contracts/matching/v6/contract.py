@@ -8,16 +8,16 @@ from pydantic import ValidationError
 
 from canonical.contracts.arithmetic import contract_arithmetic
 from canonical.contracts.matching.v6.admission import (
-    Incoming,
+    AdmittedMessage,
     RejectedError,
-    Stating,
+    StatementMessage,
     admit_entry,
     build_source,
     find_role,
     merge_problems,
 )
 from canonical.contracts.matching.v6.book import Book
-from canonical.contracts.matching.v6.changes import ChangeDesk
+from canonical.contracts.matching.v6.changes import ChangeHandler
 from canonical.contracts.matching.v6.context import Context, find_market
 from canonical.contracts.matching.v6.disclosure import update_disclosure
 from canonical.contracts.matching.v6.lapses import lapse_after_pairing
@@ -66,9 +66,8 @@ def apply(view: View, entry: Entry, rules: RulesOn, contract: str) -> Decision:
             return _decide(book, Context(entry, rules, contract, find_market(book, entry)))
     except RejectedError as error:
         return _build_rejection(context, error.problems)
-    except (
-        ValidationError
-    ) as error:  # messages that are each within the layout's limits can exceed them together
+    except ValidationError as error:
+        # messages that are each within the layout's limits can exceed them together
         if (problem := _LIMITS.get(error.errors()[0]["type"])) is None:
             raise
         return _build_rejection(context, (problem,))
@@ -78,7 +77,7 @@ def _decide(book: Book, context: Context) -> Decision:
     messages, effects = admit_entry(context.entry), Effects()
     if (agreed := _process(book, context, effects, messages)) is not None:
         book, effects = context.open_book(book.state.view), Effects()
-        ChangeDesk(book, context, effects).request(book.get(agreed), messages)
+        ChangeHandler(book, context, effects).request(book.get(agreed), messages)
 
     reporter = Reporter(book, context, effects)
     results = list(reporter.report_cancelled())
@@ -106,15 +105,15 @@ def _decide(book: Book, context: Context) -> Decision:
     return Decision(book.state.changes, (receipt, *results))
 
 
-def _process(book: Book, context: Context, effects: Effects, messages: list[Incoming]) -> str | None:
+def _process(book: Book, context: Context, effects: Effects, messages: list[AdmittedMessage]) -> str | None:
     """Apply the messages. Return the id of an agreed side that they would change. Raises RejectedError."""
-    desk = ChangeDesk(book, context, effects)
+    handler = ChangeHandler(book, context, effects)
     processor = Processor(book, context, effects, context.entry.submission.messages)
     problems, blocked = list[Problem](), list[ConsentNeededError]()
     for incoming in messages:
         try:
             book.register.check_unused(incoming)
-            if not desk.respond(incoming):
+            if not handler.respond(incoming):
                 processor.process(incoming)
         except ConsentNeededError as error:
             blocked.append(error)
@@ -130,7 +129,9 @@ def _is_reminder(entry: Entry) -> bool:
 
 
 def _find_trade_date(entry: Entry) -> date | None:
-    return next((one.terms.trade_date for one in entry.submission.messages if isinstance(one, Stating)), None)
+    return next(
+        (one.terms.trade_date for one in entry.submission.messages if isinstance(one, StatementMessage)), None
+    )
 
 
 def _build_rejection(context: Context, problems: tuple[Problem, ...]) -> Decision:

@@ -111,6 +111,9 @@ class SideSearch:
         new = self.statement.header
         if side.block and new.block and any(side.block[n] != new.block[n] for n in ("quantity", "price")):
             return False
+        superseded = side.superseded if side.is_locked and new.block else None
+        if superseded is not None and any(one.kind is new.source.kind for one in superseded.messages):
+            return False
         same_kind = [one for one in side.headers if one.source.kind is new.source.kind]
         by_fund = not any(one.block for one in (new, *same_kind))
         return not same_kind or (by_fund and find_duplicate_account(side, self.statement) is None)

@@ -5,15 +5,16 @@ from dataclasses import dataclass, field
 
 from canonical.contracts.matching.v6.admission import (
     COUNTERPARTY,
-    Incoming,
+    AdmittedMessage,
     RejectedError,
-    Responding,
-    Stating,
+    ResponseMessage,
+    StatementMessage,
     reject,
 )
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.calculation import build_adoption
 from canonical.contracts.matching.v6.context import Context
+from canonical.contracts.matching.v6.figures import format_line
 from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_account
 from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
@@ -21,6 +22,7 @@ from canonical.contracts.matching.v6.repetition import (
     drop_confirmed,
     drop_from_reports,
     find_reported_side,
+    get_part_key,
     note_repetition,
 )
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
@@ -44,6 +46,13 @@ from canonical.contracts.matching.v6.storage import (
     drop_details,
     group_links,
 )
+from canonical.contracts.matching.v6.supersession import (
+    drop_consented,
+    find_superseded_parts,
+    select_added,
+    select_consented,
+    total_consented_block,
+)
 from canonical.contracts.matching.v6.trade import read_trade
 from canonical.identifiers import FundAccount, LinkKind
 from canonical.message import CalculationRequest, Cancellation, Kind, Message, Role
@@ -63,7 +72,7 @@ class ConsentNeededError(RejectedError):
 
 @dataclass(slots=True)
 class Effects:
-    """What an entry has done that the sides' statements no longer show, for its results."""
+    """The effects of an entry that its results report, and that the statements no longer show."""
 
     # By side:
     withdrawn_by: dict[str, Source] = field(default_factory=dict)
@@ -86,22 +95,24 @@ class Processor:
         self._side: str | None = None
         self._replaced: dict[str, dict[Kind, str]] = {}
 
-    def process(self, incoming: Incoming) -> None:
+    def process(self, incoming: AdmittedMessage) -> None:
         """Apply a message. Raises RejectedError, after which the book must be discarded."""
         message, source = incoming.message, incoming.source
         target = self._replace(message.replaces, source) if message.replaces is not None else self._side
-        if isinstance(message, Stating):
+        if isinstance(message, StatementMessage):
             side = self._add_statement(incoming, message, self._book.find(target)).id
         elif isinstance(message, Cancellation):
             side = self._cancel(message, source)
         elif isinstance(message, CalculationRequest):
             side = self._request_calculation(message, source).id
         else:
-            assert isinstance(message, Responding), "reminders and change responses do not come here"
+            assert isinstance(message, ResponseMessage), "reminders and change responses do not come here"
             side = apply_response(self._book, self._context, message, source).id
         self._book.record_message(incoming, side)
 
-    def _add_statement(self, incoming: Incoming, message: Stating, side: TradeSide | None) -> TradeSide:
+    def _add_statement(
+        self, incoming: AdmittedMessage, message: StatementMessage, side: TradeSide | None
+    ) -> TradeSide:
         book, new = self._book, read_statement(message, incoming.source)
         responses = list[Response]()
         given = group_links(list_given_links(message)) if side is None else {}
@@ -117,6 +128,14 @@ class Processor:
             side = search.find_side() or book.open_side(incoming, message.terms)
             if search.continues_block:
                 self._effects.continued.append(side.id)
+        self._join(side, message, new)
+        book.add_responses(side, responses)
+        self._side = side.id
+        return side
+
+    def _join(self, side: TradeSide, message: StatementMessage, new: Statement) -> None:
+        """Add a statement to a side, so that each part counts once."""
+        book = self._book
         if new.is_report:
             new = drop_confirmed(new, side)
         if (code := find_duplicate_account(side, new)) is not None:
@@ -124,21 +143,28 @@ class Processor:
                 "this account stands in another message of yours for this block: replace or cancel that one"
             )
             raise reject("account", code, Rule.DUPLICATE, text)
+        if message.replaces is None and (added := select_added(side, new)):
+            _check_unlocked(side, "reference", message.reference)
+            drop_consented(book, side, added, (), new.source)
         if message.block is not None:
             side.content.summed_quantity = None
         book.restate(side, (*side.statements, new))
-        book.add_responses(side, responses)
-        if is_split_up(side.headers):
+        if new.lines and side.superseded is not None:
+            total_consented_block(book, side)
+        elif is_split_up(side.headers):
             total_investor_block(book, side)
-        self._side = side.id
-        return side
 
     def _replace(self, reference: str, by: Source) -> str:
         """Withdraw all that the replaced raw message stated. Return the side for its replacement."""
         if reference not in self._replaced:
             records = self._book.register.list_in_force(by.author, reference)
-            if any(isinstance(one, Stating) and one.block and list_funds(one) for one in self._messages):
+            if any(
+                isinstance(one, StatementMessage) and one.block and list_funds(one) for one in self._messages
+            ):
                 records = records or self._list_superseded(by.author, reference)
+            if not records and (side := self._replace_consented(reference, by)):
+                self._replaced[reference] = {by.kind: side.id}
+                return side.id
             kinds = [one.kind for one in self._messages if one.replaces == reference]
             if not (raws := [one.source.raw for one in records if one.source.kind in kinds]):
                 raise _reject_not_in_force("replaces", reference)
@@ -148,6 +174,36 @@ class Processor:
             self._replaced[reference] = {one.source.kind: one.half for one in records}
         sides = self._replaced[reference]
         return sides.get(by.kind) or next(iter(sides.values()))
+
+    def _replace_consented(self, reference: str, by: Source) -> TradeSide | None:
+        """Withdraw the lines of a consent that a superseded message about single funds stands for."""
+        funds = [fund for one in self._messages if one.replaces == reference for fund in list_funds(one)]
+        if not funds or (found := find_superseded_parts(self._book, by.author, reference)) is None:
+            return None
+        side, parts = found
+        _check_unlocked(side, "replaces", reference)
+        lines = select_consented(side, ((one.account, one.price) for one in parts))
+        accounts = {line.account for line in lines.values()}
+        others = (get_part_key(line) for line in map(format_line, funds) if line.account not in accounts)
+        drop_consented(self._book, side, lines | select_consented(side, others), parts, by)
+        return side
+
+    def _cancel_consented(self, message: Cancellation, by: Source) -> TradeSide | None:
+        """Cancel the lines of a consent that a superseded message about single funds stands for."""
+        book, only = self._book, message.account
+        if (found := find_superseded_parts(book, by.author, message.cancels)) is None:
+            return None
+        side, parts = found[0], [one for one in found[1] if only is None or one.account == account_key(only)]
+        if not (lines := select_consented(side, ((one.account, one.price) for one in parts))):
+            raise _reject_not_in_force("cancels", message.cancels)
+        _check_unlocked(side, "cancels", message.cancels)
+        drop_consented(book, side, lines, parts, by)
+        self._effects.withdrawn_by[side.id] = by
+        self._effects.cancellations.setdefault(side.id, []).append(by)
+        self._effects.cancelled_funds.setdefault(side.id, []).extend((one, by) for one in lines.values())
+        self._cancel_remains(side)
+        self._side = side.id
+        return side
 
     def _list_superseded(
         self, author: Role, reference: str, only: FundAccount | None = None
@@ -173,10 +229,12 @@ class Processor:
         if (statement := side.find_statement(source)) is not None:
             drop_details(book.state, side.id, statement.lines.values())
         side.content.responses = tuple(one for one in side.responses if one.source != source)
-        for one in book.list_pair(
-            side
-        ):  # an affirmation or a consent also has an effect on its author's side
+        # An affirmation or a consent also has an effect on its author's side.
+        for one in book.list_pair(side):
             kept = tuple(each.revert(source) for each in one.statements if each.source != source)
+            if one.superseded is not None and one.superseded.consent == source:  # it is about the whole block
+                book.register.retire(*one.sources)
+                kept = ()
             if one is side or kept != one.statements:
                 book.restate(one, kept)
                 total_investor_block(book, one)
@@ -190,6 +248,8 @@ class Processor:
             text = "a cancellation stays: to take it back, send what it cancelled under a new reference"
             raise reject("replaces", message.replaces, Rule.NOT_ALLOWED, text)
         in_force = self._book.register.list_in_force(by.author, message.cancels)
+        if not in_force and (side := self._cancel_consented(message, by)):
+            return side.id
         records = [
             one
             for one in in_force or self._list_superseded(by.author, message.cancels, message.account)
@@ -244,16 +304,19 @@ class Processor:
         return True
 
     def _cancel_remains(self, side: TradeSide) -> None:
-        """Cancel what cannot stand alone: an adoption, a block's other notice, or a busted trade."""
+        """Cancel what cannot stand alone: an adoption or consent, a second notice, or a busted trade."""
         remaining = set(side.sources)
         cancelled = [one for one in side.stored.statements if one.source not in remaining]
         kinds, dependent = {one.source.kind for one in cancelled}, {Kind.CALCULATION_REQUEST}
         if side.phase is Phase.AMENDING and kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
             dependent.add(Kind.EXECUTION_NOTICE)
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
-        if is_bust or (cancelled and all(one.kind in dependent for one in remaining)):
+        is_spent = side.superseded is not None and not (side.superseded.messages or side.lines)
+        if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):
             self._book.register.retire(*side.sources)
             self._book.restate(side, ())
+        elif side.superseded is not None:
+            total_consented_block(self._book, side)
 
     def _request_calculation(self, message: CalculationRequest, source: Source) -> TradeSide:
         """Note a request for the shared calculation, or let it replace the author's own amounts."""
@@ -266,7 +329,7 @@ class Processor:
             self._effects.requests.append((side.id, message, source))
             return side
         if (own := book.find_by_role(side, source.author)) is None:
-            text = "you have said nothing of this trade yet: state it, then take the calculated figures over"
+            text = "you have not stated this trade yet: send it, then adopt the calculation"
             raise reject("adopts", message.reference, Rule.NOT_ALLOWED, text)
         _check_unlocked(own, "about", message.about)
         trade = read_trade(book, self._context, own)

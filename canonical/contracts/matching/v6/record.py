@@ -1,6 +1,7 @@
 """Builds the record of a trade whose sides match. Each part takes all its figures from one line."""
 
 from collections.abc import Iterable
+from datetime import date
 from decimal import Decimal
 from typing import Final
 
@@ -44,6 +45,7 @@ def build_record(
         terms = known_terms[statements] = known_terms.get(statements) or _complete_terms(
             trade.terms, *statements
         )
+        terms = _with_own_date(terms, ours)
         figures = parse_fund(ours.account, line.figures.values, is_bond=terms.bond is not None)
         stated = [trade.read_part(one) for one in (ours, theirs) if one] if has_extras else []
         for values in stated:
@@ -128,6 +130,15 @@ def _complete_terms(block: Terms, broker: Statement | None, investor: Statement 
         added |= {"instrument": block.instrument, "security_terms": block.security_terms}
     bond = merge_bonds((own.bond, other.bond, block.bond))
     return own.model_copy(update=added | {"bond": bond, "per_piece": block.per_piece})
+
+
+def _with_own_date(terms: Terms, part: Part) -> Terms:
+    """Apply the settlement date of a consent's line, where that is not its block's."""
+    if "settlement_date" not in part.figures.names:
+        return terms
+    return terms.model_copy(
+        update={"settlement_date": date.fromisoformat(part.figures.values["settlement_date"])}
+    )
 
 
 def _build_step_out(trade: Trade, pair: PartPair) -> Allocation:

@@ -82,7 +82,7 @@ def remind(book: Book, context: Context) -> Decision:
     """Report the trades that were open before a reminder's deadline. Raises RejectedError."""
     reminder, *others = context.entry.submission.messages
     if not isinstance(reminder, Reminder) or others:
-        raise reject("kind", "reminder", Rule.NOT_ALLOWED, "a reminder is said alone")
+        raise reject("kind", "reminder", Rule.NOT_ALLOWED, "a reminder must be the only message of its entry")
     day, name, markets = reminder.trade_date, reminder.market or _NO_MARKET, context.entry.markets
     context = replace(context, market=_find_named(markets, name, day))
     deadline, key = _check_deadline(context, reminder), _progress_key(book.relationship, day, name)

@@ -29,15 +29,15 @@ def find_reported_side(book: Book, single: Statement, given: LinksByKind) -> Tra
     for side in named or _list_reported(book, single, given, single.header.links):
         reports = [one for one in side.statements if one.is_report]
         repeated = {number for one in reports for number in _map_repeated(one, single).values()}
-        news = [line.account for number, line in single.lines.items() if number not in repeated]
+        unreported = [line.account for number, line in single.lines.items() if number not in repeated]
         known = {line.account for one in reports for line in one.lines.values()} if named else set()
-        if (account := next((one for one in news if one in known), None)) is not None:
+        if (account := next((one for one in unreported if one in known), None)) is not None:
             text = (
                 "your report of this block gives other figures for this account: replace the report, or "
                 "correct this message"
             )
             raise reject("account", account_of(account).code, Rule.DUPLICATE, text)
-        if not news:
+        if not unreported:
             found.append(side)
     return found[0] if len(found) == 1 else None
 

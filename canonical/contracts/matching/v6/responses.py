@@ -6,11 +6,11 @@ from functools import reduce
 from typing import Final
 
 from canonical.amounts import plain
-from canonical.conditions import Conditions, merge_conditions, overlay_conditions
+from canonical.conditions import Conditions, accept_conditions, overlay_conditions
 from canonical.contracts.matching.v6.admission import (
     COUNTERPARTY,
     RejectedError,
-    Responding,
+    ResponseMessage,
     is_acceptance,
     reject,
 )
@@ -57,7 +57,7 @@ Selection = dict[Statement, tuple[int, ...]]
 """The numbers of some lines of each statement."""
 
 
-def apply_response(book: Book, context: Context, message: Responding, source: Source) -> TradeSide:
+def apply_response(book: Book, context: Context, message: ResponseMessage, source: Source) -> TradeSide:
     """Apply a response, and return the side that it answers. Raises RejectedError."""
     side, answered, number = _find_answered(book, message, source)
     accepts = is_acceptance(message)
@@ -96,7 +96,7 @@ def _check_trust_bank(book: Book, context: Context, side: TradeSide, reference: 
 
 
 def _find_answered(
-    book: Book, message: Responding, source: Source
+    book: Book, message: ResponseMessage, source: Source
 ) -> tuple[TradeSide, Statement | None, int | None]:
     """Find the answered statement, and the number of one line: "R1/3" is a message, or else line 3 of R1."""
     author = COUNTERPARTY[source.author]
@@ -111,12 +111,14 @@ def _find_answered(
     raise _reject_unknown(message)
 
 
-def _reject_unknown(message: Responding) -> RejectedError:
+def _reject_unknown(message: ResponseMessage) -> RejectedError:
     text = "no message of the other side with this reference, or no such fund in it, is in force"
     return reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
 
 
-def _select_lines(side: TradeSide, answered: Statement, message: Responding, number: int | None) -> Selection:
+def _select_lines(
+    side: TradeSide, answered: Statement, message: ResponseMessage, number: int | None
+) -> Selection:
     """Select the lines that a response is about; none for a response to the block."""
     if isinstance(message, BlockResponse):
         return {answered: ()}
@@ -140,7 +142,7 @@ def _select_lines(side: TradeSide, answered: Statement, message: Responding, num
     return selected
 
 
-def _select_parts(answered: Statement, message: Responding, ids: set[str]) -> tuple[int, ...]:
+def _select_parts(answered: Statement, message: ResponseMessage, ids: set[str]) -> tuple[int, ...]:
     """Select lines by the ids of their agreed parts, which number a fund's lines in the order of price."""
     by_price = sorted(answered.lines.items(), key=lambda one: Decimal(one[1].figures.values.get("price", 0)))
     counts, numbers = Counter[str](), []
@@ -209,10 +211,10 @@ def _accept_line(own: Line, affirmed: Line, general: Conditions | None) -> Value
 
 
 def keep_own_details(accepted: Values, own: Values, prevailing: Conditions | None) -> Values:
-    """Add a party's own chains to values that it accepts, and its conditions unless they are overruled."""
-    values = {name: one for name, one in accepted.items() if name != CONDITIONS}
+    """Return accepted values with the party's own chains, and its conditions unless they are overruled."""
+    values = {name: one for name, one in accepted.items() if name not in (CHAINS, CONDITIONS)}
     if CHAINS in own:
         values[CHAINS] = own[CHAINS]
-    if (conditions := merge_conditions(prevailing, parse_conditions(own))) is not None:
+    if (conditions := accept_conditions(prevailing, parse_conditions(own))) is not None:
         values[CONDITIONS] = canonical_bytes(conditions).decode()
     return values

@@ -145,19 +145,19 @@ class Reporter:
         """Report a side that is alone. For a new one the receipt is enough, unless it is alleged at once."""
         self.book.advance(side, Event.DIFFER)
         discard(self.book.state, revision_key(side.id))
-        is_news = side.is_orphaned or bool(side.candidates)
+        has_changed = side.is_orphaned or bool(side.candidates)
         if last is not None:
-            is_news = (last.status, last.candidates) != (TradeStatus.UNMATCHED, side.candidates)
+            has_changed = (last.status, last.candidates) != (TradeStatus.UNMATCHED, side.candidates)
         side.is_orphaned = False
         cancellations, is_alleged = self._list_cancellations((side,)), self._is_alleged_at_once(side)
-        if last is None and not (is_news or cancellations or is_alleged):
+        if last is None and not (has_changed or cancellations or is_alleged):
             return
         trade = read_trade(self.book, self.context, side)
         found = compare_trade(trade)
-        if is_news or last is not None:
+        if has_changed or last is not None:
             self.book.state.put(report_key(side.id), _summarize(found, side))
-        if is_news or cancellations:
-            block = found.block if is_news else BlockState(status=Status.UNMATCHED)
+        if has_changed or cancellations:
+            block = found.block if has_changed else BlockState(status=Status.UNMATCHED)
             funds = self._add_cancelled_funds(trade, ())
             yield _build_result(trade, replace(found, block=block), funds, cancellations=cancellations)
         elif is_alleged:

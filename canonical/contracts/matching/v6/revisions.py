@@ -20,7 +20,11 @@ from canonical.contracts.matching.v6.storage import (
     security_key,
 )
 from canonical.contracts.matching.v6.trade import Trade, read_trade
-from canonical.contracts.matching.v6.trust_bank import include_trust_bank, is_trust_banks, needs_trust_bank
+from canonical.contracts.matching.v6.trust_bank import (
+    include_trust_bank,
+    is_from_trust_bank,
+    needs_trust_bank,
+)
 from canonical.encoding import digest, digest_of_bytes
 from canonical.message import Kind
 from canonical.result import TradeStatus
@@ -98,7 +102,7 @@ def _list_paid(fund: AgreedFund) -> list[Money]:
 def _lapse_affirmations(trade: Trade, record: AgreedTrade, last: Revision) -> None:
     """Drop the trust bank's affirmations of changed funds, unless they answer a new confirmation."""
     broker = trade.sides[0]
-    if not any(map(is_trust_banks, broker.responses)):
+    if not any(map(is_from_trust_bank, broker.responses)):
         return
     known = set(map(_describe, last.funds))
     changed = {account_key(one.account) for one in record.funds if _describe(one) not in known}
@@ -106,7 +110,7 @@ def _lapse_affirmations(trade: Trade, record: AgreedTrade, last: Revision) -> No
 
     def stands(response: Response, line: Line) -> bool:
         is_new = response.answers.kind is Kind.CONFIRMATION and response.answers not in earlier
-        return is_new or not (is_trust_banks(response) and response.agreed and line.account in changed)
+        return is_new or not (is_from_trust_bank(response) and response.agreed and line.account in changed)
 
     broker.keep_responses(stands)
     trade.book.touch(broker)

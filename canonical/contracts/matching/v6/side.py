@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from canonical.agreed.record import AgreedFund
 from canonical.base import Canonical
 from canonical.contracts.matching.v6.lifecycle import LOCKED, Phase
-from canonical.contracts.matching.v6.statement import OWN_BLOCK, Adjustment, Statement
+from canonical.contracts.matching.v6.statement import CONSENT_KINDS, OWN_BLOCK, Adjustment, Statement
 from canonical.contracts.matching.v6.storage import (
     Header,
     Line,
@@ -29,11 +29,26 @@ from canonical.source import Source
 from canonical.trade import Settlement
 
 
-class Superseded(Canonical):
-    """A party's messages about the whole block, whose references now stand for its consent."""
+class SupersededPart(Canonical):
+    """A part in a message about single funds, which a consent has superseded."""
+
+    source: Source
+    account: str
+    price: str | None = None
+
+
+class SupersededMessages(Canonical):
+    """A party's messages whose references now stand for its consent.
+
+    messages: those about the whole block. parts: those about single funds. added: the consent's accounts that
+    the party has never stated. is_summed: the party's block is the total of its single funds.
+    """
 
     messages: tuple[Source, ...]
     consent: Source
+    parts: tuple[SupersededPart, ...] = ()
+    added: tuple[str, ...] = ()
+    is_summed: bool = False
 
 
 class Original(Canonical):
@@ -62,7 +77,7 @@ class History(Canonical):
 
     statements: tuple[Original, ...]
     summed_quantity: str | None = None
-    superseded: Superseded | None = None
+    superseded: SupersededMessages | None = None
 
 
 @dataclass(slots=True)
@@ -72,7 +87,7 @@ class Content:
     statements: tuple[Statement, ...] = ()
     responses: tuple[Response, ...] = ()
     summed_quantity: str | None = None
-    superseded: Superseded | None = None
+    superseded: SupersededMessages | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
@@ -172,9 +187,15 @@ class TradeSide:
         """Find the statement of a message."""
         return next((one for one in self.statements if one.source == source), None)
 
+    @property
+    def superseded(self) -> SupersededMessages | None:
+        """The messages that its consent has superseded; None without one."""
+        has_consent = any(one.source.kind in CONSENT_KINDS for one in self.headers)
+        return self.content.superseded if has_consent else None
+
     def resolve(self, source: Source) -> Source:
         """Return the consent that a superseded message stands for, or else the message itself."""
-        superseded = self.content.superseded
+        superseded = self.superseded
         return superseded.consent if superseded and source in superseded.messages else source
 
     def has_withdrawn_funds(self) -> bool:

@@ -45,6 +45,8 @@ def allocates_singly(headers: Sequence[Header]) -> bool:
 
 def sends_singly(book: Book, side: TradeSide) -> bool:
     """Return whether a party names one fund in each message, and a broker states no block by itself."""
+    if side.role is Role.BROKER and (superseded := side.superseded):
+        return superseded.is_summed
     raws = {one.source.raw for one in side.headers if one.funds}
     if not raws or side.role is Role.INVESTOR:
         return bool(raws) and allocates_singly(side.headers)

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from canonical.base import Canonical, Term
-from canonical.contracts.matching.v6.admission import Stating
+from canonical.contracts.matching.v6.admission import StatementMessage
 from canonical.contracts.matching.v6.figures import format_block, format_line
 from canonical.contracts.matching.v6.storage import (
     Header,
@@ -28,13 +28,16 @@ from canonical.source import Source
 from canonical.trade import Allocation, FundFigures, Settlement, Terms
 
 OWN_BLOCK: Final = {Role.BROKER: LinkKind.BROKER_BLOCK, Role.INVESTOR: LinkKind.INVESTOR_BLOCK}
+CONSENT_KINDS: Final = frozenset(
+    (Kind.AFFIRMATION, Kind.BLOCK_RESPONSE, Kind.ALLOCATION_RESPONSE, Kind.CHANGE_RESPONSE)
+)
 _NO_REFERENCE: Final = "NONREF"  # SWIFT's filler for a reference field
 
 
 class Reason(Term):
     """The reason why a statement no longer applies as it came."""
 
-    CANCELLED = "cancelled"  # its author cancelled one fund
+    CANCELLED = "cancelled"  # its author cancelled one fund, or replaced one of a consent
     REPEATED = "repeated"  # a confirmation of single funds stands for lines of this report
     AFFIRMED = "affirmed"  # its author affirmed the broker's figures instead
     AMENDED = "amended"  # both sides agreed on another date or average price
@@ -120,7 +123,7 @@ class Statement:
         return self.source.kind is Kind.CONFIRMATION and self.stated.block is None
 
 
-def read_statement(message: Stating, source: Source) -> Statement:
+def read_statement(message: StatementMessage, source: Source) -> Statement:
     """Build a message's statement. Its own reference is the last of its links."""
     lines = tuple(map(format_line, list_funds(message)))
     links = (*list_given_links(message), encode_link(OWN_BLOCK[source.author], source.reference))
@@ -143,6 +146,6 @@ def collect_accounts(messages: Iterable[Message]) -> set[str]:
     return {account_key(fund.account) for message in messages for fund in list_funds(message)}
 
 
-def list_given_links(message: Stating) -> list[str]:
+def list_given_links(message: StatementMessage) -> list[str]:
     """List the orders, executions and blocks that a message names."""
     return [encode_link(link.kind, link.value) for link in message.links if link.value != _NO_REFERENCE]

@@ -41,7 +41,7 @@ from canonical.trade import BondTerms, Terms
 
 @dataclass(slots=True)
 class Position:
-    """What one party holds to. side: None if it has stated nothing.
+    """One party's view of the trade. side: None if it has stated nothing.
 
     block: stated, or implied by its funds. quantity: of all its parts, with those that are stepped out.
     is_implied: the broker states no block, and its confirmations fill the investor's.
@@ -128,15 +128,10 @@ class Trade:
         stated = Decimal(investor.block["quantity"])
         if broker.block is None and broker.quantity == stated:
             broker.block, broker.is_implied = imply_block(broker.parts, broker.quantity, investor.block), True
-        elif (
-            broker.block
-            and broker.is_overallocated
-            and self.stepped_out
-            and sends_singly(self.book, broker.side)
-        ):
-            broker.block = resize_block(
-                broker.block, plain(broker.quantity)
-            )  # it has totalled only its own funds
+        elif broker.block and broker.is_overallocated and self.stepped_out:
+            is_own_total = sum_quantities(broker.parts) == Decimal(broker.block["quantity"])
+            if (is_own_total and broker.quantity == stated) or sends_singly(self.book, broker.side):
+                broker.block = resize_block(broker.block, plain(broker.quantity))
         whole = Decimal(broker.block["quantity"]) if broker.block else broker.quantity
         if not investor.quantity:
             return None
@@ -157,7 +152,7 @@ class Trade:
         return self.read_terms(position.side) | position.block
 
     def read_part(self, part: Part) -> Values:
-        """Return all that a party holds to for a part: terms, figures, settlement details and conditions."""
+        """Return a party's values for a part: terms, figures, settlement details and conditions."""
         role = part.sources[0].author
         own = part.figures.values
         values = self.read_terms(part.statement or self.sides[0 if role is Role.BROKER else -1]) | own

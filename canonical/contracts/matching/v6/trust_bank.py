@@ -25,7 +25,7 @@ def needs_trust_bank(trade: Trade) -> bool:
     return not models or any(model not in _TWO_SIDED for model in models)
 
 
-def is_trust_banks(response: Response) -> bool:
+def is_from_trust_bank(response: Response) -> bool:
     """Return whether a response comes from the trust bank. It never counts as the investor's."""
     return response.source.kind is Kind.TRUST_BANK_AFFIRMATION
 
@@ -33,7 +33,10 @@ def is_trust_banks(response: Response) -> bool:
 def collect_affirmations(broker: TradeSide) -> dict[str, list[Response | None]]:
     """Return the trust bank's last response to each of the broker's lines, by account."""
     last = {
-        (one.answers, number): one for one in broker.responses if is_trust_banks(one) for number in one.lines
+        (one.answers, number): one
+        for one in broker.responses
+        if is_from_trust_bank(one)
+        for number in one.lines
     }
     found: dict[str, list[Response | None]] = {}
     for statement in broker.statements:

@@ -3,16 +3,18 @@
 from pathlib import Path
 
 import pytest
-from amended_trades import CONVERSATIONS, Step
+from amended_trades import CONVERSATIONS, CORRECTIONS, Step
 from instructing_node import FIRMS, CustodianBooks, build_scene, send
 from messages import fix
 from network_setup import client
 from scene import Scene, running
 
 
-@pytest.mark.parametrize("name", CONVERSATIONS)
+@pytest.mark.parametrize(
+    "name", [*CONVERSATIONS, "a reallocated fund is confirmed", "a confirmation's price beside a step-out"]
+)
 async def test_instructions_follow_the_changes(tmp_path: Path, name: str):
-    rules, steps = CONVERSATIONS[name]
+    rules, steps = CONVERSATIONS.get(name) or ({}, CORRECTIONS[name])
     scene = build_scene(tmp_path, "AB", "matching/6", **rules)
     scene.sp1.clients += (
         client("fix", reads={"AU": "AU"}, drop_copy="agreed", copies={"confirmation": "AK"}).model_copy(

@@ -13,6 +13,7 @@ from mapping_scene import TESTS
 from network_setup import client, network
 
 from adapters.mapping.rules import MappingFile
+from canonical.amounts import Fee, FeeKind
 from canonical.chain_comparison import compare_chains, flatten_side
 from canonical.conditions import Conditions, compare_conditions, merge_conditions, overlay_conditions
 from canonical.encoding import canonical_bytes, from_canonical_bytes
@@ -207,13 +208,17 @@ def test_a_hold_is_released_or_cancelled_by_the_standards_message():
     ("name", "mapping", "expected"),
     [
         ("fix", "AK", r"782=GLOBGB2L\|783=B\|784=28\|801=1\|785=OMNI.*784=27\|801=1\|785=A1"),
-        ("fix", "J", r"^(?=.*58=Settlement:hold,.*stampdutyCRST/GBSX).*785=OMNI"),
+        ("fix", "J", r"^(?=.*58=Settlement:holdfortheinvestor'ssideonly,.*stampdutyCRST/GBSX).*785=OMNI"),
         (
             "mt-broker",
             "MT515",
             "TTCO//SPEX.*TPRO//Settlement:hold.*STCO//NPAR.*DECU//GLOBGB2L:97A::SAFE//OMNI",
         ),
-        ("iso", "setr.027", "<Cd>SPEX.*<HldInd>true.*<Pty2><Id><AnyBIC>GLOBGB2L<SfkpgAcct>OMNI"),
+        (
+            "iso",
+            "setr.027",
+            "^(?=.*holdforthebroker)(?!.*HldInd).*<Cd>SPEX.*<Pty2><Id><AnyBIC>GLOBGB2L<SfkpgAcct>OMNI",
+        ),
     ],
 )
 def test_a_copy_has_chain_and_conditions(name: str, mapping: str, expected: str):
@@ -240,6 +245,17 @@ def test_only_conditions_that_bind_both_sides_break_and_are_agreed(broker, inves
     both = Conditions(**broker), Conditions(**investor)
     assert [one.is_break for one in compare_conditions(*both)] == breaks
     assert merge_conditions(*both) == (agreed and Conditions(**agreed))
+
+
+@pytest.mark.parametrize(("name", "mapping"), [("fix", "AK"), ("mt-broker", "MT515"), ("iso", "setr.027")])
+def test_a_copy_names_disclosed_charges_and_who_does_not_instruct(name: str, mapping: str):
+    message = mt(trade="SETG//NOGE")
+    [fund] = message.funds
+    fund = replace(fund, disclosed=(Fee(kind=FeeKind.MARKUP, charge=fund.consumption_tax),))
+    receiver = Client(client(name, copies={"confirmation": mapping}), network(), "YKJOJPJT")
+    text = compact(b"".join(receiver.copy(replace(message, funds=(fund,)))))
+    assert "donotinstructforthebroker'ssideonly.Includedcharges:markupJPY2845(F1)." in text
+    assert "NOGE" not in text
 
 
 def test_a_funds_codes_add_to_its_blocks():

@@ -14,6 +14,7 @@ from network_setup import BROKER, network
 
 from canonical.amounts import Charge, Fee, FeeKind, Money
 from canonical.identifiers import Party
+from canonical.message import Role
 from canonical.settlement.instruction import Movement, QuantityType, SettlementInstruction
 from canonical.settlement.next_step import taking_back
 from canonical.trade import SettlementSide, TransactionType
@@ -59,6 +60,14 @@ def test_fees_are_listed_once_for_each_kind(kind: str, qualifier: str, element: 
     told = replace(instruction(Movement(movement)), fees=fees, net=Money(amount=Decimal(net), currency="EUR"))
     assert amounts(told)[qualifier] == "2,5"
     assert f'<{element}><Amt Ccy="EUR">2.5<' in written("iso", told)
+
+
+@pytest.mark.parametrize(("role", "direction"), [(Role.INVESTOR, "CRDT"), (Role.BROKER, "DBIT")])
+def test_a_credit_is_listed_with_its_direction(role: Role, direction: str):
+    rebate, net = (Money(amount=Decimal(one), currency="EUR") for one in ("-5", "115522.21"))
+    text = written("iso", replace(SALE, role=role, fees=(Fee(kind=FeeKind.REBATE, charge=rebate),), net=net))
+    assert f'<Amt Ccy="EUR">5</Amt><CdtDbtInd>{direction}<' in text
+    assert '<TradAmt><Amt Ccy="EUR">115575<' in text
 
 
 def test_amounts_that_do_not_add_up_are_left_out():
