@@ -463,3 +463,22 @@ def test_an_affirmation_does_not_follow_the_investor_to_another_trade():
     desk.investor(affirmation="U", answers="C", account="A", affirmed=True)
     outcomes = desk.replica.apply(submission(BROKER, message(TRADE | {"confirmation": "D", "funds": FUNDS})))
     assert [nets(one) for one in outcomes[1:] if one.agreed] == [[600_660, 400_440]]
+
+
+JGB = {"isin": "JP1103001AA0", "quantity": "100000000", "price": "0.995", "settlement_date": "2026-11-24"}
+COUPON = {"percent": "1.35", "frequency": 2, "convention": "japan", "maturity": "2030-10-10"}
+KNOWN = {"bond": True, "security_terms": {"isin": JGB["isin"], "kind": "government_bond", "coupon": COUPON}}
+SHARE = {"security_terms": {"isin": JGB["isin"], "kind": "share"}}
+
+
+@pytest.mark.parametrize(
+    ("broker", "investor", "status"),
+    [(KNOWN, KNOWN, "MAGR"), (KNOWN, {}, "PEND"), ({}, KNOWN, "PEND"), (KNOWN, SHARE, "MISM")],
+)
+def test_a_coupon_binds_only_a_party_whose_provider_has_it(broker: dict, investor: dict, status: str):
+    desk = Desk(commission={"tariffs": [{"bands": [{"rate": "0"}]}]}, agreeing=AUTOMATIC)
+    desk.broker(notice="N", **JGB, **broker)
+    result = desk.investor(instruction="J", funds=["A 100000000"], **JGB, **investor)
+    assert result.status == status
+    assert status != "MAGR" or nets(result) == [99_500_000 + 166_438]  # 45 days of interest
+    assert status != "PEND" or [one.field for one in result.problems] == ["security_terms"]

@@ -56,7 +56,9 @@ def iter_agreements(
             assert record is not None
             if is_attested:
                 signed = read_rules(signed, record.block.price.currency, is_in_tokyo=True)
-            security = replica.securities.get(result.terms.instrument.isin or "")
+            security = record.terms.security_terms or replica.securities.get(
+                result.terms.instrument.isin or ""
+            )
             rules = TradeRules(
                 signed,
                 follows_amendments=is_attested,

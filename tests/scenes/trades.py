@@ -47,6 +47,7 @@ KINDS = {
 }
 _TERMS = {"side": "buy", "trade_date": "2026-11-20", "settlement_date": "2026-11-25"}
 _TERM_NAMES = (
+    "security_terms",
     "side",
     "trade_date",
     "settlement_date",

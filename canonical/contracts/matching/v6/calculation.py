@@ -1,6 +1,7 @@
 """Runs the shared calculation on a trade: the broker's block, the investor's funds, the signed rules."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from decimal import Decimal, getcontext
 from typing import Final
 
@@ -26,7 +27,7 @@ from canonical.contracts.matching.v6.parts import Part, Parts, flatten, sum_quan
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.statement import Statement
 from canonical.contracts.matching.v6.storage import Header, Line, account_key, account_of, pack_figures
-from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond
+from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, list_stated_securities
 from canonical.currencies import MINOR_UNITS
 from canonical.message import CalculationRequest
 from canonical.problems import Problem, Rule
@@ -194,6 +195,7 @@ def is_left_to_calculation(trade: Trade) -> bool:
 
 def iter_unconfirmable(trade: Trade, calculation: Calculation) -> Iterator[Problem]:
     """Yield the inputs that only the investor states. The calculation cannot bind the broker to them."""
+    yield from iter_one_sided_terms(trade, calculation, trade.broker)
     bond, own = trade.terms.bond, get_stated_bond(trade.broker.side)
     if bond is not None and bond.factor not in (None, 1) and (own is None or own.factor is None):
         text = "only the investor states a factor: the broker states it too, or confirms with its own figures"
@@ -211,6 +213,24 @@ def iter_unconfirmable(trade: Trade, calculation: Calculation) -> Iterator[Probl
     ):
         text = "the rules have no exchange rate: the broker confirms with its own figures"
         yield Problem(field=PAID_CURRENCY, value=second, rule=Rule.REQUIRED, text=text)
+
+
+def iter_one_sided_terms(trade: Trade, calculation: Calculation, bound: Position) -> Iterator[Problem]:
+    """Yield a problem if the amounts rest on a kind or coupon that only the counterparty's provider has."""
+    used = trade.terms.security_terms
+    if used is None or used == trade.context.entry.securities.get(used.isin):
+        return
+    stated = list_stated_securities(bound.side)
+    if used in stated or (deal := _build_deal(trade, is_requested=False)) is None:
+        return
+    deal = replace(deal, security=stated[-1] if stated else None)
+    own = calculate(deal, trade.rules, REMAINDER, find_calendar(trade), trade.context.entry.calendars)
+    if not isinstance(own, Calculation) or (own.days_accrued, own.totals.net) != (
+        calculation.days_accrued,
+        calculation.totals.net,
+    ):
+        text = "only one provider has this security's kind or coupon: state or affirm the amounts yourself"
+        yield Problem(field="security_terms", value=used.isin, rule=Rule.REQUIRED, text=text)
 
 
 def build_adoption(

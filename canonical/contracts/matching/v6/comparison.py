@@ -14,6 +14,7 @@ from canonical.contracts.matching.v6.calculation import (
     find_calendar,
     find_part,
     is_left_to_calculation,
+    iter_one_sided_terms,
     iter_unconfirmable,
 )
 from canonical.contracts.matching.v6.consistency import check_record
@@ -102,6 +103,7 @@ class _Comparer:
         self.calculated: Parts = {}
         self.problems: tuple[Problem, ...] = ()
         agreeing, compare = self.rules.agreeing, self.rules.compare
+        self.unaffirmable: tuple[Problem, ...] = ()
         may_hold = any(one.rests_on_calculation for one in (compare.block, compare.fund, compare.total))
         if may_hold or agreeing.auto_affirm or agreeing.confirm_by_calculation:
             self._calculate()
@@ -118,6 +120,8 @@ class _Comparer:
             return
         self.calculation, self.calculated = found, build_calculated_parts(found, self.trade.sides[0])
         broker, investor = self.broker, self.investor
+        if self.rules.agreeing.auto_affirm and not investor.has_amounts:
+            self.unaffirmable = tuple(iter_one_sided_terms(self.trade, found, investor))
         is_allocated = investor.is_complete and not investor.is_overallocated
         if is_allocated and is_left_to_calculation(self.trade):
             self.problems = tuple(iter_unconfirmable(self.trade, found))
@@ -139,6 +143,8 @@ class _Comparer:
             found.calculation = self.calculation
         if found.status is TradeStatus.MATCH_AGREED:
             self._agree(found, pairs)
+        else:
+            found.problems += self.unaffirmable
         if self.calculation is not None and any(one.unaffirmed for one in funds):
             parts = build_calculated_parts(self.calculation, trade.sides[-1])
             found.unaffirmed = self._diagnose(replace(self.investor, parts=parts))
@@ -171,7 +177,7 @@ class _Comparer:
             unaffirmed = tuple(
                 _mark(one, Role.INVESTOR) for one in self._iter_unaffirmed(ours.account, broker, figures)
             )
-            is_confirmed = not unaffirmed
+            is_confirmed = not unaffirmed and not self.unaffirmable
         state = _build_state(pair, derive_status(found, is_confirmed=is_confirmed))
         return state.model_copy(update={"differences": found, "unaffirmed": unaffirmed})
 

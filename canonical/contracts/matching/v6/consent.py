@@ -18,7 +18,13 @@ from canonical.contracts.matching.v6.single_funds import sends_singly, total_inv
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
 from canonical.contracts.matching.v6.supersession import supersede
-from canonical.contracts.matching.v6.trade import Position, Trade, get_stated_bond, imply_block
+from canonical.contracts.matching.v6.trade import (
+    Position,
+    Trade,
+    get_stated_bond,
+    imply_block,
+    list_stated_securities,
+)
 from canonical.contracts.matching.v6.trust_bank import collect_affirmations
 from canonical.message import Role
 from canonical.source import Source
@@ -68,7 +74,8 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
 def _accept_terms(own: TradeSide, requester: TradeSide) -> Terms:
     """Return the requester's terms, with a quantity type and factor that only the other party states."""
     model = next((one.terms.matching_model for one in own.headers if one.terms.matching_model), None)
-    terms = requester.terms.model_copy(update={"matching_model": model})
+    known = next(reversed(list_stated_securities(own)), None)
+    terms = requester.terms.model_copy(update={"matching_model": model, "security_terms": known})
     stated = (one.terms for one in (*requester.stored.statements, *requester.headers))
     ours, theirs = name_securities(own.terms.instrument, terms.instrument)
     if ours != theirs or any(one.bond or one.per_piece for one in stated):
@@ -111,7 +118,7 @@ def _accept_block(book: Book, own: TradeSide, requester: TradeSide, consent: Sou
 
 def _take_changes(own: Terms, old: Terms, new: Terms) -> Terms:
     """Apply the terms that an amendment changes. The others stay, as a tariff may depend on them."""
-    values = ((one.name, getattr(new, one.name)) for one in fields(new))
+    values = ((one.name, getattr(new, one.name)) for one in fields(new) if one.name != "security_terms")
     return own.model_copy(update={name: one for name, one in values if one != getattr(old, name)})
 
 

@@ -186,7 +186,9 @@ def accept_figures(
                 figures.append((number, values))
         terms, block = one.header.terms, one.header.block
         if takes_block:
-            terms = broker.terms.model_copy(update={"matching_model": terms.matching_model})
+            terms = broker.terms.model_copy(
+                update={"matching_model": terms.matching_model, "security_terms": terms.security_terms}
+            )
             block = block and (broker.block or block)
         adjustment = Adjustment(
             reason=Reason.AFFIRMED,

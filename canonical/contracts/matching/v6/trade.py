@@ -184,8 +184,8 @@ class Trade:
                 values |= {name: str(value) for name, value in stated.items() if value is not None}
             elif terms.per_piece:
                 values["quantity_type"] = "units"
-            elif self.terms.bond is not None and self.security is not None and self.security.kind is not None:
-                values["quantity_type"] = "face_amount" if self.security.is_bond else "units"
+            elif self.terms.bond and (known := self.security or terms.security_terms) and known.kind:
+                values["quantity_type"] = "face_amount" if known.is_bond else "units"
         return self._formatted[of]
 
 
@@ -272,6 +272,11 @@ def _complete_security(sides: Sequence[TradeSide], security: SecurityTerms | Non
     if any(header.terms.security_terms for side in sides for header in side.headers):
         return terms.model_copy(update={"security_terms": security})
     return terms
+
+
+def list_stated_securities(side: TradeSide | None) -> list[SecurityTerms]:
+    """List the kinds and coupons that a side's provider has added to its messages, oldest first."""
+    return [one.terms.security_terms for one in side.headers if one.terms.security_terms] if side else []
 
 
 def get_stated_bond(side: TradeSide | None) -> BondTerms | None:

@@ -11,13 +11,14 @@ from xml.sax.saxutils import escape
 from iso_messages import NOTED, SPACE, header, own, trade
 from memory_ledger import MemoryLedger
 from native_messages import heard
-from network_setup import client
+from network_setup import INVESTOR, RIVAL, client
 from scene import Scene, running, two_nodes
 
 from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_trace import trace
+from node.reporting.inspection.trades import find_trade_ids
 
 XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
 
@@ -114,3 +115,14 @@ async def test_whatever_stands_around_a_message_it_is_read(tmp_path: Path):
     assert ">bare</InstgPtyTxId>" in answer
     assert "<AckdAccptd" in answer
     assert submitted == [(len(READ) + len(SETS),)]
+
+
+async def test_a_trade_in_one_fund_is_found_by_its_block(tmp_path: Path):
+    scene = scene_of(tmp_path)
+    async with running(scene):
+        await scene.sp2.arrives("iso", own(trade().replace("<BlckId>@", "<BlckId>K9"), "T1", 0).encode())
+        await scene.settled()
+        with closing(connect(scene.sp2.folder / STORE_FILE, "ro")) as connection:
+            view = StoreReader(scene.sp2.settings, scene.sp2.network, connection)
+            assert find_trade_ids(view, "K9", INVESTOR) == find_trade_ids(view, "T1") != []
+            assert find_trade_ids(view, "K9", RIVAL) == []
