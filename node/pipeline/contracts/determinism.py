@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "c82b3c971837e51b9b9e46107f230939531a53c72b7b6515ba5136b20113927c"
+JUDGED = "3625d9b5ff0028f38d5c11e8304e3bdae67c5e6a64738effe39ec205b3f59aaa"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
