@@ -81,7 +81,7 @@ def report_to(bic: str, sample: Path, path: Path) -> Path:
 def is_final(node: Path) -> bool:
     """Whether all results are attested for both sides, which takes the newcomer's keys."""
     with closing(read_store(node / "data" / STORE_FILE)) as store:
-        return store.execute("SELECT DISTINCT finality FROM decided").fetchall() == [("final",)]
+        return {finality for (finality,) in store.execute("SELECT finality FROM decided")} == {"final"}
 
 
 def test_an_institution_comes_and_trades(tmp_path: Path):
