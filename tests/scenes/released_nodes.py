@@ -43,6 +43,16 @@ def with_free_ports(nodes: Sequence[Path]) -> dict[int, int]:
 def missing(told: Any, found: Any, but: Iterable[str] = (), at: str = "") -> Iterator[str]:
     """Where `found` does not say what was told; it may have more fields. but: some that need not be equal."""
     match told, found:
+        case {
+            "status": "CANC" | "CANA",
+            "quantity": None,
+            "price": None,
+            "currency": None,
+            "funds_total": 0,
+            **rest,
+        }, dict():
+            # Before 0.5.0, a cancelled trade lost these four figures.
+            yield from missing({**rest, "status": told["status"]}, found, but, at)
         case dict(), dict():
             for name in told.keys() - set(but):
                 yield from missing(told[name], found.get(name), (), f"{at}/{name}")

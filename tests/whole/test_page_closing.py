@@ -75,9 +75,9 @@ def home(page: Page) -> str:
 
 
 def open_trades(page: Page) -> list[str]:
-    """The trades that Today names."""
+    """The trades that Today names. On a holiday, those that wait are also in the queue as overdue."""
     page.goto(home(page))
-    links = page.locator("main a[href^='/trades/']").all()
+    links = page.locator("main a[href^='/trades/']:not([data-group=overdue] a)").all()
     return list(dict.fromkeys(str(link.get_attribute("href")) for link in links))
 
 

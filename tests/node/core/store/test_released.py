@@ -40,6 +40,9 @@ def test_a_released_node_goes_on_where_it_was(release: Path, tmp_path: Path):
         until(lambda: references(folder, "MAGR") == agreed)
         until(lambda: all(client["waiting"] == 0 for client in as_data("status", folder)["deliveries"]))
     kept = {trade["trade"]: trade for trade in as_data("trades", folder)}
+    assert {(one["quantity"], one["price"]) for one in kept.values() if one["status"] == "CANC"} == {
+        ("30000", "2845.5")
+    }
     for trade in told["trades"]:
         if trade["broker_references"] != ["B20261120-6"]:
             assert list(missing(trade, kept[trade["trade"]])) == []
