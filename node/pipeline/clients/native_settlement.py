@@ -55,7 +55,7 @@ def direct_credits(instruction: SettlementInstruction, native: NativeMessage) ->
     """Write a sese.023's negative fees as ISO 20022 does: unsigned, with their direction."""
     if (direction := find_credit_direction(instruction)) is None or "OthrAmts" not in native.fields:
         return native
-    fields = deepcopy(native.fields)
+    fields: Tree = deepcopy(native.fields)
     for part in fields["OthrAmts"].values():
         if part["Amt"]["#"].startswith("-"):
             part["Amt"]["#"], part["CdtDbtInd"] = part["Amt"]["#"][1:], direction
