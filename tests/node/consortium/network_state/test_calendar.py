@@ -2,6 +2,7 @@
 
 import asyncio
 import datetime
+from dataclasses import replace
 from pathlib import Path
 
 from access_grants import grants
@@ -73,7 +74,9 @@ async def test_each_trade_is_judged_by_the_calendar_of_its_position(tmp_path: Pa
 
 async def test_the_node_warns_of_an_ended_calendar_until_it_is_extended(tmp_path: Path):
     ended = Calendar(name="JPX", first=FIRST.replace(year=2020), last=LAST.replace(year=2020))
-    async with running(in_folder(tmp_path, MemoryLedger())) as scene:
+    scene = in_folder(tmp_path, MemoryLedger())
+    scene.sp1.pace = replace(scene.sp1.pace, watch=0.05)
+    async with running(scene):
         await decided(scene, ended)
         await until(lambda: "calendar/JPX/2020-12-31" in scene.sp1.alarms())
         await decided(scene, ended.model_copy(update={"last": LAST.replace(year=2099)}))
