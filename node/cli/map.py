@@ -29,7 +29,7 @@ from node.onboarding.mapping_tools.selection import (
     select_mapping,
 )
 from node.onboarding.mapping_tools.trial import try_mappings
-from node.reporting.inspection.store_reader import load_current_network
+from node.reporting.inspection.store_reader import load_current_state
 
 Sample = Annotated[
     Path, typer.Argument(metavar="FILE", help="A file as the client sends it.", show_default=False)
@@ -164,7 +164,7 @@ def try_(
             )
             raise NoMappingError(f"{file}: {text}")
     settings = load_lenient_settings(node) if client and (node / NODE_FILE).exists() else None
-    found = try_mappings(raw, mappings, load_current_network(settings) if settings else None)
+    found = try_mappings(raw, mappings, load_current_state(settings) if settings else None)
     if as_json:
         print_json(found)
     else:

@@ -17,7 +17,7 @@ LAYERS = ("canonical", "adapters", "node")  # each imports only those before it
 # parts before it. A package without parts has no order inside.
 PACKAGES = {
     "core": ("base", "ledger", "keys", "store", "rules"),
-    "consortium": ("nats", "network", "watchdog", "network_state", "setup", "encryption"),
+    "consortium": ("nats", "network", "watchdog", "securities", "network_state", "setup", "encryption"),
     "pipeline": (
         "history",
         "publishing",

@@ -15,16 +15,21 @@ EntryNames: TypeAlias = Iterable[Sequence[tuple[str, str | None]]]
 _IN_WORDS: Mapping[Role, str] = {Role.BROKER: "a broker", Role.INVESTOR: "an investor"}
 
 
-def network_faults(network: Network) -> Iterator[str]:
-    """Yield each inconsistency in a network as "place: problem", in file order."""
+def network_faults(network: Network, before: Network | None = None) -> Iterator[str]:
+    """Yield each inconsistency in a network as "place: problem", in file order.
+
+    before: a consistent network, whose securities and funds are not checked again.
+    """
     yield from _time_zone(network)
     yield from _members(network)
     yield from _institutions(network)
     yield from _relationships(network)
-    yield from _securities(network)
+    if before is None or network.securities is not before.securities:
+        yield from _securities(network)
     yield from _find_duplicates("calendars", ([("name", calendar.name)] for calendar in network.calendars))
     yield from _markets(network)
-    yield from _funds(network)
+    if before is None or network.funds is not before.funds:
+        yield from _funds(network)
 
 
 def founding_faults(network: Network) -> Iterator[str]:

@@ -217,6 +217,11 @@ class Network(Canonical):
         return {institution.lei: institution for institution in self.institutions}
 
     @cached_property
+    def by_isin(self) -> dict[str, Security]:
+        """The voted securities by ISIN."""
+        return {security.isin: security for security in self.securities}
+
+    @cached_property
     def first_rules(self) -> dict[tuple[str, str], Rules]:
         """Version 1 of each relationship's rules. For a trade, use `NetworkState.rules_for` instead."""
         return {(r.broker, r.investor): r.rules for r in self.relationships}
@@ -245,5 +250,10 @@ class Network(Canonical):
 
 def copy_network(network: Network, **changes: Any) -> Network:
     """Return a copy of a network with some fields changed, without the original's cached properties."""
-    fields = {name: getattr(network, name) for name in Network.model_fields}
-    return Network(**{**fields, **changes})
+    fields = {name: getattr(network, name) for name in Network.model_fields} | changes
+    long_lists = {  # their entries were validated when they were built
+        name: fields.pop(name)
+        for name in ("securities", "funds")
+        if isinstance(fields[name], tuple) and all(isinstance(one, Canonical) for one in fields[name][-1:])
+    }
+    return Network(**fields).model_copy(update=long_lists)

@@ -33,6 +33,11 @@ class ContractHistory:
         last = self._chosen[-1]
         return last.since if last.contract is None else None
 
+    @property
+    def latest_name(self) -> str:
+        """The name of the version that was chosen last, even if matching has been stopped since."""
+        return next(one.contract for one in reversed(self._chosen) if one.contract).partition(":")[0]
+
     def at(self, position: int) -> ContractChoice:
         """Return the choice of contract that applies to the entry at a position."""
         return self._chosen[bisect_right(self._chosen, position, key=lambda one: one.since) - 1]

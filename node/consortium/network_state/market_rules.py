@@ -68,8 +68,7 @@ def has_tokyo_time(network: Network, day: date) -> bool:
 
 def reads_by_currency(state: NetworkState) -> bool:
     """Return whether the matching version that the network has chosen last reads rules by currency."""
-    chosen = next(one.contract for one in reversed(state.contracts.all) if one.contract is not None)
-    return chosen.partition(":")[0] in WITH_AGREED_TRADE
+    return state.contracts.latest_name in WITH_AGREED_TRADE
 
 
 def list_trade_deadlines(

@@ -27,7 +27,7 @@ MasterAct = CommonAct | OwnAct
 def apply_master_data(network: Network, act: MasterAct) -> Network:
     """Return the network after a master data change. Raises ActRejectedError if it becomes inconsistent."""
     after = _with_common(network, act) if isinstance(act, CommonAct) else _with_own(network, act)
-    if fault := next(network_faults(after), None):
+    if fault := next(network_faults(after, network), None):
         raise ActRejectedError(_of_act(fault))
     return after
 

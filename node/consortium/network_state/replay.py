@@ -2,17 +2,25 @@
 
 import datetime
 import sqlite3
+from collections import deque
+from collections.abc import Sequence
 from contextlib import suppress
+from functools import lru_cache
 from typing import NamedTuple
 
 from adapters.clock import current_time
-from node.consortium.network.act import ActInvalidError, decode_act
+from node.consortium.network.act import ActInvalidError, GovernanceAct, decode_act
 from node.consortium.network.act_descriptions import describe_act
 from node.consortium.network.loader import NetworkError
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.store.archived_keys import LedgerKeys
 from node.core.store.store import fetch_all, read_setting
+
+_StoredAct = tuple[str, str, int, str]
+_VALID_ACTS = "SELECT sp, act, position, day FROM act WHERE fault IS NULL AND position > ? ORDER BY position"
+_REMEMBERED_ACTS_MIN = 16  # fewer are replayed as quickly as a state is copied
+_remembered: deque[tuple[list[_StoredAct], NetworkState]] = deque(maxlen=1)
 
 _ALL_KEYS = "SELECT sp, delegation, day, key, position FROM announced ORDER BY position"
 # Each delegation's keys from a month before today, or before its last announced day if that is earlier,
@@ -39,11 +47,35 @@ class ActRow(NamedTuple):
 
 def replay_acts(register: NetworkState, connection: sqlite3.Connection, after: int = -1) -> int:
     """Apply the store's valid governance acts after position `after`; return the last one's position."""
-    query = "SELECT sp, act, position, day FROM act WHERE fault IS NULL AND position > ? ORDER BY position"
-    for sp, raw, position, day in fetch_all(connection, query, after):
-        register.apply(sp, decode_act(raw.encode()), position, datetime.date.fromisoformat(day))
-        after = position
-    return after
+    rows = fetch_all(connection, _VALID_ACTS, after)
+    _apply_rows(register, rows)
+    return int(rows[-1][2]) if rows else after
+
+
+def _apply_rows(register: NetworkState, rows: Sequence[_StoredAct]) -> None:
+    for sp, raw, position, day in rows:
+        register.apply(sp, _decode_stored(raw), position, datetime.date.fromisoformat(day))
+
+
+@lru_cache(maxsize=1024)  # each member's vote repeats the text
+def _decode_stored(raw: str) -> GovernanceAct:
+    return decode_act(raw.encode())
+
+
+def _replay_all(connection: sqlite3.Connection, network: Network) -> NetworkState:
+    """Replay a store's acts, or only those since this process last did: each request needs the state."""
+    rows = fetch_all(connection, _VALID_ACTS, -1)
+    if len(rows) < _REMEMBERED_ACTS_MIN:
+        _apply_rows(register := NetworkState(network), rows)
+        return register
+    register, done = NetworkState(network), 0
+    for applied, state in tuple(_remembered):
+        if state.id == network.id and rows[: len(applied)] == applied:
+            register, done = state.copy(), len(applied)
+    if done < len(rows):
+        _apply_rows(register, rows[done:])
+        _remembered.append((rows, register.copy()))
+    return register
 
 
 def load_announced_keys(
@@ -67,8 +99,7 @@ def load_announced_keys(
 def load_network_state(connection: sqlite3.Connection, network: Network) -> NetworkState:
     """Rebuild the network state from a store. Raises NetworkError if it belongs to another network."""
     check_same_network(connection, network)
-    register = NetworkState(network)
-    replay_acts(register, connection)
+    register = _replay_all(connection, network)
     load_announced_keys(register, connection)
     return register
 

@@ -9,6 +9,7 @@ import hashlib
 import json
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping
+from copy import deepcopy
 from dataclasses import replace
 from operator import itemgetter
 from typing import Any
@@ -59,6 +60,7 @@ from node.consortium.network_state.announced_keys import AnnouncedKeys
 from node.consortium.network_state.contract_history import ContractHistory
 from node.consortium.network_state.departures import Departures
 from node.consortium.network_state.fund_rows import FundRows
+from node.consortium.network_state.list_index import FundListIndex, SecurityListIndex
 from node.consortium.network_state.master_data import apply_master_data, apply_vote, check_not_retroactive
 from node.consortium.network_state.member_changes import PastKeys, apply_statement, check_members
 from node.consortium.network_state.proposals import ActRejectedError, Proposals
@@ -73,6 +75,8 @@ from node.consortium.network_state.vote_checks import (
     check_takeover,
     list_needed_features,
 )
+from node.consortium.securities.cross_reference import CrossReference
+from node.consortium.securities.directory import SecurityDirectory
 from node.core.keys.identity import verify_statement
 
 __all__ = ["ActRejectedError", "NetworkState"]
@@ -112,6 +116,23 @@ class NetworkState:
         self.departures = Departures(genesis)
         self._digest: bytes | None = None
         self._history: list[tuple[int, Network]] = [(-1, genesis)]
+        self._security_list, self._fund_list = SecurityListIndex(), FundListIndex()
+        self.cross_reference = CrossReference()
+        self._securities: SecurityDirectory | None = None
+
+    @property
+    def securities(self) -> SecurityDirectory:
+        """The voted securities with `cross_reference`; another object after each change of either."""
+        known, is_open = self._securities, self.contracts.latest_name in WITH_AGREED_TRADE
+        current = (self.cross_reference.read_revision(), is_open)
+        if known is None or known.network is not self.now or (known.revision, known.is_open) != current:
+            known = self._securities = SecurityDirectory(self.now, self.cross_reference, is_open=is_open)
+        return known
+
+    def copy(self) -> "NetworkState":
+        """Return an independent state that shares the immutable networks and acts."""
+        shared = (*(one for _, one in self._history), *(one.act for one in self.proposals.all))
+        return deepcopy(self, {id(one): one for one in (*shared, self._securities)})
 
     @property
     def signing_keys(self) -> dict[str, Ed25519PublicKey]:
@@ -288,7 +309,10 @@ class NetworkState:
             case AdmitInstitution() | ListSecurities() | SetCalendar() | SetDeadlines() | SetMarket():
                 for feature, versions in list_needed_features(act):
                     check_feature(feature, versions, self.contracts, self.installed, self.now)
-                apply_master_data(self.now, act)
+                if isinstance(act, ListSecurities):
+                    self._security_list.check(self.now, act)
+                else:
+                    apply_master_data(self.now, act)
             case _:
                 raise AssertionError(f"members do not vote on {type(act).__name__}")
 
@@ -304,6 +328,8 @@ class NetworkState:
                 self.is_takeover_enabled = True
             case SetQuorum():
                 self.quorums = {**self.quorums, act.about: Quorum(act.over, act.part, act.of)}
+            case ListSecurities():
+                self._set_network(self._security_list.apply(self.now, act))
             case _:
                 self._set_network(apply_vote(self.now, act))
                 self._past_keys.record(self.now.members)
@@ -334,7 +360,11 @@ class NetworkState:
             case DestroyDay():
                 self._shred(act, position, day)
             case DeclareCodes() | DeclareFunds():
-                self._set_network(apply_master_data(self.now, act))
+                self._set_network(
+                    self._fund_list.apply(self.now, act)
+                    if isinstance(act, DeclareFunds)
+                    else apply_master_data(self.now, act)
+                )
             case EndRelationship():
                 check_releases("ending a relationship", WITH_AGREED_TRADE, self.installed, self.now)
                 self.departures.end(self.now, act)
@@ -384,8 +414,9 @@ class NetworkState:
         self._shredded_at.setdefault((act.institution, act.day), position)
 
     def _set_network(self, network: Network) -> None:
-        self.now = network
-        self._announced.update_delegations(network)
+        before, self.now = self.now, network
+        if network.institutions != before.institutions:
+            self._announced.update_delegations(network)
 
 
 def _register_digest(register: NetworkState) -> bytes:

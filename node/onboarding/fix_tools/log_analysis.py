@@ -8,6 +8,7 @@ from adapters.links.fix.settings import FixLinkSettings
 from canonical.message import Role
 from node.consortium.network.network_file import Institution, Network
 from node.consortium.network.placeholder import build_placeholder_network
+from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE, ClientDraft, draft_client_file
@@ -23,7 +24,7 @@ from node.onboarding.fix_tools.log_evidence import (
 from node.onboarding.fix_tools.recorded_log import read_fix_log
 from node.onboarding.fix_tools.trial_parser import TrialParser, TrialRejection
 from node.pipeline.clients.client import Client
-from node.reporting.inspection.store_reader import load_current_network
+from node.reporting.inspection.store_reader import load_current_state
 
 READ_MAX = 5_000  # client messages analysed: more add little, and take minutes
 
@@ -60,7 +61,7 @@ def analyze_log(
     sender, institution: the client's CompID and LEI, if known. Raises LogFileError, ClientNotInLogError,
     UnsupportedFixVersionError.
     """
-    network = load_current_network(node) if node is not None else None
+    state = load_current_state(node) if node is not None else None
     recording = read_fix_log(path)
     heard = [RecordedHeader.of(message) for message in recording.messages]
     parties = identify_parties(heard, sender)
@@ -72,7 +73,7 @@ def analyze_log(
     codec = settings.whole_format.codec(next(iter(settings.reads)), {})
     assert isinstance(codec, FixFormat)
     observed = [ObservedMessage(one, codec.decode(one.recorded.raw)[0].fields) for one in read]
-    known = _institution(network, observed, parties.role, institution)
+    known = _institution(state.now if state else None, observed, parties.role, institution)
     if known is not None:
         draft.put("", "institution", known.lei, *_why(known, institution))
     elif institution:
@@ -81,7 +82,7 @@ def analyze_log(
         if isinstance(client.link, FixLinkSettings) and client.link.role == "acceptor":
             draft.put("link", "host", client.link.host, InferenceConfidence.LIKELY, f"that of {client.name}")
             draft.put("link", "port", client.link.port, InferenceConfidence.LIKELY, f"that of {client.name}")
-    trial = _trial(draft, network if known else None, known.lei if known else _SOMEBODY[parties.role])
+    trial = _trial(draft, state if known else None, known.lei if known else _SOMEBODY[parties.role])
     refused = trial.refused(read)
     return FixLogAnalysis(
         messages=len(recording.messages),
@@ -125,8 +126,12 @@ def _why(known: Institution, given: str) -> tuple[InferenceConfidence, str]:
     )
 
 
-def _trial(draft: ClientDraft, network: Network | None, institution: str) -> TrialParser:
+def _trial(draft: ClientDraft, state: NetworkState | None, institution: str) -> TrialParser:
     """Build a trial parser; without a network, use two placeholder institutions and no master data."""
-    looked_up = network is not None
-    network = network or build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
-    return TrialParser(Client(draft.client(institution), network, None), network, master_data=looked_up)
+    looked_up = state is not None
+    network = (
+        state.now if state else build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
+    )
+    return TrialParser(
+        Client(draft.client(institution), network, None), state or network, master_data=looked_up
+    )

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from canonical.message import Role
 from canonical.problems import Problem, Rule
 from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.log_evidence import RecordedHeader
 from node.pipeline.clients.client import Client
@@ -37,12 +38,13 @@ class TrialRejection(OutputModel):
 class TrialParser:
     """A dry-run parser of a client's messages. master_data: look up parties, securities and funds."""
 
-    def __init__(self, client: Client, network: Network, *, master_data: bool) -> None:
+    def __init__(self, client: Client, network: NetworkState | Network, *, master_data: bool) -> None:
         self.client = client
-        self._parser = MessageParser(MasterDataIndex(network))
+        directory = MasterDataIndex(network)
+        self._parser = MessageParser(directory)
         self._master_data = master_data
         own = client.institution.role
-        others = (r.investor if own is Role.BROKER else r.broker for r in network.relationships)
+        others = (r.investor if own is Role.BROKER else r.broker for r in directory.network.relationships)
         self._other = next(others, client.institution.lei)
         self._parts: dict[str, dict[int, UnresolvedMessage]] = {}  # fragments of multi-part messages
 

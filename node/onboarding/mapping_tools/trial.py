@@ -34,6 +34,7 @@ from canonical.message import CLASSES, Kind
 from canonical.problems import Problem, Rule
 from node.consortium.network.network_file import Network
 from node.consortium.network.placeholder import build_placeholder_network
+from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.onboarding.mapping_tools.selection import LoadedMapping, NoMappingError
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -85,7 +86,7 @@ class MappingTrial(OutputModel):
 
 
 def try_mappings(
-    raw: bytes, mappings: Mapping[str, LoadedMapping], network: Network | None = None
+    raw: bytes, mappings: Mapping[str, LoadedMapping], network: NetworkState | Network | None = None
 ) -> MappingTrial:
     """Run a file's bytes through `mappings`, keyed by native type, and report on every field.
 

@@ -22,7 +22,7 @@ from node.onboarding.shadow.replay_parser import (
     strip_entry_numbers,
 )
 from node.pipeline.clients.canonical_client import build_client
-from node.reporting.inspection.store_reader import load_current_network
+from node.reporting.inspection.store_reader import load_current_state
 
 
 class ReplayCounts(OutputModel):
@@ -95,10 +95,10 @@ def replay_messages(
     if settings is None:
         known = ", ".join(client.name for client in node.clients) or "none"
         raise SettingsError(f"{name} is no client of this node: there are {known}")
-    network = load_current_network(node)
+    state = load_current_state(node)
     wanted = [settings, *([with_candidate(settings, candidate)] if candidate is not None else [])]
-    clients = [build_client(one, network, node.provider_bic) for one in wanted]
-    readers = [PastMessageParser(client, network) for client in clients]
+    clients = [build_client(one, state.now, node.provider_bic) for one in wanted]
+    readers = [PastMessageParser(client, state) for client in clients]
     tallies = [_ReplayCounter() for _ in wanted]
     changes, files = _Changes(), set[str]()
     for message in read_past_messages(folder, clients[0], sender):

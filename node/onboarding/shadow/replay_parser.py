@@ -10,6 +10,7 @@ from canonical.answer import AnswerStatus
 from canonical.message import Message
 from canonical.problems import Problem
 from node.consortium.network.network_file import Network
+from node.consortium.network_state.state import NetworkState
 from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.trial_parser import TrialParser
 from node.onboarding.shadow.past_messages import PastMessage
@@ -52,7 +53,7 @@ class ParsedPastMessage:
 class PastMessageParser:
     """A parser of one client's past messages. silent: count of files that gave no submission so far."""
 
-    def __init__(self, client: Client, network: Network) -> None:
+    def __init__(self, client: Client, network: NetworkState | Network) -> None:
         self._trial = TrialParser(client, network, master_data=True)
         self.silent = 0
 

@@ -7,37 +7,32 @@ alias. The ledger uses one identifier for each; unknown codes are reported to th
 from collections import Counter
 from collections.abc import Iterator
 from datetime import date
-from functools import cached_property, lru_cache
 from typing import Any, NamedTuple, TypeVar
-from unicodedata import normalize
 
 from pydantic import ValidationError
 
 from adapters.bounded_problem import build_problem
-from adapters.mapping.converter import ConversionError, RuleOptions
-from adapters.mapping.converters import CONVERTERS
 from adapters.messages import CodedText
 from canonical.base import Canonical
 from canonical.calendar import Calendar
-from canonical.identifiers import FundAccount, Instrument, Party, SecurityScheme
+from canonical.identifiers import FundAccount, Instrument, Party
 from canonical.message import Affirmation, Message, Role
 from canonical.problems import Problem, Rule
 from canonical.security import SecurityTerms
-from canonical.trade import Terms
-from node.consortium.network.network_file import Institution, Network, Security
+from node.consortium.network.network_file import Institution, Network
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.clients.venues import find_foreign_sign, is_in_japan
+from node.pipeline.clients.security_lookup import (
+    get_market,
+    get_trade_date,
+    resolve_instrument,
+    resolve_terms,
+)
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import fold_code
 
 _UNKNOWN_PARTY = "not an institution of this network: check the code, or have the institution enrolled"
-_UNKNOWN_SECURITY = "not a security of this network: check the code, or have the security added"
 _UNKNOWN_ACCOUNT = "not a fund account of this investor: check the code, or have the fund added"
 _BIC_OF_FIRM, _BIC_WITH_BRANCH = 8, 11
-_ORDINARY = 4  # characters of the code of ordinary shares
-_WITH_CUSIP = ("US", "CA", "BM", "KY", "VG", "BS", "MH", "PA", "PR")  # the ISIN is built from it
-_WITH_SEDOL = ("GB00", "IE00", "JE00", "GG00", "IM00")
-_CODE_LENGTHS: dict[str, int] = {SecurityScheme.CUSIP: 9, SecurityScheme.SEDOL: 7}
 _COMMON = ("broker", "investor", "terms")  # shared by messages parsed from one raw message
 
 
@@ -67,10 +62,7 @@ class MasterDataIndex:
         plain = [((fold_code(code.code), fold_code(code.issuer)), i) for code, i in self._by_code.items()]
         often = Counter(key for key, _ in plain)
         self._by_plain_code = {key: i for key, i in plain if often[key] == 1}
-        self._by_isin = {s.isin: s for s in network.securities}
-        self._japan_codes = {s.isin: _japan_code_of(s) for s in network.securities}
-        self._by_japan_code = {code: s for s in network.securities if (code := self._japan_codes[s.isin])}
-        self.funds = FundDirectory(self.state)
+        self.securities, self.funds = self.state.securities, FundDirectory(self.state)
 
     def resolve(
         self, message: Message, before: tuple[Message, Message] | None = None, sender: str = ""
@@ -118,10 +110,7 @@ class MasterDataIndex:
         self._check_relationship(changes, problems)
         terms = getattr(message, "terms", None)
         if terms is not None:
-            instrument = self._instrument(terms.instrument, problems, terms.listing_market or terms.venue)
-            if terms.instrument.isin is None and terms.instrument.codes is None and instrument.isin:
-                problems += _check_japan_code(message, terms)
-            changes["terms"] = terms.model_copy(update={"instrument": instrument})
+            changes["terms"] = resolve_terms(self.securities, message, terms, problems)
         return changes
 
     def institution(self, party: Party) -> Institution | None:
@@ -153,62 +142,14 @@ class MasterDataIndex:
 
     def find_security_terms(self, document: dict[str, Any]) -> SecurityTerms | None:
         """Return the kind and coupon of a document's security; None if master data has neither."""
-        if not self.network.security_terms:
-            return None
-        return self.network.security_terms.get(
-            self.find_isin(document.get("terms", {}).get("instrument", {}))
+        return self.securities.find_terms(self.find_isin(document.get("terms", {})))
+
+    def find_isin(self, terms: dict[str, Any]) -> str:
+        """Return the ISIN of mapped terms: as stated, or by the Japanese code; else empty."""
+        codes: dict[str, str] = terms.get("instrument", {})
+        return codes.get("isin") or self.securities.find_by_japan_code(
+            codes.get("japan_code") or "", get_trade_date(terms)
         )
-
-    def find_isin(self, codes: dict[str, str]) -> str:
-        """Return the ISIN of a mapped instrument: as stated, or by its Japanese code; else empty."""
-        known = None if codes.get("isin") else self._share(codes.get("japan_code") or "")
-        return known.isin if known is not None else codes.get("isin") or ""
-
-    def find_by_code(self, scheme: str, code: str, market: str | None = None) -> str:
-        """Return the ISIN for a code of a `SecurityScheme`; else empty. A local code needs its market."""
-        if scheme in _CODE_LENGTHS:
-            return self.find_by_national_code(code) if len(code) == _CODE_LENGTHS[scheme] else ""
-        return self.find_isin({"japan_code": code}) if market == "JP" or is_in_japan(market) else ""
-
-    def contradicts(self, isin: str, scheme: str, code: str, market: str | None = None) -> bool:
-        """Return whether a code cannot be of this ISIN. An unknown SEDOL may be that of a second listing."""
-        if own := self.find_by_code(scheme, code, market):
-            return own != isin
-        is_cusip = scheme == SecurityScheme.CUSIP and len(code) == _CODE_LENGTHS[scheme]
-        return is_cusip and isin.startswith(("US", "CA")) and code.upper() not in isin
-
-    def resolve_codes(self, instrument: Instrument, market: str | None) -> Instrument | Problem:
-        """Replace an instrument's `codes` by the ISIN. market: the trade's, for codes that name none."""
-        codes = [(one.scheme, one.code, one.market or market) for one in instrument.codes or ()]
-        isin = instrument.isin or next(filter(None, (self.find_by_code(*one) for one in codes)), "")
-        for number, one in enumerate(codes):
-            if not isin or self.contradicts(isin, *one):
-                text = (
-                    CodedText("security_codes_differ", isin=isin) if isin else describe_unknown_code(one[0])
-                )
-                return _problem(
-                    f"terms/instrument/codes/{number}/code", one[1], Rule.UNKNOWN_INSTRUMENT, text
-                )
-        return Instrument(isin=isin, japan_code=instrument.japan_code)
-
-    def find_by_national_code(self, code: str) -> str:
-        """Return the only listed ISIN that contains a CUSIP or SEDOL; else empty."""
-        return self._by_national_code.get(code.upper(), "")
-
-    @cached_property
-    def _by_national_code(self) -> dict[str, str]:
-        codes = [(isin[2:11], isin) for isin in self._by_isin if isin.startswith(_WITH_CUSIP)]
-        codes += [(isin[4:11], isin) for isin in self._by_isin if isin.startswith(_WITH_SEDOL)]
-        counts = Counter(code for code, _ in codes)
-        return {code: isin for code, isin in codes if counts[code] == 1}
-
-    def is_listed(self, isin: str) -> bool:
-        """Return whether master data has a security with this ISIN."""
-        return isin in self._by_isin
-
-    def is_japanese(self, isin: str) -> bool:
-        """Return whether a security is issued in Japan, or has a Japanese code in master data."""
-        return isin.startswith("JP") or bool(self._japan_codes.get(isin))
 
     def find_unknown_codes(self, document: dict[str, Any], sender: str = "") -> tuple[Problem, ...]:
         """Return problems for the unknown codes in a message that is already rejected for other reasons."""
@@ -217,7 +158,9 @@ class MasterDataIndex:
         known = {role: self._party(p, role, problems) for role, p in parties.items() if p is not None}
         instrument = try_validate(Instrument, document.get("terms", {}).get("instrument"))
         if instrument is not None:
-            self._instrument(instrument, problems)
+            terms = document["terms"]
+            found = resolve_instrument(self.securities, instrument, get_market(terms), get_trade_date(terms))
+            problems += [found] if isinstance(found, Problem) else []
         investor = known[Role.INVESTOR].lei if Role.INVESTOR in known else None
         for name in ("allocations", "funds"):
             for number, part in enumerate(document.get(name, ())):
@@ -276,34 +219,6 @@ class MasterDataIndex:
             text = "you have no relationship with this counterparty: both sides must set it up first"
             problems.append(_problem("broker", broker, Rule.NOT_ALLOWED, text))
 
-    def _instrument(
-        self, instrument: Instrument, problems: list[Problem], market: str | None = None
-    ) -> Instrument:
-        if instrument.codes is not None:
-            resolved = self.resolve_codes(instrument, market)
-            if isinstance(resolved, Problem):
-                problems.append(resolved)
-                return instrument
-            instrument = resolved
-        found: list[Security | None] = []
-        if instrument.isin is not None:
-            found.append(self._by_isin.get(instrument.isin))
-        if instrument.japan_code is not None:
-            found.append(self._share(instrument.japan_code))
-        first = found[0]
-        if first is None or any(s is not first for s in found):
-            value = instrument.isin or instrument.japan_code or ""
-            field = "terms/instrument/isin" if instrument.isin else "terms/instrument/japan_code"
-            text = CodedText("security_codes_differ", isin=first.isin) if first else _UNKNOWN_SECURITY
-            problems.append(_problem(field, value, Rule.UNKNOWN_INSTRUMENT, text))
-            return instrument
-        return _instrument_of(first.isin, self._japan_codes[first.isin])
-
-    def _share(self, code: str) -> Security | None:
-        """Find a security by Japanese code. Four-character codes may have a trailing 0."""
-        other = code.removesuffix("0") if len(code) > _ORDINARY else f"{code}0"
-        return self._by_japan_code.get(code) or self._by_japan_code.get(other)
-
     def _parts(
         self, parts: tuple[Any, ...], name: str, context: _FundContext, problems: list[Problem]
     ) -> Iterator[Any]:
@@ -336,21 +251,6 @@ class MasterDataIndex:
         return said
 
 
-def describe_unknown_code(scheme: str) -> CodedText:
-    """Return the cause for a code that identifies no security."""
-    if scheme in _CODE_LENGTHS:
-        return CodedText("security_code_unlisted", scheme=scheme.upper())
-    return CodedText("security_code_unknown")
-
-
-def _check_japan_code(message: Message, terms: Terms) -> Iterator[Problem]:
-    """Yield a problem if the venue or currency of a trade without an ISIN is foreign."""
-    parts = (getattr(message, "block", None), *getattr(message, "funds", ())[:1])
-    if sign := find_foreign_sign(terms.market, (one.price.currency for one in parts if one is not None)):
-        code, text = terms.instrument.japan_code or "", CodedText("security_code_abroad", sign=sign)
-        yield _problem("terms/instrument/japan_code", code, Rule.UNKNOWN_INSTRUMENT, text)
-
-
 def _taken_over(message: Message, said: Message, resolved: Message) -> dict[str, Any]:
     """Reuse the resolved parties and terms of an earlier message if all are shared; else empty."""
     names = [name for name in _COMMON if hasattr(message, name)]
@@ -361,21 +261,6 @@ def _taken_over(message: Message, said: Message, resolved: Message) -> dict[str,
 def _party_of(institution: Institution) -> Party:
     local = institution.codes[0] if institution.codes else None
     return Party(lei=institution.lei, bic=institution.bic, local=local)
-
-
-@lru_cache(maxsize=4096)  # about one market; building one revalidates its codes
-def _instrument_of(isin: str, japan_code: str | None) -> Instrument:
-    return Instrument(isin=isin, japan_code=japan_code)
-
-
-def _japan_code_of(security: Security) -> str | None:
-    """Return a security's Japanese code, accepting vendor forms (7203.T); None if it is invalid."""
-    said = normalize("NFKC", security.japan_code or "").strip()
-    try:
-        code = CONVERTERS["security_code"].decode(said, RuleOptions())
-        return Instrument(isin=security.isin, japan_code=code).japan_code
-    except (ConversionError, ValidationError):
-        return None
 
 
 def try_validate(model: type[Named], tree: object) -> Named | None:

@@ -38,7 +38,7 @@ def apply_market_clock(
     terms, network = document.get("terms", {}), directory.network
     if network.time_zone == _TOKYO and is_japanese_trade(directory, terms):
         return
-    isin = directory.find_isin(terms.get("instrument", {}))
+    isin = directory.find_isin(terms)
     for name, moment in _find_timestamps(mapping, native):
         if not isinstance(terms.get(name), date):
             continue

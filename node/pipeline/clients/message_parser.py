@@ -25,9 +25,10 @@ from canonical.settlement.quantity_type import KindStatement
 from canonical.settlement.reconciliation import ConfirmedDetails
 from canonical.submission import Submission
 from node.consortium.encryption.cipher import PLAINTEXT_BYTES_MAX
-from node.consortium.network.network_file import Institution, Network
+from node.consortium.network.network_file import Institution
 from node.consortium.network_state.rules_history import RulesHistory
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.directory import SecurityDirectory
 from node.core.base.lockstep import Steps, run_in_lockstep
 from node.pipeline.clients.bonds import WAS_PERCENT
 from node.pipeline.clients.client import Client
@@ -130,10 +131,10 @@ def make_parser_factory(
 
     contract: gives the matching version for the next entry, or None if matching is stopped.
     """
-    made: dict[str, tuple[Network, MessageParser]] = {}
+    made: dict[str, tuple[SecurityDirectory, MessageParser]] = {}
 
     def current() -> MessageParser:
-        now = state.now
+        now = state.securities  # renewed by each import, and with the network
         if "now" not in made or made["now"][0] is not now:
             made["now"] = now, MessageParser(MasterDataIndex(state), speaks_for, contract)
         return made["now"][1]

@@ -1,20 +1,24 @@
 """Identify a security from all the codes that a FIX, MT or ISO 20022 message states.
 
-The standards' own fields are read here, whichever mapping a client uses. A CUSIP or SEDOL is found inside the
-ISINs of master data. A code that master data cannot check, such as a ticker, is accepted beside an ISIN.
+The standards' own fields are read here, whichever mapping a client uses. A code that neither master data nor
+the cross-reference can check is accepted beside an ISIN.
 """
 
 import re
 from collections.abc import Iterator, Sequence
+from datetime import date
 from typing import Any, Final, NamedTuple
 
 from adapters.bounded_problem import build_problem
 from adapters.format import NativeMessage
+from adapters.mapping.human_input import parse_market_code
 from adapters.mapping.paths import Tree, compile_getter, parse_path
 from adapters.messages import CodedText
 from canonical.identifiers import SecurityScheme
 from canonical.problems import Problem, Rule
-from node.pipeline.clients.code_lookup import MasterDataIndex, describe_unknown_code
+from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.record import BY_MARKET
+from node.pipeline.clients.security_lookup import describe_unknown_code
 from node.pipeline.clients.venues import YEN, is_abroad, is_in_japan
 
 _ISIN, _JAPAN, _OTHER = "isin", "japan", "other"
@@ -84,9 +88,12 @@ class SecurityIdentity(NamedTuple):
 
 
 def identify_security(
-    format_kind: str, parts: Sequence[NativeMessage], directory: MasterDataIndex
+    format_kind: str, parts: Sequence[NativeMessage], directory: SecurityDirectory, day: date = date.max
 ) -> SecurityIdentity:
-    """Find the security that the codes of a message's parts name, and the codes that name another."""
+    """Find the security that the codes of a message's parts name, and the codes that name another.
+
+    day: the trade date.
+    """
     if format_kind not in _READERS:
         return SecurityIdentity()
     head = parts[0].fields
@@ -98,7 +105,12 @@ def identify_security(
         one.code for one in codes if one.scheme in (_SYMBOL, _LOCAL) and _FOREIGN_SYMBOL.fullmatch(one.code)
     )
     abroad = next(filter(is_abroad, venues), "") or next(symbols, "")
-    isins = [_find_isin(one, venues[0] or venues[1], directory) for one in codes]
+    market = venues[0] or venues[1]
+    market = market and (parse_market_code(market) or market)
+    isins = [_find_isin(one, directory, day) for one in codes]
+    if directory.has_imports and all(one.scheme in BY_MARKET for one in codes) and not any(isins):
+        isins = [_find_by_ticker(one, market, _text(head, "15"), directory, day) for one in codes]
+        isins = isins if any(isins[:1]) else []  # the symbol beside an unknown code may be the issuer's
     isin = next(filter(None, isins), "")
     if not isin:
         sign = abroad or _text(head, "15").replace(YEN, "")
@@ -112,7 +124,7 @@ def identify_security(
         and (
             own != isin
             if own
-            else _names_another(one, isin, directory, in_japan=has_japanese_sign and not abroad)
+            else _names_another(one, isin, directory, market, day, in_japan=has_japanese_sign and not abroad)
         )
     )
     has_known_code = directory.is_japanese(isin) or any(one.code == isin for one in codes)
@@ -144,24 +156,35 @@ def _explain_unknown(codes: Sequence[StatedCode], sign: str) -> Iterator[Problem
             yield _problem(one, CodedText("security_code_abroad", sign=sign))
 
 
-def _find_isin(stated: StatedCode, market: str, directory: MasterDataIndex) -> str:
-    if stated.scheme == _ISIN or directory.is_listed(stated.code):
+def _find_isin(stated: StatedCode, directory: SecurityDirectory, day: date) -> str:
+    """Return the ISIN for a code that is unique in all markets. Mappings read a Japanese code themselves."""
+    if stated.scheme == _ISIN or directory.accepts(stated.code):
         return stated.code
-    if stated.scheme in (_JAPAN, _OTHER) or (stated.scheme in (_LOCAL, _SYMBOL) and is_in_japan(market)):
-        return ""  # mappings read a Japanese code by themselves
-    return directory.find_by_code(stated.scheme, stated.code, stated.country or market or None)
+    is_national = stated.scheme in (_CUSIP, _SEDOL)
+    return directory.find_by_code(stated.scheme, stated.code, day=day) if is_national else ""
 
 
-def _names_another(stated: StatedCode, isin: str, directory: MasterDataIndex, *, in_japan: bool) -> bool:
+def _find_by_ticker(
+    stated: StatedCode, market: str, currency: str, directory: SecurityDirectory, day: date
+) -> str:
+    """Return the ISIN for a foreign ticker or exchange code: by its market, or without one by currency."""
+    if is_in_japan(market := stated.country or market):
+        return ""
+    found = directory.find_by_code(stated.scheme, stated.code, market, day)
+    return found if found or market else directory.find_by_currency(stated.code, currency, day)
+
+
+def _names_another(
+    stated: StatedCode, isin: str, directory: SecurityDirectory, market: str, day: date, *, in_japan: bool
+) -> bool:
     """Return whether a code that identifies no security by itself cannot be of this ISIN."""
-    if stated.scheme == _CUSIP:
-        return directory.contradicts(isin, stated.scheme, stated.code)
-    if stated.country:
-        return False
+    if stated.scheme == _CUSIP or stated.country:
+        return directory.contradicts(isin, stated.scheme, stated.code, stated.country, day)
     local = _LOCAL_CODE.fullmatch(stated.code) if stated.scheme in (_JAPAN, _LOCAL, _SYMBOL) else None
-    if local and (in_japan or local[2] or stated.scheme == _JAPAN) and directory.is_listed(isin):
-        return directory.find_isin({"japan_code": local[1]}) not in ("", isin)
-    return False
+    if local and (in_japan or local[2] or stated.scheme == _JAPAN) and directory.accepts(isin):
+        return directory.find_by_japan_code(local[1], day) not in ("", isin)
+    is_ticker = directory.has_imports and stated.scheme in BY_MARKET
+    return is_ticker and directory.contradicts(isin, stated.scheme, stated.code, market, day)
 
 
 def _read_fix(fields: Tree) -> Iterator[StatedCode]:
@@ -173,7 +196,8 @@ def _read_fix(fields: Tree) -> Iterator[StatedCode]:
         )
     if "455" in fields:  # FIX 4.2 has no such group
         yield StatedCode("455", _FIX_SCHEMES.get(_text(fields, "456"), _OTHER), _text(fields, "455"))
-    yield StatedCode("55", _SYMBOL, _text(fields, "55"))
+    symbol, suffix = _text(fields, "55"), _text(fields, "65")  # a suffix names another class of shares
+    yield StatedCode("55", _SYMBOL, f"{symbol}.{suffix}" if suffix and symbol.isalpha() else symbol)
 
 
 def _read_mt(fields: Tree) -> Iterator[StatedCode]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from adapters.bounded_problem import build_problem
@@ -18,15 +19,18 @@ from canonical.contracts import NEWEST
 from canonical.identifiers import Instrument
 from canonical.message import CLASSES
 from canonical.problems import PROBLEMS_PER_MESSAGE_MAX, Problem, Rule
+from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.record import LOCAL
 from node.pipeline.clients.amount_flags import NO_FLAGS, AmountFlags
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.clients.defaults import ConsistencyChecker
 from node.pipeline.clients.known_fields import supports_itemised
 from node.pipeline.clients.market_dates import apply_market_clock
 from node.pipeline.clients.security_kind import gather_price_evidence
+from node.pipeline.clients.security_lookup import get_market, get_trade_date, resolve_codes
 from node.pipeline.clients.stated_codes import SecurityIdentity, identify_security, read_markets
 from node.pipeline.clients.trade_rules import is_japanese_trade
-from node.pipeline.clients.venues import YEN, find_foreign_sign
+from node.pipeline.clients.venues import YEN, find_foreign_sign, is_abroad
 
 _STANDARDS: Final = ("fix", "swift_mt", "iso20022")
 _WITH_TERMS: Final = frozenset(kind for kind, layout in CLASSES.items() if "terms" in layout.model_fields)
@@ -43,7 +47,8 @@ def read_trade(
 ) -> MappingResult:
     """Identify a message's security, map the message with `read`, and fill in what it omits."""
     is_itemised = supports_itemised(contract)
-    identity = identify_security(mapping.format, parts, directory)
+    identify = partial(identify_security, mapping.format, parts, directory.securities)
+    identity = identify()
     evidence, checker = (
         gather_price_evidence(mapping, parts),
         ConsistencyChecker(directory, is_itemised=is_itemised),
@@ -51,7 +56,7 @@ def read_trade(
     flags = AmountFlags(parts) if mapping.format in _STANDARDS else NO_FLAGS
 
     def complete(document: Tree) -> Sequence[Problem]:
-        _resolve_codes(document, identity, directory)
+        _resolve_codes(document, identity, directory.securities)
         problems = [
             *_check_japan_code(document, identity.abroad),
             *apply_market_clock(mapping, parts[0].fields, document, directory),
@@ -62,6 +67,10 @@ def read_trade(
         return problems
 
     result = read({**given, IDENTIFIED_ISIN: identity.isin} if identity.isin else given, complete)
+    if directory.securities.has_imports:  # a code may have named another security on the trade date
+        undated, identity = identity, identify(get_trade_date(result.document.get("terms", {})))
+        if identity != undated:
+            result = read({**given, IDENTIFIED_ISIN: identity.isin} if identity.isin else given, complete)
     if _WITH_TERMS.isdisjoint(result.kinds):
         return result
     problems = _with_security_causes(result.problems, identity)
@@ -74,14 +83,18 @@ def read_trade(
     return replace(result, messages=(), problems=problems[:PROBLEMS_PER_MESSAGE_MAX]) if problems else result
 
 
-def _resolve_codes(document: Tree, identity: SecurityIdentity, directory: MasterDataIndex) -> None:
+def _resolve_codes(document: Tree, identity: SecurityIdentity, securities: SecurityDirectory) -> None:
     """Replace mapped codes by their ISIN, and note the client's own. Unknown ones are reported later."""
     terms = document.get("terms", {})
     if identity.own is not None:
         document[OWN_CODE] = f"{identity.isin} {identity.own.scheme} {identity.own.code}"
+    market, day, mapped = get_market(terms), get_trade_date(terms), terms.get("instrument", {})
+    is_foreign = mapped.keys() == {"japan_code"} and is_abroad(market) and identity == SecurityIdentity()
+    if is_foreign and securities.find_by_code(LOCAL, mapped["japan_code"], market, day):
+        terms["instrument"] = {"codes": [{"scheme": LOCAL, "code": mapped["japan_code"]}]}
     stated = try_validate(Instrument, terms["instrument"]) if "codes" in terms.get("instrument", ()) else None
     if stated is not None and stated.codes:
-        found = directory.resolve_codes(stated, terms.get("listing_market") or terms.get("venue"))
+        found = resolve_codes(securities, stated, market, day)
         if isinstance(found, Instrument):
             terms["instrument"] = found.model_dump(exclude_none=True)
             document[OWN_CODE] = f"{found.isin} {stated.codes[0].scheme} {stated.codes[0].code}"

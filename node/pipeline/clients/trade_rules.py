@@ -66,7 +66,7 @@ def is_japanese_trade(directory: MasterDataIndex, terms: Tree) -> bool:
     isin, venue = terms.get("instrument", {}).get("isin"), terms.get("venue") or terms.get("listing_market")
     if not isin:  # a Japanese code is checked against venue and currency when it is resolved
         return True
-    return is_in_japan(venue) or (directory.is_japanese(isin) and not is_abroad(venue))
+    return is_in_japan(venue) or (directory.securities.is_japanese(isin) and not is_abroad(venue))
 
 
 def _narrow(rules: Rules, directory: MasterDataIndex, document: Tree, day: date) -> TradeRules:
@@ -95,7 +95,7 @@ def _collect_facts(directory: MasterDataIndex, document: Tree) -> TradeFacts:
     terms, parts = document["terms"], (document.get("block", {}), *document.get("funds", ()))
     return TradeFacts(
         currency=next((part["price"].get("currency", "") for part in parts if "price" in part), None),
-        isin=directory.find_isin(terms.get("instrument", {})) or None,
+        isin=directory.find_isin(terms) or None,
         venue=terms.get("venue") or terms.get("listing_market"),
         security=directory.find_security_terms(document),
         face_amount="bond" in terms,

@@ -3,15 +3,13 @@
 from collections.abc import Iterable
 from typing import Final
 
+from node.consortium.securities.markets import JAPANESE_VENUES
+
 YEN: Final = "JPY"
 
 # Market identifier codes, then the Reuters codes of FIX 4.2.
-_IN_JAPAN: Final = (
-    "XJPX XTKS XTK1 XTK2 XTK3 XTAM XOSE XOSJ XJAS XHER XNGO XFKA XSAP XSBI XJNB XIJP SBIJ SBIU CHIJ ODXE "
-    "T OS NG FU SP"
-)
 _ABROAD: Final = "ROCO SHSC SZSC ARCX BATS IEXG CHIX BATE TRQX MTAA BVMF HK TW TWO SE KL KS KQ SS SZ SI AX"
-_JAPANESE, _FOREIGN = frozenset(_IN_JAPAN.split()), frozenset(_ABROAD.split())
+_JAPANESE, _FOREIGN = frozenset(JAPANESE_VENUES.split()), frozenset(_ABROAD.split())
 _NO_EXCHANGE: Final = frozenset(("XOFF", "XXXX", "XOTC"))
 _MIC_LENGTH: Final = 4
 

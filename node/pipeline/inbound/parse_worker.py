@@ -13,6 +13,7 @@ from adapters.errors import YakujoError
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import replay_acts
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.lockstep import Steps, run_in_lockstep
 from node.core.base.worker_process import run_worker
@@ -69,6 +70,7 @@ class ParseWorker:
         self._connection.history = HistoryAccess(self._connection, setup.store)
         self._no_store = UnavailableStore()
         self._register = NetworkState(Network.model_validate_json(setup.network))
+        self._register.cross_reference = open_cross_reference(setup.store.parent)
         self._learned = -1
         self._clients: dict[str, Client] = {}
         self._contract: str | None = None

@@ -18,6 +18,7 @@ from node.consortium.network_state.ledger_time import (
 )
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.worker_process import Worker
 from node.core.keys.keyring import KeyRing
@@ -71,6 +72,7 @@ async def build_replica(
 ) -> tuple[dict[str, Client], DeliveryRouter, EntryHandlers, Replica]:
     """Build the clients, delivery queue, entry handlers and replica, and apply deferred entries."""
     register = NetworkState(network)
+    register.cross_reference = open_cross_reference(settings.data_folder)
     known = await store.write(lambda connection: load_network_state(connection, network).now)
     clients = {c.name: build_client(c, known, settings.provider_bic) for c in settings.clients}
     await store.write(partial(separate_client_data, clients=clients))

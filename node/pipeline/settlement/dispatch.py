@@ -258,7 +258,9 @@ class InstructionDispatcher:
         if message.function is not Function.NEW:
             is_early = would_overtake(connection, name_instruction(message), self._deliveries.sp)
             return BEHIND_INSTRUCTION if is_early else restore_quantity_type(message)
-        lists = (one.settings.securities.quantity_type(message.terms.instrument) for one in custodians)
+        lists = [one.settings.securities.quantity_type(message.terms.instrument) for one in custodians]
+        if not any(lists):
+            lists = [self._register.securities.find_quantity_type(message.terms.instrument.isin or "")]
         evidence = self._find_evidence(connection, told, message.owner.lei or "")
         kind = decide_quantity_type(message, evidence, {one for one in lists if one is not None})
         if isinstance(kind, KindDoubt):

@@ -93,7 +93,7 @@ class SettlementInstructor:
         self._said = set[str]()
         self._looked_among: ServedClients | None = None  # last searched for held messages
         self._evidence: tuple[str, dict[str, KindEvidence]] = ("", {})  # of the last result, by its id
-        self._network = register.now  # with whose master data held messages were last retried
+        self._securities = register.securities  # with which held messages were last retried
 
     def announce_start(self, connection: sqlite3.Connection, sp: str, size: int) -> None:
         """Announce that this provider records dispatches, and who starts instructing at ledger `size`."""
@@ -351,8 +351,8 @@ class SettlementInstructor:
         if self._evidence[0] != told.id:
             resting = (*told.block.sources, *(one for fund in told.funds for one in fund.sources))
             sources = self._sources_before(connection, told) | dict.fromkeys(one.raw for one in resting)
-            served, network = self._deliveries.served, self._register.now
-            self._evidence = told.id, collect_evidence(connection, served, network, told, sources)
+            served, securities = self._deliveries.served, self._register.securities
+            self._evidence = told.id, collect_evidence(connection, served, securities, told, sources)
         return self._evidence[1][lei]
 
     def retry_held(self, connection: sqlite3.Connection, sp: str, today: datetime.date) -> None:
@@ -361,11 +361,12 @@ class SettlementInstructor:
             return
         served, funds = self._deliveries.served, self._register.fund_rows.revision
         moment = (today, self._register.agreed.count_known(), funds)
-        is_changed = served is not self._looked_among or self._register.now is not self._network
+        securities = self._register.securities  # renewed by each import, and with the network
+        is_changed = served is not self._looked_among or securities is not self._securities
         is_changed, self._retried_at = is_changed or moment != self._retried_at, moment
         self.gate.reset()
-        if self._register.now is not self._network:
-            self._network, self._evidence = self._register.now, ("", {})
+        if securities is not self._securities:
+            self._securities, self._evidence = securities, ("", {})
         for reference, _, _ in list_held_messages(connection) if is_changed else ():
             self._release(connection, reference)
         self._looked_among = served

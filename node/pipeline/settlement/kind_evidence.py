@@ -18,6 +18,7 @@ from canonical.result import Result
 from canonical.settlement.quantity_type import KindEvidence, KindStatement
 from canonical.submission import Submission
 from node.consortium.network.network_file import Network
+from node.consortium.securities.directory import SecurityDirectory
 from node.core.store import decrypted_table, raw_table
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.message_parser import decode_with_sources, find_mapping
@@ -33,25 +34,33 @@ _FILES_KEPT = 4  # cached decoded files: a file's trades are mostly agreed in a 
 def collect_evidence(
     connection: sqlite3.Connection,
     served: ServedClients,
-    network: Network,
+    securities: SecurityDirectory,
     result: Result,
     sources: Iterable[str],
 ) -> dict[str, KindEvidence]:
     """Return by LEI each party's evidence of units or face amount. sources: digests, the latest last."""
+    network, isin = securities.network, result.terms.instrument.isin or ""
     latest = dict.fromkeys((result.broker, result.investor), KindStatement.NONE)
     percent_price = dict.fromkeys(latest, Decimal(0))
     for source in sources:
         for submission, statement in _statements(connection, served, network, source):
             lei, terms = submission.sender, (getattr(one, "terms", None) for one in submission.messages)
-            if lei in latest and any(one and one.instrument == result.terms.instrument for one in terms):
+            if lei in latest and any(one and (one.instrument.isin or "") == isin for one in terms):
                 latest[lei] = statement
                 if statement is KindStatement.PERCENT_OF_FACE:
                     prices = (price.value for price in iter_prices(submission.messages))
                     percent_price[lei] = max(prices, default=Decimal(0))
-    known = network.security_terms.get(result.terms.instrument.isin or "")
+    known = securities.find_terms(isin) or result.terms.security_terms
     kind = known.kind if known is not None else None
+    is_voted = isin in network.by_isin or not securities.is_open
     return {
-        lei: KindEvidence(latest[lei], percent_price[lei], latest[other] in _FACE, kind)
+        lei: KindEvidence(
+            latest[lei],
+            percent_price[lei],
+            latest[other] in _FACE,
+            kind,
+            is_voted or latest[other] is KindStatement.UNITS,
+        )
         for lei, other in ((result.broker, result.investor), (result.investor, result.broker))
     }
 

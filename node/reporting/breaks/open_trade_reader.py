@@ -82,7 +82,7 @@ class OpenTradeReader:
         self, view: StoreReader, institution: str, listed: Sequence[IndexedTrade], at: datetime
     ) -> list[OpenTrade]:
         """Read the details of the listed open trades, as `institution` may see them."""
-        securities = SecurityNames(view.register.now)
+        securities = SecurityNames(view.register)
         found = self._known.get(institution, {})
         if self._listed[0] != institution or self._listed[1] is not listed:
             known, found = found, {}
@@ -131,7 +131,7 @@ def _read(view: StoreReader, listed: IndexedTrade, securities: SecurityNames) ->
         side=listed.side,
         security=securities.label(listed.isin, listed.japan_code),
         english_security=securities.label(listed.isin, listed.japan_code, "en"),
-        bond=bond_terms_of(view.register.now, listed.isin, listed.bond),
+        bond=bond_terms_of(view.register, listed.isin, listed.bond),
         trade_date=listed.trade_date,
         settlement_date=listed.settlement_date,
         since=read_entry_time(view.connection, listed.opened),

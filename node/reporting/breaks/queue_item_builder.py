@@ -25,7 +25,7 @@ class QueueItemBuilder:
 
     def __init__(self, view: StoreReader, institution: str, at: datetime) -> None:
         self.view, self.institution, self.at = view, institution, at
-        self._securities = SecurityNames(view.register.now)
+        self._securities = SecurityNames(view.register)
         self._position = count_entries(view.connection)
         self._clock = cache(lambda isin, day: clock_for_security(view.register.now, isin, day))
         self._deadlines: dict[tuple[str, str, date, str], datetime] = {}
@@ -86,7 +86,7 @@ class QueueItemBuilder:
             security=Words(en=english, ja=japanese),
             side=trade.side,
             quantity=plain(trade.quantity) if trade.quantity is not None else None,
-            is_bond=bond_terms_of(self.view.register.now, trade.isin, trade.bond) is not None,
+            is_bond=bond_terms_of(self.view.register, trade.isin, trade.bond) is not None,
             counterparty=self.view.name_of(other),
             counterparty_lei=other,
             market=clock.name,

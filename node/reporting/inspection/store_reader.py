@@ -13,6 +13,7 @@ from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.setup.settings import NodeSettings
 from node.core.rules.document import RulesDocument
 from node.core.store.connections import find_udf_error
@@ -45,6 +46,7 @@ class StoreReader:
         """The current network state, built from the stored governance acts."""
         register = load_network_state(self.connection, self.network)
         register.fund_rows = StoredFundRows(self.connection)
+        register.cross_reference = open_cross_reference(self.settings.data_folder)
         for name, document in self.rules().items():
             register.agreed.add_document(name, document)
         return register
@@ -73,10 +75,17 @@ class StoreReader:
 
 def load_current_network(settings: NodeSettings) -> Network:
     """Load the current network from the node's store, or the founding file if there is no store."""
-    if not (settings.data_folder / STORE_FILE).exists():
-        return load_network(settings.network_file)
-    with open_reader(settings) as view:
-        return view.register.now
+    return load_current_state(settings).now
+
+
+def load_current_state(settings: NodeSettings) -> NetworkState:
+    """Load the network state with the provider's cross-reference, even before the node's first start."""
+    if (settings.data_folder / STORE_FILE).exists():
+        with open_reader(settings) as view:
+            return view.register
+    state = NetworkState(load_network(settings.network_file))
+    state.cross_reference = open_cross_reference(settings.data_folder)
+    return state
 
 
 @contextmanager

@@ -323,7 +323,7 @@ def build_trade_row(
         quantity=plain(summary.quantity) if summary.quantity is not None else None,
         price=plain(summary.price) if summary.price is not None else None,
         currency=summary.currency,
-        bond=bond_terms_of(view.register.now, summary.isin, summary.bond),
+        bond=bond_terms_of(view.register, summary.isin, summary.bond),
         funds_matched=summary.funds_matched,
         funds_total=summary.funds_total,
         differing=list_mismatched_fields(summary.status, block, standing),

@@ -37,7 +37,7 @@ def list_assignments(
 
 def security_label(view: StoreReader, trade: IndexedTrade) -> Words:
     """Return the code and name of a trade's security."""
-    names = SecurityNames(view.register.now)
+    names = SecurityNames(view.register)
     return Words(
         en=names.label(trade.isin, trade.japan_code, "en"), ja=names.label(trade.isin, trade.japan_code)
     )

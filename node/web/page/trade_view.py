@@ -245,7 +245,7 @@ def _earlier(store: StoreReader, trade: str) -> tuple[str, ...]:
 
 
 def _title(store: StoreReader, trade: ListedTrade, at: datetime) -> Words:
-    names = SecurityNames(store.register.now)
+    names = SecurityNames(store.register)
     deal = OpenTrade(
         id=trade.trade,
         broker=trade.broker_lei,

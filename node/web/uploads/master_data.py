@@ -11,12 +11,13 @@ from typing import Final
 
 from adapters.mapping.human_input import restore_code
 from canonical.calendar import Calendar, calendar_named
-from canonical.identifiers import FundAccount
+from canonical.identifiers import FundAccount, is_japan_code
 from canonical.market import market_for
 from canonical.message import Role
 from canonical.security import SecurityKind
 from node.consortium.network.network_file import Institution, Network, Security
 from node.consortium.network_state.state import NetworkState
+from node.consortium.securities.record import LOCAL, stem_name
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
 from node.pipeline.clients.trade_rules import select_trade_rules
 
@@ -33,7 +34,6 @@ _LEGAL_FORM: Final = re.compile(
 _TRADE_OF_FIRM: Final = re.compile(
     r"証券|アセットマネジメント|投信|\b(?:securities|asset management)\b", re.IGNORECASE
 )
-_GROUP: Final = re.compile(r"(?<=[^\x00-\x7f])(?:G|HD)$|(?<=.)(?:グループ|ホールディングス)$")
 _LETTERS_MIN: Final = 2  # shortest partial name that may match
 
 
@@ -69,9 +69,7 @@ class MasterDataLookup:
         self.partners = tuple(
             sorted((network.by_lei[lei] for lei in directory.partners(institution)), key=lambda one: one.name)
         )
-        self._securities = {
-            name: one for one in network.securities for name in (one.isin, one.japan_code) if name
-        }
+        self._securities = directory.securities
         self._network = network
         self._parties: dict[str, str] = {}
         self._funds: dict[str, str] = {}
@@ -140,34 +138,58 @@ class MasterDataLookup:
         """Return the ISIN that a code, a code with a name, or a name identifies; empty for none."""
         return self.split_security(text)[0]
 
-    def split_security(self, text: str) -> tuple[str, str]:
-        """Return the ISIN that a cell identifies, and the name that stands beside its code."""
-        whole = self._securities.get(restore_code(text).upper()) or self._by_name.get(_stem(text))
-        if whole is not None:
-            return whole.isin, ""
-        plain = unicodedata.normalize("NFKC", text)
-        if isin := self.directory.find_by_national_code(plain):
+    def is_security(self, text: str) -> bool:
+        """Tell whether a text names a security, if only together with a market. Numbers may be anything."""
+        return bool(self.security(text)) or (text.isupper() and self._securities.is_code(text))
+
+    def split_security(
+        self, text: str, market: str = "", currency: str = "", day: date = date.max
+    ) -> tuple[str, str]:
+        """Return the ISIN that a cell identifies in a trade, and the name that stands beside its code."""
+        plain, securities = unicodedata.normalize("NFKC", text), self._securities
+        isin = (
+            self.find_foreign(text, market, currency, day)
+            or self._find_by_code(restore_code(text), day)
+            or self._find_by_name(stem_name(text))
+            or securities.find_by_national_code(plain, day)
+        )
+        if securities.accepts(isin):
             return isin, ""
         for pattern in _CODE_AND_NAME:
-            if (found := pattern.fullmatch(plain)) and (one := self._securities.get(found["code"].upper())):
+            if (found := pattern.fullmatch(plain)) and (isin := self._find_by_code(found["code"], day)):
                 name = found["name"] or ""
-                return one.isin, "" if _VENDOR_SUFFIX.fullmatch(name) else name
+                return isin, "" if _VENDOR_SUFFIX.fullmatch(name) else name
         return "", ""
+
+    def find_foreign(self, text: str, market: str, currency: str, day: date) -> str:
+        """Return the ISIN for a foreign ticker or exchange code; empty for none."""
+        code = restore_code(text)
+        found = self._securities.find_by_code(LOCAL, code, market, day)
+        return found if found or market else self._securities.find_by_currency(code, currency, day)
+
+    def _find_by_code(self, code: str, day: date) -> str:
+        isin = self._securities.find_by_japan_code(code.upper(), day) or code.upper()
+        return isin if self._securities.accepts(isin) else ""
+
+    def _find_by_name(self, stem: str) -> str:
+        voted = self._by_name.get(stem)
+        return voted.isin if voted is not None else _only(self._securities.imported.list_by_stem(stem))
 
     def is_japan_code(self, text: str) -> bool:
         """Tell whether a cell holds a Japanese security code and nothing else."""
-        code = restore_code(text).upper()
-        return code in self._securities and not self.directory.is_listed(code)
+        return is_japan_code(restore_code(text).upper())
 
     def compare_name(self, name: str, isin: str) -> NameCheck:
         """Compare a security's name in a file with the master data of the security that its code names."""
-        stated, own = _stem(name), _stems_of(self._securities[isin])
+        stated, own = stem_name(name), _stems_of(self._securities.get(isin) or Security(isin=isin))
         if stated in own or self.security(name) == isin:
             return NameCheck.AGREES
-        if self.security(name):
+        if self.security(name) and self._securities.is_listed(isin):
             return NameCheck.OTHER_SECURITY
         if any(_is_abbreviation(stated, one) for one in own):
             return NameCheck.AGREES
+        if not self._securities.is_listed(isin):  # a new bond has its issuer's name
+            return NameCheck.UNKNOWN
         if any(_is_abbreviation(stated, other) for other in self._stems.get(stated[:_LETTERS_MIN], ())):
             return NameCheck.OTHER_SECURITY
         is_comparable = any(one and stated.isascii() == one.isascii() for one in own)
@@ -223,14 +245,9 @@ def _short(name: str) -> str:
     return _without_legal_form(_TRADE_OF_FIRM.sub(" ", unicodedata.normalize("NFKC", name)))
 
 
-def _stem(name: str) -> str:
-    """Return a security's name without the endings that people abbreviate or leave out."""
-    return _without_legal_form(_GROUP.sub("", unicodedata.normalize("NFKC", name).strip()))
-
-
 def _stems_of(security: Security) -> tuple[str, ...]:
     """Return the stems of a security's name and of its English name."""
-    return tuple(dict.fromkeys(map(_stem, (security.name, security.english_name or security.name))))
+    return tuple(dict.fromkeys(map(stem_name, (security.name, security.english_name or security.name))))
 
 
 def _is_abbreviation(one: str, other: str) -> bool:

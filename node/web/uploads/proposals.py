@@ -182,7 +182,7 @@ def _by_master_data(
         SIDE: lambda text: text.upper() in SIDES,
         ACCOUNT: known.fund,
         COUNTERPARTY: known.party,
-        SECURITY: known.security,
+        SECURITY: known.is_security,
     }
     for meaning, test in tests.items():
         fitting = [one for one in columns if _mostly(one, test)]

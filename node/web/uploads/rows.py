@@ -1,6 +1,7 @@
 """Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
 from dataclasses import dataclass, field
+from datetime import date
 from decimal import Decimal
 from functools import cached_property
 from typing import Any, Final
@@ -209,7 +210,7 @@ class RowReader:
         if not codes and names:
             codes = [names.pop(0)[0]]
         for index in codes:
-            isin, name = self._known.split_security(cells[index].text)
+            isin, name = self._known.split_security(cells[index].text, *self._get_trade_facts(row))
             names += [(index, name)] if name else []
             if not isin:
                 row.errors.append(Finding("unknown_security", row.line, index))
@@ -222,6 +223,15 @@ class RowReader:
             elif check is NameCheck.DIFFERS or (check is NameCheck.UNKNOWN and len(codes) == 1):
                 self._confirm_name(row, index, name)  # two codes that agree need no name to confirm them
 
+    def _get_trade_facts(self, row: Row) -> tuple[str, str, date]:
+        """Return the venue, currency and trade date by which a row's security code is resolved."""
+        stated = (row.source.cells[index].text for index in self._layout.columns.get(CURRENCY, ()))
+        return (
+            row.values.get(VENUE, ""),
+            normalize_code(next(stated, "")),
+            row.values.get(TRADE_DATE, date.max),
+        )
+
     def _check_japan_code(self, row: Row) -> None:
         """Add an error if only an exchange code names the security, and the venue or currency is foreign."""
         sign = find_foreign_sign(row.values.get(VENUE), [row.values.get(CURRENCY, YEN)])
@@ -229,7 +239,8 @@ class RowReader:
             return
         columns = (one for name in (SECURITY, SECURITY_NAME) for one in self._layout.columns.get(name, ()))
         texts = [text for index in columns if not is_blank(text := row.source.cells[index].text)]
-        if all(map(self._known.is_japan_code, texts)):
+        foreign = (self._known.find_foreign(text, *self._get_trade_facts(row)) for text in texts)
+        if all(map(self._known.is_japan_code, texts)) and row.values[SECURITY] not in foreign:
             row.errors.append(Finding("code_abroad", row.line, self._layout.column(SECURITY), {"sign": sign}))
 
     def _confirm_name(self, row: Row, index: int, name: str) -> None:

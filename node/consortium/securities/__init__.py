@@ -1,0 +1,7 @@
+"""Securities: those that the members have voted, and this provider's own cross-reference.
+
+record            an imported security with its dated codes
+markets           the countries of exchanges
+cross_reference   the indexed file of imported securities
+directory         lookups in both sources
+"""

@@ -1,0 +1,231 @@
+"""Look up securities among the voted ones and in the provider's cross-reference.
+
+A voted name, kind or coupon counts before an imported one. A code that fits two securities identifies none.
+"""
+
+from collections.abc import Iterable
+from datetime import date
+from functools import cached_property, lru_cache
+from typing import Final
+from unicodedata import normalize
+
+from stdnum.isin import calc_check_digit
+
+from adapters.mapping.converter import ConversionError, RuleOptions
+from adapters.mapping.security_codes import read_security_code
+from canonical.identifiers import Instrument, is_isin, is_japan_code
+from canonical.security import Coupon, SecurityKind, SecurityTerms
+from canonical.settlement.instruction import QuantityType
+from node.consortium.network.network_file import Network, Security
+from node.consortium.securities.cross_reference import CrossReference
+from node.consortium.securities.markets import JAPAN, get_code_area
+from node.consortium.securities.record import (
+    BLOOMBERG,
+    BY_MARKET,
+    CUSIP,
+    RIC,
+    SEDOL,
+    Listing,
+    fold_code,
+    shorten_japan_code,
+)
+
+CODE_LENGTHS: Final = {CUSIP: 9, SEDOL: 7}
+
+_ISIN_PREFIXES: Final = {  # by the length of the code from which the ISIN is built
+    9: ("US", "CA", "BM", "KY", "VG", "BS", "MH", "PA", "PR"),
+    7: ("GB00", "IE00", "JE00", "GG00", "IM00"),
+}
+_CACHED_MAX: Final = 16_384
+
+
+class SecurityDirectory:
+    """The securities of one network and one revision of the cross-reference: see `NetworkState.securities`.
+
+    is_open: the matching version accepts any valid ISIN. Before that, the cross-reference only adds names and
+    codes to voted securities. A `day` is a trade date; by default the codes without an end count.
+    """
+
+    def __init__(self, network: Network, imported: CrossReference, *, is_open: bool) -> None:
+        self.network, self.imported, self.is_open = network, imported, is_open
+        self.revision = imported.read_revision()
+        self._get_record = lru_cache(_CACHED_MAX)(imported.get)
+        self._list_records = lru_cache(_CACHED_MAX)(imported.list_by_code)
+
+    @property
+    def has_imports(self) -> bool:
+        """Whether the cross-reference has any security."""
+        return self.revision.serial > 0
+
+    def is_listed(self, isin: str) -> bool:
+        """Return whether an ISIN is voted or imported."""
+        return isin in self.network.by_isin or self._get_record(isin) is not None
+
+    def accepts(self, isin: str) -> bool:
+        """Return whether a text is an ISIN that may be traded."""
+        return isin in self.network.by_isin or (self.is_open and is_isin(isin))
+
+    def get(self, isin: str, day: date = date.max) -> Security | None:
+        """Return all that is known of a security; None if it is not listed."""
+        voted, record = self.network.by_isin.get(isin), self._get_record(isin)
+        if record is None:
+            return voted
+        terms = self.find_terms(isin)
+        return Security(
+            isin=isin,
+            japan_code=self.get_japan_code(isin, day),
+            name=(voted and voted.name) or record.name,
+            english_name=(voted and voted.english_name) or record.english_name or None,
+            kind=terms.kind if terms else None,
+            coupon=terms.coupon if terms else None,
+        )
+
+    def find_terms(self, isin: str) -> SecurityTerms | None:
+        """Return a security's kind and coupon; None if its kind is unknown."""
+        voted = self.network.by_isin.get(isin)
+        if voted is not None and voted.kind is not None:
+            return _build_terms(isin, voted.kind, voted.coupon)
+        return self.find_imported_terms(isin)
+
+    def find_imported_terms(self, isin: str) -> SecurityTerms | None:
+        """Return the terms that travel with a trade, because the ledger has none."""
+        voted, record = self.network.by_isin.get(isin), self._get_record(isin)
+        if not self.is_open or record is None or not record.kind or (voted and voted.kind):
+            return None
+        return _build_terms(isin, record.kind, record.coupon or None)
+
+    def find_quantity_type(self, isin: str) -> QuantityType | None:
+        """Return how a security is counted, if a list gives a type that is no kind, such as "warrant"."""
+        record = self._get_record(isin)
+        if record is None or not record.quantity_type or self.find_terms(isin):
+            return None
+        return QuantityType(record.quantity_type)
+
+    def list_codes(self, isin: str) -> tuple[Listing, ...]:
+        """Return a security's imported codes and markets, of all dates."""
+        record = self._get_record(isin)
+        return record.listings if record is not None else ()
+
+    def get_japan_code(self, isin: str, day: date = date.max) -> str | None:
+        """Return a security's Japanese code."""
+        own = [one for one in self.list_codes(isin) if one.is_japanese]
+        voted = self.get_voted_japan_code(isin)
+        if voted and all(one.code != shorten_japan_code(voted) for one in own):
+            return voted
+        return next((one.code for one in own if one.covers(day)), None)
+
+    def get_voted_japan_code(self, isin: str) -> str | None:
+        """Return the Japanese code that the members have voted."""
+        voted = self.network.by_isin.get(isin)
+        return _read_japan_code(voted.japan_code) if voted and voted.japan_code else None
+
+    def is_japanese(self, isin: str) -> bool:
+        """Return whether a security has a Japanese ISIN or voted code, or is listed only in Japan."""
+        if isin.startswith(JAPAN) or self.get_voted_japan_code(isin):
+            return True
+        return {get_code_area(one.market) for one in self.list_codes(isin) if one.market} == {JAPAN}
+
+    def build_instrument(self, isin: str, day: date) -> Instrument:
+        """Return a security as the ledger names it. Before matching/6, all nodes must add the same code."""
+        code = self.get_japan_code(isin, day) if self.is_open else self.get_voted_japan_code(isin)
+        return _build_instrument(isin, code)
+
+    def find_by_code(self, scheme: str, code: str, market: str | None = None, day: date = date.max) -> str:
+        """Return the ISIN for a code of a `SecurityScheme`; else empty. A local code needs its market."""
+        if scheme in CODE_LENGTHS:
+            return self.find_by_national_code(code, day) if len(code) == CODE_LENGTHS[scheme] else ""
+        area = get_code_area(market or "")
+        if area == JAPAN:
+            return self.find_by_japan_code(code, day)
+        return _only(
+            isin
+            for isin, one in self._list_holders(code)
+            if one.covers(day) and (one.scheme in (RIC, BLOOMBERG) or (area and one.key[2] == area))
+        )
+
+    def find_by_currency(self, code: str, currency: str, day: date = date.max) -> str:
+        """Return the only ISIN that has a ticker in a currency. Euro markets reuse each other's tickers."""
+        holders = self._list_holders(code) if currency not in ("", "EUR") else ()
+        return _only(isin for isin, one in holders if one.currency == currency and one.covers(day))
+
+    def find_by_japan_code(self, code: str, day: date = date.max) -> str:
+        """Return the ISIN for a Japanese code; else empty."""
+        voted = self.find_voted(code)
+        if not self.has_imports:
+            return voted
+        own = [(isin, one) for isin, one in self._list_holders(shorten_japan_code(code)) if one.is_japanese]
+        undated = {voted} - {"", *(isin for isin, _ in own)}
+        return _only((*undated, *(isin for isin, one in own if one.covers(day))))
+
+    def find_voted(self, japan_code: str) -> str:
+        """Return the voted ISIN for a Japanese code; else empty."""
+        known, short = self._by_japan_code, shorten_japan_code(japan_code)
+        return known.get(japan_code) or known.get(short) or known.get(f"{short}0", "")
+
+    def find_by_national_code(self, code: str, day: date = date.max) -> str:
+        """Return the ISIN with which a CUSIP or SEDOL is imported, or the only listed one containing it."""
+        holders = self._list_holders(code)
+        if own := [(isin, one) for isin, one in holders if CODE_LENGTHS.get(one.scheme) == len(code)]:
+            return _only(isin for isin, one in own if one.covers(day))
+        return _only(filter(self.is_listed, _list_containing_isins(code.upper())))
+
+    def is_code(self, code: str) -> bool:
+        """Return whether a text is an imported code in any market."""
+        return bool(self._list_records(code))
+
+    def contradicts(
+        self, isin: str, scheme: str, code: str, market: str | None = None, day: date = date.max
+    ) -> bool:
+        """Return whether a code cannot be of this ISIN.
+
+        An unknown SEDOL may be that of a second listing, and a bond often carries its issuer's ticker.
+        """
+        area = get_code_area(market or "")
+        if scheme in BY_MARKET and area != JAPAN and all(one.key[2] != area for one in self.list_codes(isin)):
+            return False
+        if own := self.find_by_code(scheme, code, market, day):
+            return own != isin
+        is_cusip = scheme == CUSIP and len(code) == CODE_LENGTHS[scheme]
+        return is_cusip and isin.startswith(("US", "CA")) and code.upper() not in isin
+
+    def _list_holders(self, code: str) -> list[tuple[str, Listing]]:
+        records, wanted = self._list_records(code), fold_code(code)
+        return [(one.isin, own) for one in records for own in one.listings if fold_code(own.code) == wanted]
+
+    @cached_property
+    def _by_japan_code(self) -> dict[str, str]:
+        coded = (one for one in self.network.securities if one.japan_code)
+        return {code: one.isin for one in coded if (code := _read_japan_code(one.japan_code or ""))}
+
+
+def _only(isins: Iterable[str]) -> str:
+    found = set(isins)
+    return found.pop() if len(found) == 1 else ""
+
+
+@lru_cache(_CACHED_MAX)
+def _list_containing_isins(code: str) -> tuple[str, ...]:
+    prefixes = _ISIN_PREFIXES.get(len(code), ()) if code.isascii() and code.isalnum() else ()
+    return tuple(prefix + code + calc_check_digit(prefix + code) for prefix in prefixes)
+
+
+@lru_cache(_CACHED_MAX)  # building one validates its codes again
+def _build_instrument(isin: str, japan_code: str | None) -> Instrument:
+    return Instrument(isin=isin, japan_code=japan_code)
+
+
+@lru_cache(_CACHED_MAX)
+def _build_terms(isin: str, kind: str, coupon: Coupon | str | None) -> SecurityTerms:
+    parsed = Coupon.model_validate_json(coupon) if isinstance(coupon, str) else coupon
+    return SecurityTerms(isin=isin, kind=SecurityKind(kind), coupon=parsed)
+
+
+def _read_japan_code(text: str) -> str | None:
+    """Return a voted Japanese code, accepting vendor forms (7203.T); None if it is invalid."""
+    if is_japan_code(text):
+        return text
+    try:
+        code = read_security_code(normalize("NFKC", text).strip(), RuleOptions())
+    except ConversionError:
+        return None
+    return code if is_japan_code(code) else None
