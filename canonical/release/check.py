@@ -84,6 +84,8 @@ class ReleaseCheck:
         if all(one.quantity not in (quantity, settled if is_apart else None) for one in blocks):
             values = {"recorded": format_number(quantity), "stated": format_number(blocks[0].quantity)}
             return build_finding("sum", Supplier.BOTH, **values)
+        if self._is_unstated:
+            return None  # nobody states an average, and each part's price is checked
         average = total(units * price for units, price in priced) / quantity
         blocks += [self._record.block] if self._is_amended_by_fund else []  # nobody restates the average
         averages = {average, total(units * price for units, price in own) / settled if own else average}
@@ -138,7 +140,8 @@ class ReleaseCheck:
         """Yield a part's deviations from each thing that a side has stated, affirmed, adopted or signed."""
         account, agreeing = part.figures.account, self._rules.rules.agreeing
         stated = self._evidence.list_stated(role, account)
-        for claim in chain(stated, self._evidence.iter_affirmed(role, account)):
+        superseded = self._evidence.list_superseded(role, account) if self._is_unstated else []
+        for claim in chain(stated, superseded, self._evidence.iter_affirmed(role, account)):
             deviations = compare_claim(Claim(part.terms, part.figures), claim, role, self._rules)
             if any((one, part.terms.settlement_date) in self._amended_days for one in (None, account.code)):
                 deviations = (one for one in deviations if one.field != "settlement_date")

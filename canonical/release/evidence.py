@@ -22,6 +22,7 @@ from canonical.message import (
     whole_reference,
 )
 from canonical.result import Result, Source
+from canonical.settlement.annotations import list_parts
 from canonical.submission import Submission
 from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 
@@ -130,13 +131,28 @@ class Evidence:
         ]
 
     def rests_on_consents(self) -> bool:
-        """Return whether a side has changed single funds of its consent, so that nobody states the block."""
+        """Return whether consents have replaced every message that stated the whole block."""
         consenting = {
             key[0]
             for key, one in self._block.items()
             if isinstance(one, _Response) and self._accepts_amounts(key, one)
         }
-        return consenting == set(Role)
+        is_stated = any(isinstance(one, Statement) for one in self._block.values())
+        return consenting == set(Role) or (bool(consenting) and not is_stated and self._allocates_singly())
+
+    def _allocates_singly(self) -> bool:
+        return all(len(list_parts(one)) == 1 for one in self.list_statements(Role.INVESTOR))
+
+    def list_superseded(self, role: Role, account: FundAccount) -> list[Claim]:
+        """List a side's earlier amounts of a fund for which only both sides' consents are in force."""
+        if any(self.list_stated(one, account) or not self.accepts_counterparty(one, account) for one in Role):
+            return []
+        return [
+            one
+            for key, claims in self._claims.get(account.code, {}).items()
+            if key[0] is role
+            for one in claims
+        ]
 
     def list_accepted_blocks(self, role: Role) -> list[Statement]:
         """List the counterparty's replacing statements that a side has accepted for the block."""

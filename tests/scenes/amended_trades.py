@@ -262,6 +262,15 @@ CORRECTIONS: dict[str, list[Step]] = {
         answer("broker", "XI").gives("PEND"),
         report("S3", FREE_B[1:], replaces="S2", quantity="400").gives("MAGR", 400_000),
     ],
+    "both parties amend single funds in turn": [
+        *SINGLES[1:3],
+        figures("I", ["A 600"], quantity="600"),
+        figures("J", ["B 400"], quantity="400"),
+        single("K2", "A 600", replaces="K", price="1100"),
+        answer("manager", "K2").gives("MAGR", 660_726, 400_440),
+        figures("I2", FREE_A[:1], replaces="I", quantity="600"),
+        answer("broker", "I2").gives("MAGR", 600_000, 400_440),
+    ],
     "one part moves its fund's date": [
         single("K", SPLIT[0]),
         single("L", SPLIT[1]),

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "3625d9b5ff0028f38d5c11e8304e3bdae67c5e6a64738effe39ec205b3f59aaa"
+JUDGED = "5c91509f0964813e5b9bb140e2e1e5b0fb523eb3f3df1a322701b320c16c2b9d"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -171,6 +171,8 @@ def follow_amendment(trade: Trade, change: Change, consent: Source) -> Values | 
     days: dict[Statement, date] = {}
     if _amends_single_funds(trade, amended):
         days = _derive_dates(trade, amended)
+        if block is not None and not any(one.is_report for one in broker.statements):
+            day = broker.stored.terms.settlement_date
         day = min(days.values()) if len(set(days.values())) == 1 else day
         if broker.superseded or not any(one.is_report for one in amended):  # else nobody states an average
             block = _derive_block(trade)
