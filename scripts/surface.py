@@ -139,6 +139,8 @@ def _commands() -> Iterator[tuple[str, Any]]:
         inner = getattr(command, "commands", None)
         if inner is None:
             yield name, command
+        elif default := getattr(command, "default_command", None):
+            yield name, inner[default]
         for part, each in (inner or {}).items():
             yield from below(each, f"{name} {part}".strip())
 

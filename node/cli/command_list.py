@@ -49,7 +49,7 @@ LISTED = {
     },
     "Govern the network": {
         "members": "List members, delegations and open votes",
-        "securities": "List securities with their kinds and coupon terms",
+        "securities": "List securities, or import a list of them",
         "decisions": "List proposals and their votes",
         "apply": "Merge a file into the master data, after a preview",
         "propose": "Propose rules, master data, a correction and more",

@@ -8,6 +8,7 @@ import asyncio
 import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 
 from pydantic import BaseModel, ValidationError
 
@@ -18,9 +19,11 @@ from node.core.keys.keyring import KeyRing
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.alarms import sync_alarms
 from node.core.store.store import Store
+from node.daemon.securities_transfer import SecuritiesTransfer
 from node.daemon.settings_transfer import answer_settings_request
 from node.daemon.standby import BEHIND_SECONDS_MAX, Standby
 from node.operations.monitoring.connectivity import OUTAGE_SECONDS
+from node.operations.monitoring.securities_alarm import update_securities_alarm
 from node.pipeline.clients.settings_digests import LoadedDigests
 from node.pipeline.publishing.host_state import read_active_host
 from node.pipeline.publishing.lease import HostLease
@@ -74,6 +77,7 @@ class HostMonitor:
         self._lease, self._standby, self._loaded = lease, standby, loaded
         self._digests: dict[str, str] = {}
         self._other: HostReport | None = None
+        self._securities = SecuritiesTransfer(settings.data_folder, ring)
         self._answered = self._leased = lease.timing.clock()
 
     async def run(self) -> None:
@@ -81,7 +85,15 @@ class HostMonitor:
         await self._read_digests()
         address = host_address(self._sp, is_standby=self._standby is not None)
         answering = self._ledger.answer(address, self._answer)
-        await run_together((("responses", answering), ("polls", self._poll())))
+        await run_together((("responses", answering), ("polls", self._poll()), ("securities", self._copy())))
+
+    async def _copy(self) -> None:
+        """Keep a standby's cross-reference up to date."""
+        while True:
+            await asyncio.sleep(_LOOKS_PER_POLL * self._lease.timing.look)
+            if self._standby is not None:
+                await self._securities.fetch(self._ledger, host_address(self._sp))
+                await self._store.write(partial(update_securities_alarm, folder=self._current().data_folder))
 
     async def _read_digests(self) -> None:
         is_standby = self._standby is not None
@@ -91,6 +103,8 @@ class HostMonitor:
 
     async def _answer(self, question: bytes) -> bytes:
         if question and self._standby is None:
+            if (page := self._securities.answer(question)) is not None:
+                return page
             return await asyncio.to_thread(answer_settings_request, self._current(), self._ring, question)
         return self._report().model_dump_json().encode()
 

@@ -23,6 +23,7 @@ from node.core.ledger.entry import ActEntry, DayKeysEntry
 from node.core.store.archive_table import count_entries
 from node.core.store.decided_table import awaiting_counterparty
 from node.core.store.store import Job, Result, Store
+from node.operations.monitoring.securities_alarm import update_securities_alarm
 from node.pipeline.contracts.deferral import list_deferred_shreds
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.entry_applier import EntryHandlers
@@ -223,6 +224,7 @@ class PeriodicTasks:
         self._handlers.instructing.announce_start(connection, self._sp, count_entries(connection))
         review_inherited(connection, self._handlers.instructing, self._sp, self._handlers.register.now)
         self._handlers.instructing.retry_held(connection, self._sp, self._today())
+        update_securities_alarm(connection, self._data_folder)
         raise_silence_alarms(connection, epoch_microseconds())
 
     async def _write(self, job: Job[Result]) -> Result:

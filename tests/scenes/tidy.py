@@ -33,7 +33,7 @@ PACKAGES = {
     ),
     "reporting": ("audit", "inspection", "trade_index", "breaks", "stats"),
     "onboarding": ("fix_tools", "mapping_tools", "shadow"),
-    "operations": ("monitoring", "governance", "proofs", "recovery", "backup"),
+    "operations": ("monitoring", "governance", "securities", "proofs", "recovery", "backup"),
     "web": ("trade_actions", "uploads", "users", "action_handlers", "audit_trail", "api", "page"),
     "daemon": (),
     "trials": (),

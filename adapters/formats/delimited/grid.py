@@ -37,7 +37,7 @@ from adapters.formats.delimited.workbook_file import WorkbookFile, Worksheet
 from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
 from canonical.problems import Rule
 
-__all__ = ["Grid", "GridCell", "GridRow", "read_grid", "read_sheet"]
+__all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_sheet"]
 
 _RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
@@ -73,8 +73,7 @@ def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
 
 def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
     check_size(raw, layout.limits.bytes_max)
-    reject_wrong_file_type(raw)
-    text = _decode(strip_wrong_bom(raw))
+    text = decode_table(raw)
     delimiter = find_delimiter(text) or _find_commonest_delimiter(text)
     if declared := DECLARED_DELIMITER.match(text):
         text = text[declared.end() :]
@@ -91,8 +90,10 @@ def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
     return Grid(_pad(rows), delimiter=delimiter)
 
 
-def _decode(raw: bytes) -> str:
+def decode_table(raw: bytes) -> str:
     """Decode a text file. Raises FileRejectedError if a character is lost."""
+    reject_wrong_file_type(raw)
+    raw = strip_wrong_bom(raw)
     encoding, text = decode_text(raw)
     if not encoding.startswith("utf") and _WESTERN.sub(b"", raw).isascii():
         text = raw.decode("cp1252")

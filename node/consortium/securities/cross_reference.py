@@ -164,12 +164,14 @@ class CrossReferenceWriter:
 
     def get(self, isin: str) -> SecurityRecord | None:
         """Return the record of an ISIN."""
+        if not self._serial:
+            return None
         return next(iter(_decode(self._connection.execute(_BY_ISIN, (isin,)))), None)
 
     def list_others(self, code: str, isin: str) -> list[str]:
         """List the ISINs other than `isin` that have had a code, as `fold_code` writes it."""
         query = "SELECT isin FROM security_code WHERE code = ? AND isin <> ?"
-        return [other for (other,) in self._connection.execute(query, (code, isin))]
+        return [other for (other,) in self._connection.execute(query, (code, isin))] if self._serial else []
 
     def save(self, records: Sequence[SecurityRecord]) -> None:
         """Add or replace records."""

@@ -41,6 +41,11 @@ class Listing(NamedTuple):
         """Whether the code is a Japanese security code."""
         return self.scheme == LOCAL and self.market == JAPAN
 
+    def describe(self) -> str:
+        """Describe the listing in a few words, such as "ticker VOD XLON GBP from 2026-11-20"."""
+        days = (self.since and f"from {self.since}", f"until {self.until}" if self.until != NO_END else "")
+        return " ".join(filter(None, (*self[:4], *days)))
+
     def covers(self, day: date) -> bool:
         """Return whether the code is valid for trades of a day."""
         return self.since <= day.isoformat() <= self.until

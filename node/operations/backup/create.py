@@ -12,6 +12,7 @@ from pathlib import Path, PurePosixPath
 from cryptography.hazmat.primitives.hpke import MLKEM768X25519PublicKey
 
 from adapters.clock import current_time, monotonic
+from node.consortium.securities.cross_reference import SECURITIES_FILE, copy_cross_reference
 from node.consortium.setup.data_folder import save_archive_folder
 from node.consortium.setup.settings import NodeSettings
 from node.core.base.output_model import OutputModel
@@ -36,6 +37,7 @@ from node.pipeline.replica.replica import read_ledger_head
 COPY, LOCK = "backup-copy.db", "backup-lock"
 SNAPSHOT_MARK = "backup-snapshot"  # touched after each snapshot, for the replication to a standby
 FOLDERS = ("clients", "keys", "mappings", "people")
+_SECURITIES_COPY = "backup-securities.db"
 _STORE = PurePosixPath("data", STORE_FILE)
 LOCATOR_PATH = f"data/{LOCATOR_FILE}"  # in a backup
 
@@ -105,7 +107,7 @@ def take_backup(
 def _take(
     settings: NodeSettings, folder: Path, vault: Vault, keep: int | None, progress: Progress, began: float
 ) -> BackupReport:
-    copy = settings.data_folder / COPY
+    copy, securities = settings.data_folder / COPY, settings.data_folder / _SECURITIES_COPY
     try:
         at = _copied(settings, copy)
         if settings.standby is not None:
@@ -114,8 +116,12 @@ def _take(
         with closing(connect(copy, "ro")) as snapshot:
             days = copy_days_to_vault(snapshot, vault, settings.data_folder)
             locator, grown = back_up_locator(snapshot, vault, settings.data_folder)
-        files, done, new = _put_files(vault, {**dict(_files(settings, folder)), _STORE: copy}, progress)
+        sources = {**dict(_files(settings, folder)), _STORE: copy}
+        if copy_cross_reference(settings.data_folder, securities):
+            sources[PurePosixPath("data", SECURITIES_FILE)] = securities
+        files, done, new = _put_files(vault, sources, progress)
     finally:
+        securities.unlink(missing_ok=True)
         copy.unlink(missing_ok=True)
     if locator is not None:
         files.append(BackupFile(path=LOCATOR_PATH, mode=0o600, pieces=locator.pieces))

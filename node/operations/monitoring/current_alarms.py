@@ -23,6 +23,7 @@ KINDS = (
     "instruction differs",
     "release check",
     "kind of security",
+    "securities",
     "swift",
     "member silent",
     "isolated",

@@ -1,4 +1,4 @@
-"""List the securities in the network's master data, for the command line and the API."""
+"""List the voted and the imported securities, for the command line and the API."""
 
 import unicodedata
 
@@ -6,22 +6,28 @@ from node.consortium.network.network_file import Security
 from node.core.base.output_model import OutputModel
 from node.reporting.inspection.store_reader import StoreReader
 
+IMPORTED_MAX = 1_000
+
 
 class ListedSecurities(OutputModel):
-    """The securities in the network's master data, ordered by ISIN."""
+    """The voted securities and up to 1,000 imported ones, by ISIN. has_more: more are imported."""
 
     securities: tuple[Security, ...]
+    has_more: bool = False
 
 
 def list_securities(view: StoreReader, search: str | None = None) -> ListedSecurities:
     """List the securities. search: text in a code or a name, in any case and character width."""
     wanted = _fold(search or "")
-    found = (
-        one
+    known = view.register.securities
+    imported = [one.isin for one in known.imported.search(wanted, IMPORTED_MAX + 1)]
+    voted = (
+        one.isin
         for one in view.register.now.securities
         if any(wanted in _fold(text or "") for text in (one.isin, one.japan_code, one.name, one.english_name))
     )
-    return ListedSecurities(securities=tuple(sorted(found, key=lambda one: one.isin)))
+    found = filter(None, map(known.get, sorted({*voted, *imported[:IMPORTED_MAX]})))
+    return ListedSecurities(securities=tuple(found), has_more=len(imported) > IMPORTED_MAX)
 
 
 def _fold(text: str) -> str:

@@ -13,13 +13,14 @@ from datetime import timedelta
 
 from adapters.clock import monotonic
 from node.consortium.network_state.ledger_time import to_local_time
+from node.consortium.securities.cross_reference import open_cross_reference
 from node.core.store.archived_days import read_store
 from node.core.store.store import STORE_FILE, fetch_all
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import purge_log, reset_tables, schedule_purge, write_transaction
 from node.reporting.trade_index.groups import HALVES_AT_ONCE, filter_dropped, list_open_halves
 from node.reporting.trade_index.index_entry import LedgerTimeCache
-from node.reporting.trade_index.names import write_names
+from node.reporting.trade_index.names import add_imported_names, has_imported_names, write_names
 from node.reporting.trade_index.outcome_batch import Halves, OutcomeBatch, ResultKey
 from node.reporting.trade_index.rows import TradeRowWriter
 from node.reporting.trade_index.store_snapshot import (
@@ -76,6 +77,7 @@ class _UpdatePass:
         self._rows = TradeRowWriter(index, self._store, self._moment.last)
         self._known = set[str]()  # source messages of the results read last
         self._has_checked_merges = False
+        self._imported = open_cross_reference(view.settings.data_folder)
         self.is_short = False
 
     def finds_news(self) -> bool:
@@ -83,6 +85,7 @@ class _UpdatePass:
         return (
             has_gap(self._index)
             or not self.is_latest()
+            or not has_imported_names(self._index, self._imported)
             or read_non_final(self._index) != self._moment.unsettled
         )
 
@@ -141,6 +144,8 @@ class _UpdatePass:
     def finish(self) -> None:
         """Flush the buffered rows at the end of a transaction."""
         self._rows.finish()
+        add_imported_names(self._index, self._imported, self._rows.isins)
+        self._rows.isins.clear()
 
     def _write(self, heard: OutcomeBatch, last: int | None = None) -> None:
         """Write the outcomes' trades, skipping those already current as of outcome `last`."""

@@ -4,10 +4,12 @@ import sqlite3
 from collections.abc import Iterator
 
 from node.consortium.network.network_file import Network
+from node.consortium.securities.cross_reference import CrossReference
 from node.core.store.store import fetch_all
 from node.reporting.trade_index.text_folding import fold_text
 
 SECURITY, INSTITUTION, FUND, FUND_NAME = "security", "institution", "fund", "fund name"
+_IMPORTED = "imported"  # a security of the cross-reference; row 0 has the revision
 LETTERS_MIN = 2  # shortest partial name, such as 日産
 
 
@@ -15,6 +17,28 @@ def write_names(index: sqlite3.Connection, network: Network) -> None:
     """Replace the index's names with the current master data. Call it within a transaction."""
     index.execute("DELETE FROM called")
     index.executemany("INSERT INTO called VALUES (?, ?, ?)", _names(network))
+
+
+def has_imported_names(index: sqlite3.Connection, imported: CrossReference) -> bool:
+    """Return whether the index has the names of the cross-reference's current revision."""
+    revision, query = imported.read_revision(), "SELECT means FROM called WHERE rowid = 0"
+    return not revision.serial or fetch_all(index, query) == [(repr(revision),)]
+
+
+def add_imported_names(index: sqlite3.Connection, imported: CrossReference, isins: set[str]) -> None:
+    """Index the imported names and codes of newly traded ISINs; after an import, of all traded ones."""
+    if not (revision := imported.read_revision()).serial:
+        return
+    if not has_imported_names(index, imported):
+        index.execute("DELETE FROM called WHERE kind = ?", (_IMPORTED,))
+        query = "INSERT INTO called (rowid, kind, name, means) VALUES (0, ?, '', ?)"
+        index.execute(query, (_IMPORTED, repr(revision)))
+        query = "SELECT isin FROM trade UNION SELECT investor_isin FROM trade"
+        isins = {isin for (isin,) in fetch_all(index, query) if isin}
+    named = {isin for (isin,) in fetch_all(index, "SELECT means FROM called WHERE kind = ?", _IMPORTED)}
+    for one in filter(None, map(imported.get, isins - named)):
+        names = _joined(one.name, one.english_name, one.isin, *(own.code for own in one.listings))
+        index.execute("INSERT INTO called VALUES (?, ?, ?)", (_IMPORTED, names, one.isin))
 
 
 def resolve_name(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
@@ -25,8 +49,11 @@ def resolve_name(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
         return []
     else:
         looked_for = text if len(text) >= LETTERS_MIN else f" {text}\n"  # as in "Asset Management A"
-    query = "SELECT DISTINCT means FROM called WHERE kind = ? AND instr(name, ?) > 0"
-    return [means for (means,) in fetch_all(index, query, kind, looked_for)]
+    query = "SELECT DISTINCT means FROM called WHERE kind IN (?, ?) AND instr(name, ?) > 0"
+    return [
+        means
+        for (means,) in fetch_all(index, query, kind, _IMPORTED if kind == SECURITY else kind, looked_for)
+    ]
 
 
 def _names(network: Network) -> Iterator[tuple[str, str, str]]:

@@ -68,6 +68,7 @@ class TradeRowWriter:
         self._index = index
         self._store = store
         self._last = last
+        self.isins: set[str] = set()  # of the written trades
         self._relationships: dict[tuple[str, str], int] = {}
         self._cash = CashWriter(index)
         self._counts = Counter[tuple[int, int, str]]()  # changes to the trade counts
@@ -159,6 +160,7 @@ class TradeRowWriter:
             number = self._free_at(trade.opened)
         day, relationship = trade.trade_date.toordinal(), self.relationship(trade.broker, trade.investor)
         broker, investor = entry.views[Role.BROKER], entry.views[Role.INVESTOR]
+        self.isins.update(filter(None, (broker.summary.isin, investor.summary.isin)))
         *terms, facts = _columns(broker, entry.since)
         *others, other_facts = _columns(investor, entry.since) if investor != broker else _SAME
         chosen_by = (relationship, day, terms[0], status, *terms[1:], int(entry.would_fail))

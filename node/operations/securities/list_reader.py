@@ -1,0 +1,233 @@
+"""Read a list of securities as it comes: any columns, and any number of rows for an ISIN."""
+
+import csv
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from decimal import Decimal
+from functools import lru_cache
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from pydantic import ValidationError
+from stdnum import cusip
+from stdnum.gb import sedol
+
+from adapters.errors import YakujoError
+from adapters.formats.delimited.grid import GridCell, decode_table, read_grid
+from adapters.formats.delimited.rows import FileRejectedError, split_lines
+from adapters.formats.delimited.workbook import is_workbook
+from adapters.mapping.human_input import normalize_code, parse_typed_date
+from canonical.currencies import MINOR_PRICE_UNITS
+from canonical.identifiers import INVISIBLE, is_isin, is_japan_code
+from canonical.security import Coupon
+from node.consortium.securities.directory import CODE_LENGTHS, SecurityDirectory
+from node.consortium.securities.markets import JAPAN, get_code_area
+from node.consortium.securities.record import (
+    BLOOMBERG,
+    CUSIP,
+    LOCAL,
+    NO_END,
+    RIC,
+    SEDOL,
+    TICKER,
+    Listing,
+    SecurityRecord,
+    shorten_japan_code,
+)
+from node.operations.governance.security_rows import COUPON_COLUMNS, SECURITY_COLUMNS, convert_security_row
+from node.operations.securities.columns import find_columns, fold_word, read_type
+
+BYTES_MAX: Final = 300_000_000
+ROWS_MAX: Final = 2_000_000
+ROWS_AT_ONCE: Final = 5_000
+
+Progress = Callable[[int, int], None]
+"""A callback that receives the steps done and their total."""
+
+_TITLE_ROWS_MAX, _NAME_MAX, _CODE_MAX = 30, 140, 34
+_BLANK: Final = frozenset(("", "-", "--", "N/A", "n/a", "#N/A", "N.A.", "NULL", "null"))
+_CODES: Final = ("japan_code", LOCAL, TICKER, SEDOL, CUSIP, RIC, BLOOMBERG)
+_EXCHANGES: Final = {"NYSE": "XNYS", "NASDAQ": "XNAS", "AMEX": "XASE", "LSE": "XLON", "HKEX": "XHKG"}
+
+
+class SecurityListError(YakujoError):
+    """A file cannot be read as a list of securities."""
+
+
+class SecurityListReader:
+    """Reads one file into `records`. market: for rows that state none. headings: chosen ones, by field.
+
+    rejected: the errors of the rows that are left out. notes: the lines with an unused value, by cause.
+    """
+
+    def __init__(self, known: SecurityDirectory, market: str, headings: Mapping[str, str]) -> None:
+        self._known, self._market, self._headings = known, market, headings
+        self._contradicted: set[str] = set()
+        self._line = 0
+        self.records: dict[str, SecurityRecord] = {}
+        self.columns: dict[str, str] = {}
+        self.unused: list[str] = []
+        self.rejected: list[str] = []
+        self.notes: defaultdict[str, list[int]] = defaultdict(list)
+
+    def read(self, path: Path, progress: Progress) -> None:
+        """Read a CSV file or workbook. Raises SecurityListError, OSError."""
+        try:
+            total, rows = _open_rows(path)
+            columns, width = self._read_header(rows)
+            for self._line, cells in rows:
+                if self._line % ROWS_AT_ONCE == 0:
+                    progress(self._line, total)
+                self._read_row(cells, columns, width)
+        except FileRejectedError as error:
+            raise SecurityListError(f"{path}: {error.problem.text}") from error
+        except csv.Error as error:
+            raise SecurityListError(f"{path}: after line {self._line}, a quotation mark is wrong") from error
+        except ValueError as error:
+            raise SecurityListError(f"{path}: {error}") from error
+        for isin in self._contradicted:
+            del self.records[isin]
+
+    def _read_header(self, rows: Iterator[tuple[int, list[str]]]) -> tuple[dict[str, int], int]:
+        for _, cells in islice(rows, _TITLE_ROWS_MAX):
+            columns = find_columns(cells, self._headings)
+            if "isin" in columns or (len(columns) > 1 and not columns.keys().isdisjoint(_CODES)):
+                if missing := [text for name, text in self._headings.items() if text and name not in columns]:
+                    raise ValueError(f"no column is headed {missing[0]}")
+                self.columns = {name: cells[at] for name, at in columns.items()}
+                self.unused = [one for at, one in enumerate(cells) if one and at not in columns.values()]
+                return columns, len(cells)
+        raise ValueError("no column of ISINs or codes is found: name it, as in --column isin=HEADING")
+
+    def _read_row(self, cells: list[str], columns: Mapping[str, int], width: int) -> None:
+        cells += [""] * (width - len(cells))
+        row = {name: text for name, at in columns.items() if (text := cells[at].strip()) not in _BLANK}
+        try:
+            if any(cells[width:]):
+                self.rejected.append(f"line {self._line}: more cells than headings: quote names with a comma")
+            elif row and (record := self._build_record(row)):
+                self._add(record)
+        except ValidationError as error:
+            self.rejected.append(f"line {self._line}: {error.errors()[0]['msg']}")
+        except ValueError as error:
+            self.rejected.append(f"line {self._line}: {error}")
+
+    def _build_record(self, row: Mapping[str, str]) -> SecurityRecord | None:
+        isin = row.get("isin", "")
+        if isin and not is_isin(isin) and not is_isin(isin := normalize_code(isin)):
+            raise ValueError(f"{isin[:_CODE_MAX]} is not a valid ISIN")
+        kind, counted = read_type(row.get("kind", ""), row.get("cfi", ""))
+        is_bond = kind.endswith("bond") or counted == "face_amount"
+        listings = tuple(dict.fromkeys(self._read_listings(row, isin, is_bond=is_bond)))
+        by_code = (self._known.find_by_code(one.scheme, one.code, one.market) for one in listings if one.code)
+        if not (isin := isin or next(filter(None, by_code), "")):
+            self._note("no ISIN is known for the code: first import a list that has both")
+            return None
+        if "kind" in row and not kind and not counted:
+            self._note(f"the type {row['kind'][:_CODE_MAX]} is unknown, so the kind stays open")
+        name = INVISIBLE.sub(" ", row.get("name", "")[:_NAME_MAX])
+        english = INVISIBLE.sub(" ", row.get("english_name", "")[:_NAME_MAX])
+        coupon = self._read_coupon(row, kind) if is_bond and "coupon" in row else ""
+        return SecurityRecord(isin, name, english, kind, counted, coupon, listings)
+
+    def _read_listings(self, row: Mapping[str, str], isin: str, *, is_bond: bool) -> Iterator[Listing]:
+        market = read_market(row.get("market", "")) or self._market
+        currency = _read_currency(row.get("currency", ""))
+        days = _read_period(row.get("valid_from", ""), row.get("valid_until", ""))
+        if market or currency:
+            yield Listing("", "", market, currency, *days)
+        for scheme in _CODES:
+            if scheme not in row or (is_bond and scheme in (TICKER, BLOOMBERG)):  # the issuer's ticker
+                continue
+            code = _read_code(scheme, row[scheme])
+            if scheme in (SEDOL, CUSIP, RIC, BLOOMBERG):
+                yield Listing(scheme, code, "", "", *days)
+            elif market and get_code_area(market) != JAPAN:
+                yield Listing(TICKER if scheme == TICKER else LOCAL, code, market, currency, *days)
+            elif not (market or scheme == "japan_code" or (isin[:2] == JAPAN and currency in ("", "JPY"))):
+                self._note("a ticker or local code needs its market: add a column mic, or use --market")
+            elif is_japan_code(code := code.removesuffix(".T")):
+                yield Listing(LOCAL, shorten_japan_code(code), JAPAN, "", *days)
+            else:
+                self._note("the code is not a Japanese code such as 7203, and is left out")
+
+    def _read_coupon(self, row: Mapping[str, str], kind: str) -> str:
+        is_fixed = fold_word(row.get("coupon_type", "fixed")) in ("fixed", "fixedrate", "固定", "zerocoupon")
+        if not (kind and is_fixed and row.keys() >= {"frequency", "convention", "maturity"}):
+            self._note("the coupon is left out: it needs a fixed rate, kind, frequency, convention, maturity")
+            return ""
+        terms = {name: row.get(name, "") for name in COUPON_COLUMNS.values()}
+        table, errors = convert_security_row(dict.fromkeys(SECURITY_COLUMNS, "") | terms)
+        if errors:
+            raise ValueError("; ".join(f"{column} {text}" for column, text in errors.items()))
+        return Coupon.model_validate(table.get("coupon")).model_dump_json(exclude_none=True)
+
+    def _add(self, record: SecurityRecord) -> None:
+        """Add a row to its ISIN's record. The first name counts; different terms reject all its rows."""
+        if (first := self.records.setdefault(record.isin, record)) is record:
+            return
+        for name in ("kind", "quantity_type", "coupon"):
+            if len({getattr(first, name), getattr(record, name)} - {""}) > 1:
+                self._contradicted.add(record.isin)
+                raise ValueError(f"an earlier row gives {record.isin} another {name}: none of them is used")
+        texts = (one or other for one, other in zip(first[:-1], record[:-1], strict=True))
+        listings = tuple(dict.fromkeys(first.listings + record.listings))
+        self.records[record.isin] = SecurityRecord._make((*texts, listings))
+
+    def _note(self, cause: str) -> None:
+        self.notes[cause].append(self._line)
+
+
+def _open_rows(path: Path) -> tuple[int, Iterator[tuple[int, list[str]]]]:
+    """Return the number of lines, and each row with its line. Raises FileRejectedError, ValueError."""
+    if path.stat().st_size > BYTES_MAX:
+        raise ValueError(f"it has more than {BYTES_MAX:,} bytes: split it")
+    if is_workbook(raw := path.read_bytes()):
+        rows = read_grid(raw, bytes_max=BYTES_MAX, rows_max=ROWS_MAX).rows
+        return len(rows), ((row.line, _read_cells(row.cells)) for row in rows)
+    text = decode_table(raw)
+    if (total := text.count("\n") + 1) > ROWS_MAX:
+        raise ValueError(f"it has more than {ROWS_MAX:,} lines: split it")
+    top = "".join(islice(split_lines(text), _TITLE_ROWS_MAX))
+    reader = csv.reader(split_lines(text), delimiter=max("\t;|,", key=top.count), strict=True)
+    return total, ((reader.line_num, cells) for cells in reader)
+
+
+def _read_cells(cells: Sequence[GridCell]) -> list[str]:
+    """Return a workbook's cells as text: 0.008 in the format of a percentage is 0.8."""
+    shown = ((one, re.sub(r'"[^"]*"|\\.', "", one.number_format) if one.is_number else "") for one in cells)
+    return [f"{Decimal(one.text).scaleb(2):f}" if "%" in style else one.text for one, style in shown]
+
+
+@lru_cache(maxsize=4096)
+def read_market(text: str) -> str:
+    """Return the MIC or country that a text names; empty if it is neither."""
+    code = _EXCHANGES.get(text.upper(), text.upper())
+    return code if re.fullmatch(r"[A-Z]{2}|[A-Z0-9]{4}", code) else ""
+
+
+@lru_cache(maxsize=512)
+def _read_currency(text: str) -> str:
+    return MINOR_PRICE_UNITS.get(text, text.upper()) if re.fullmatch("[A-Za-z]{3}", text) else ""
+
+
+@lru_cache(maxsize=4096)
+def _read_period(since: str, until: str) -> tuple[str, str]:
+    first = since and parse_typed_date(since).isoformat()
+    last = parse_typed_date(until).isoformat() if until and "9999" not in until else NO_END
+    if last < first:
+        raise ValueError("valid_until is before valid_from")
+    return first, last
+
+
+def _read_code(scheme: str, text: str) -> str:
+    code = text.upper() if text.isascii() and text.isalnum() else normalize_code(text)
+    if scheme in CODE_LENGTHS:
+        code = code.zfill(CODE_LENGTHS[scheme])  # a spreadsheet drops leading zeros
+        if not (cusip if scheme == CUSIP else sedol).is_valid(code):
+            raise ValueError(f"{text[:_CODE_MAX]} is not a valid {scheme.upper()}")
+    if len(code) > _CODE_MAX or not code.isprintable():
+        raise ValueError(f"{scheme}: not a code of up to {_CODE_MAX} characters")
+    return code

@@ -1,0 +1,117 @@
+"""Merge a list with the stored records. Nothing is deleted: a code that moves or is replaced gets an end."""
+
+from collections.abc import Iterator, Mapping
+from datetime import date, timedelta
+
+from node.consortium.securities.cross_reference import CrossReferenceWriter
+from node.consortium.securities.directory import SecurityDirectory
+from node.consortium.securities.markets import JAPAN
+from node.consortium.securities.record import (
+    BY_MARKET,
+    LOCAL,
+    NO_END,
+    Listing,
+    SecurityRecord,
+    shorten_japan_code,
+)
+
+
+class ListMerger:
+    """Computes the records after an import. since: the first trade date of changes that state none.
+
+    before, after: the stored and the merged form of each record that the list touches.
+    """
+
+    def __init__(
+        self,
+        stored: CrossReferenceWriter,
+        voted: SecurityDirectory,
+        listed: Mapping[str, SecurityRecord],
+        since: date,
+    ) -> None:
+        self._stored, self._voted, self._listed, self._since = stored, voted, listed, since.isoformat()
+        self.before: dict[str, SecurityRecord | None] = {}
+        self.after: dict[str, SecurityRecord] = {}
+
+    def merge(self, new: SecurityRecord) -> None:
+        """Merge one record of the list. An empty value keeps the stored one."""
+        old = self._load(new.isin)
+        if old == new:
+            return
+        listings = list(old.listings)
+        for stated in new.listings:
+            listings = self._add_listing(new, stated, listings)
+        is_bond = old.kind.endswith("bond")
+        is_retyped = new.kind or new.quantity_type == ("units" if is_bond else "face_amount")
+        kind = new.kind if is_retyped else old.kind
+        self.after[new.isin] = SecurityRecord(
+            new.isin,
+            new.name or old.name,
+            new.english_name or old.english_name,
+            kind,
+            "" if kind else new.quantity_type or old.quantity_type,
+            (new.coupon or old.coupon) if kind.endswith("bond") else "",
+            tuple(listings),
+        )
+
+    def _load(self, isin: str) -> SecurityRecord:
+        """Return a record as merged so far, with its voted code, so that this can get an end too."""
+        if isin not in self.after:
+            stored = self.before[isin] = self._stored.get(isin)
+            record, code = stored or SecurityRecord(isin), self._voted.get_voted_japan_code(isin)
+            voted = Listing(LOCAL, shorten_japan_code(code), JAPAN) if code else None
+            if voted is not None and all(one.key != voted.key for one in record.listings):
+                record = record._replace(listings=(*record.listings, voted))
+            self.after[isin] = record
+        return self.after[isin]
+
+    def _add_listing(self, new: SecurityRecord, stated: Listing, listings: list[Listing]) -> list[Listing]:
+        start, has_end = stated.since or self._since, stated.until != NO_END
+        same = [one for one in listings if one[:4] == stated[:4]]
+        current = next((one for one in same if one.until >= min(start, stated.until)), None)
+        has_moved = bool(stated.code) and self._end_other_holders(new.isin, stated, start)
+        if current is not None:
+            since = stated.since or (min(current.since, start) if has_moved else current.since)
+            merged = current._replace(since=since, until=stated.until if has_end else current.until)
+            return [merged if one is current else one for one in listings]
+        if stated.scheme in BY_MARKET and start <= stated.until:
+            listings = [_end(one, start) if _is_replaced(one, stated, new) else one for one in listings]
+        if stated.code and not stated.since:
+            ends = [one.until for _, one in self._list_other_holders(new.isin, stated)]
+            if ends := [one for one in ends if one < stated.until]:
+                stated = stated._replace(since=_shift(max(ends), 1))
+        return [*listings, stated]
+
+    def _end_other_holders(self, isin: str, stated: Listing, start: str) -> bool:
+        """End a code at the securities for which the list does not repeat it; return whether any had it."""
+        has_moved = False
+        for other, held in self._list_other_holders(isin, stated):
+            repeated = self._listed[other].listings if other in self._listed else ()
+            overlaps = start <= held.until and max(start, held.since) <= stated.until
+            if overlaps and all(one.key != held.key for one in repeated):
+                record, has_moved = self.after[other], True
+                ended = (_end(one, start) if one == held else one for one in record.listings)
+                self.after[other] = record._replace(listings=tuple(ended))
+        return has_moved
+
+    def _list_other_holders(self, isin: str, stated: Listing) -> Iterator[tuple[str, Listing]]:
+        key = stated.key
+        others = self._stored.list_others(key[1], isin)
+        if stated.is_japanese and (voted := self._voted.find_voted(stated.code)) not in ("", isin, *others):
+            others.append(voted)
+        for other in others:
+            yield from ((other, one) for one in self._load(other).listings if one.key == key)
+
+
+def _is_replaced(old: Listing, stated: Listing, new: SecurityRecord) -> bool:
+    """Return whether a list gives a security another code in place of one in that market and currency."""
+    is_same_place = (old.scheme, old.market, old.currency) == (stated.scheme, stated.market, stated.currency)
+    return is_same_place and all(one.key != old.key for one in new.listings)
+
+
+def _end(listing: Listing, start: str) -> Listing:
+    return listing._replace(until=min(listing.until, _shift(start, -1)))
+
+
+def _shift(day: str, days: int) -> str:
+    return (date.fromisoformat(day) + timedelta(days=days)).isoformat()
