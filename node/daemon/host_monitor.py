@@ -8,7 +8,6 @@ import asyncio
 import sqlite3
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import partial
 
 from pydantic import BaseModel, ValidationError
 
@@ -89,11 +88,9 @@ class HostMonitor:
 
     async def _copy(self) -> None:
         """Keep a standby's cross-reference up to date."""
-        while True:
+        while self._standby is not None:
             await asyncio.sleep(_LOOKS_PER_POLL * self._lease.timing.look)
-            if self._standby is not None:
-                await self._securities.fetch(self._ledger, host_address(self._sp))
-                await self._store.write(partial(update_securities_alarm, folder=self._current().data_folder))
+            await self._securities.fetch(self._ledger, host_address(self._sp))
 
     async def _read_digests(self) -> None:
         is_standby = self._standby is not None
@@ -136,6 +133,7 @@ class HostMonitor:
 
     def _update(self, connection: sqlite3.Connection) -> HostStatus:
         """Bring the alarms up to date, and return the status."""
+        update_securities_alarm(connection, self._current().data_folder)
         now, other = self._lease.timing.clock(), self._other
         active = read_active_host(connection, self._sp)
         of_standby = other if self._standby is None else self._report()

@@ -177,7 +177,7 @@ def _draw_reports(chance: Random, number: int, investor: str) -> list[tuple[byte
     if chance.random() < 0.2:
         messages.append((report(f"B-{number}", investor=bic, commission="1"), False))
     if chance.random() < 0.2:
-        messages.append((report(f"B-X{number}", investor=bic, isin="JP3496400007"), True))
+        messages.append((report(f"B-X{number}", investor=bic, isin="JP3496400008"), True))
     return messages
 
 

@@ -18,8 +18,8 @@ from adapters.errors import YakujoError
 from adapters.formats.delimited.grid import GridCell, decode_table, read_grid
 from adapters.formats.delimited.rows import FileRejectedError, split_lines
 from adapters.formats.delimited.workbook import is_workbook
+from adapters.mapping.currency import MINOR_PRICE_UNITS
 from adapters.mapping.human_input import normalize_code, parse_typed_date
-from canonical.currencies import MINOR_PRICE_UNITS
 from canonical.identifiers import INVISIBLE, is_isin, is_japan_code
 from canonical.security import Coupon
 from node.consortium.securities.directory import CODE_LENGTHS, SecurityDirectory

@@ -85,7 +85,11 @@ FIX_FAULTS: Final = (
     FixFault("settlement before trade", ("settlement date is before trade date",), _set("64", "20200106")),
     FixFault("unknown account", ("78[1]/79: ", "NOFUND"), _set_in("78", "79", "NOFUND")),
     FixFault("unknown counterparty", ("NONEJPJT",), _with_unknown_counterparty),
-    FixFault("unknown security", ("48: ", "not a security of this network"), _set("48", "JP3538800008")),
+    FixFault(
+        "unknown security",
+        ("not a security of this network",),
+        _several(_set("22", "8"), _set("48", "1111"), _set("55", "1111")),
+    ),
     FixFault("trade date missing", ("75: ",), _without("75")),
     FixFault("unknown side", ("54: ",), _set("54", "Z")),
     FixFault("negative quantity", ("78[1]/80: ",), _set_in("78", "80", "-100")),
@@ -167,8 +171,10 @@ ISO_FAULTS: Final = (
     ),
     IsoFault(
         "unknown security",
-        ("FinInstrmId/ISIN", "not a security"),
-        _swap(rb"<ISIN>.*?<", b"<ISIN>JP3538800008<"),
+        ("FinInstrmId/OthrId", "contains this SEDOL"),
+        _swap(
+            rb"(?s)<ISIN>.*?(?=</FinInstrmId>)", b"<OthrId><Id>6248990</Id><Tp><Cd>SEDL</Cd></Tp></OthrId>"
+        ),
     ),
     IsoFault(
         "yen with decimals", ("JPY has 0 decimals",), _last(rb'(<CsmptnTax>\s*<Amt Ccy="JPY">\d+)', rb"\1.5")

@@ -42,18 +42,18 @@ async def test_a_repeated_message_or_fragment_reaches_the_ledger(tmp_path: Path,
 
 @pytest.mark.parametrize("is_replicated", [False, True])
 async def test_a_repeated_message_is_rejected_once(tmp_path: Path, *, is_replicated: bool):
-    unknown_security = report("B-1", isin="JP3496400007")
+    wrong_check_digit = report("B-1", isin="JP3496400008")
     async with two_hosts(tmp_path) as hosts:
         a, b = hosts.a, hosts.b
         await enabled(hosts)
         a.link.away = b.link.away = {"broker"}
         if not is_replicated:
             a.ledger.cut()
-        sending = asyncio.create_task(a.arrives("broker", unknown_security, "first.fix"))
+        sending = asyncio.create_task(a.arrives("broker", wrong_check_digit, "first.fix"))
         await until(lambda: waiting(b if is_replicated else a))
         sending.cancel()
         await fail_over_and_back(hosts)
         a.link.away.clear()
-        await a.arrives("broker", unknown_security, "first.fix")
+        await a.arrives("broker", wrong_check_digit, "first.fix")
         await hosts.scene.settled()
     assert [(one.kind, one.answers) for one in a.link.sent] == [("refusal", "first.fix")]

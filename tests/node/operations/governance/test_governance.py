@@ -22,7 +22,7 @@ from forged_blocks import (
 )
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, INVESTOR, identity_of, keys_of, lei, network
+from network_setup import BROKER, INVESTOR, SERVED, founded, identity_of, keys_of, lei, network
 from scene import FROM_ACTS, Node, Scene, in_folder, outcomes, running
 
 from node.consortium.network.act import (
@@ -240,6 +240,8 @@ async def test_a_forged_block_is_shown_to_everybody(without_sp2: Scene, name: st
 async def test_a_security_is_known_as_soon_as_the_members_have_listed_it(scene: Scene):
     """No node has to be started again for it."""
     unknown = "JP3496400007"
+    for node in scene.nodes.values():
+        node.network = founded(SERVED, "matching/5")  # later versions accept any ISIN
     async with running(scene):
         await scene.sp1.arrives("broker", report("B-1", isin=unknown))
         await scene.settled()

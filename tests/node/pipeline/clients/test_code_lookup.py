@@ -122,7 +122,6 @@ UNKNOWN: list[tuple[dict[str, Any], str, Rule]] = [
     ({"broker": {"lei": BROKER, "bic": "RIVLJPJT"}}, "broker", Rule.UNKNOWN_PARTY),
     ({"broker": {"lei": BROKER, "bic": "NONEJPJT"}}, "broker/bic", Rule.UNKNOWN_PARTY),
     ({"investor": {"lei": BROKER}}, "investor", Rule.UNKNOWN_PARTY),
-    ({"instrument": {"isin": "JP3496400007"}}, "terms/instrument/isin", Rule.UNKNOWN_INSTRUMENT),
     ({"instrument": {"japan_code": "9984"}}, "terms/instrument/japan_code", Rule.UNKNOWN_INSTRUMENT),
     (
         {"instrument": {"isin": "JP3633400001", "japan_code": "6758"}},
@@ -176,11 +175,11 @@ def test_codes_are_looked_up_in_a_message_that_is_refused_already():
     """A client hears of an unknown security together with its wrong number, not a round later."""
     document = {
         "broker": {"bic": "NONEJPJT"},
-        "terms": {"instrument": {"isin": "JP3902900004"}, "side": "no side"},
+        "terms": {"instrument": {"japan_code": "8306"}, "side": "no side"},
         "funds": [{"account": {"code": 7}}],
     }
     found = MasterDataIndex(network()).find_unknown_codes(document)
     assert [(p.path, p.rule) for p in found] == [
         ("broker/bic", Rule.UNKNOWN_PARTY),
-        ("terms/instrument/isin", Rule.UNKNOWN_INSTRUMENT),
+        ("terms/instrument/japan_code", Rule.UNKNOWN_INSTRUMENT),
     ]

@@ -32,7 +32,7 @@ def broker_sends() -> list[Sent]:
     return [
         *good[:2],
         good[1],
-        Sent(report("B-X", isin="JP3496400007"), refused=True),
+        Sent(report("B-X", isin="JP3496400008"), refused=True),
         Sent(report("B-0", commission="1")),
         *good[2:],
     ]
