@@ -1360,9 +1360,10 @@ class Link(TypedDict):
 
 
 class ListedSecurities(TypedDict):
-    """The securities in the network's master data, ordered by ISIN."""
+    """The voted securities and up to 1,000 imported ones, by ISIN. has_more: more are imported."""
 
     securities: list[Security]
+    has_more: bool
 
 
 class ListedTrade(TypedDict):

@@ -82,7 +82,7 @@ class SecurityListReader:
                     progress(self._line, total)
                 self._read_row(cells, columns, width)
         except FileRejectedError as error:
-            raise SecurityListError(f"{path}: {error.problem.text}") from error
+            raise SecurityListError(f"{path}: {error.problems[0].text}") from error
         except csv.Error as error:
             raise SecurityListError(f"{path}: after line {self._line}, a quotation mark is wrong") from error
         except ValueError as error:
