@@ -44,6 +44,7 @@ _WORDS = {
     "refused": "refusals",
     "sealed_day": "old days in files",
     "part": "parts of messages",
+    "waiting_message": "messages that wait for a code",
     "outbox": "entries to publish",
     "set_aside": "work that is set aside",
     "lapsed_approval": "lapsed approvals",

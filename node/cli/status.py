@@ -51,8 +51,7 @@ def print_status(found: NodeStatus, clock: MarketClock, console: Console) -> Non
         waits = f", {queue.waiting} waiting {since}" if queue.waiting else ""
         held = f", {queue.held_back} kept back: it hears through another provider" if queue.held_back else ""
         console.print(f"client {queue.client}: {queue.delivered} delivered{held}{waits}")
-    for file in found.files:
-        console.print(f"file {file.name} of {file.client}: {file.stored:,} of {file.rows:,} rows taken")
+    _print_intake(console, found, clock)
     for session in found.sessions:
         away = "logged off by an operator" if session.held_off else "away"
         state = "logged on" if session.connected else away
@@ -172,6 +171,14 @@ def _archived(days: ArchivedDaysStatus) -> str:
     span = days.first if days.days == 1 else f"{days.first} to {days.last}"
     stopped = "; off now" if days.after_days is None else ""
     return f"{format_count(days.days, 'day')}, {span}, {_size(days.bytes)}{stopped}"
+
+
+def _print_intake(console: Console, found: NodeStatus, clock: MarketClock) -> None:
+    for file in found.files:
+        console.print(f"file {file.name} of {file.client}: {file.stored:,} of {file.rows:,} rows taken")
+    for code in found.unknown_codes:
+        waiting = f"{code.count:,} of {', '.join(code.clients)} waiting until {clock.at(code.deadline)}"
+        console.print(f"unknown {code.kind} {code.code}: {waiting}", markup=False)
 
 
 def _members(found: NodeStatus, clock: MarketClock) -> Table:

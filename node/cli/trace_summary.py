@@ -40,7 +40,7 @@ _DONE = {
     "reminder": "reminded the other side",
 }
 _FATES = {
-    "held": "waits for its other parts",
+    "held": "waits for its other parts, or for an unknown code",
     "stored": "waits to be read",
     "ordered": "on its way to the ledger, or not decided yet",
 }

@@ -11,6 +11,7 @@ from types import MappingProxyType
 import structlog
 
 from adapters.link import Link, Reconfigurable, RejectionHandler
+from node.consortium.encryption.self_encryption import SelfCipher
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
@@ -68,6 +69,7 @@ from node.pipeline.inbound.client_changes import ClientServices, links_by_client
 from node.pipeline.inbound.decrypting_intake import DecryptingIntake
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
+from node.pipeline.inbound.waiting.journal import PURPOSE, WaitingJournal
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.sender import DeliverySender
 from node.pipeline.publishing.block_builder import make_block_builder
@@ -214,6 +216,7 @@ async def serve(
     inbound = _inbound(settings, clients, handlers, store, deliveries, changed, accepts, parser, workers)
     decrypting, links, outbound = _transport(settings, clients, inbound, store, changed, make_links, lease)
     blocks, today = make_block_builder(settings.sp, state, handlers.secrets, ring, today)
+    inbound.set_journal(WaitingJournal(SelfCipher(state.id, settings.sp, ring, PURPOSE), today))
     speak = partial(notes.submit_note, HandlerContext(settings, network, inbound.receive, store, changed))
     api = build_api(settings, state, clients, parser, store, accepts, first.now, changed.add(), speak, desk)
     publisher = Publisher(blocks, replica, store, ledger, to_publish)
@@ -347,6 +350,7 @@ def _both_ways(
     yield "inbound", serving.inbound.run()
     yield "lost messages", _read_lost_again(serving, caught_up)
     yield "parts", serving.inbound.watch_parts()
+    yield "waiting messages", serving.inbound.watch_waiting(caught_up)
     serving.outbound.caught_up = caught_up
     yield "outbound", serving.outbound.run()
     if api is not None:

@@ -46,6 +46,7 @@ OWNERS = {
     "node/core/store/instruction_table.py": "instruction",
     "node/core/store/outcome_table.py": "outcome",
     "node/core/store/part_table.py": "part",
+    "node/pipeline/history/waiting_messages.py": "waiting_message",
     "node/core/store/shared_ids.py": "shared_id",
     "node/core/store/raw_table.py": "raw",
     "node/core/store/decrypted_table.py": "said reference spoke",

@@ -260,10 +260,12 @@ class Conversation:
         ours, theirs = self.last_stated(BROKER), self.last_stated(MANAGER)
         blocks = {one.day for one in self.steps if one.kind in ("report", "notice")}
         days = ({one.day for one in (*ours.values(), *theirs.values())} | blocks) - {None}
-        self.doubts = {"dates"} if len(days) > 1 else set()
+        before, self.doubts = self.doubts, {"dates"} if len(days) > 1 else set()
         for party in OTHER:
-            if {one.kind for one in self.steps if one.party == party} - {"affirm", "single"} == {"adopt"}:
-                self.doubts.add("cancelled")  # only its adoption is left of what it stated
+            # Only its adoption is left of what it stated. A later consent names no agent either.
+            kinds = {one.kind for one in self.steps if one.party == party} - {"affirm", "single"}
+            if kinds == {"adopt"} or (kinds <= {"adopt", "consent"} and f"{party} cancelled" in before):
+                self.doubts.add(f"{party} cancelled")
         agreed = []
         for key, own in ours.items():
             other = theirs[key]

@@ -23,8 +23,9 @@ _DEFLATE = -15  # raw deflate, without header or checksum: the box has its own
 class SelfCipher:
     """Encrypts data that only this node can read back. network: its id. For the writer's thread only."""
 
-    def __init__(self, network: bytes, sp: str, ring: KeyRing) -> None:
-        self._name = f"yakujo own box 1 {network.hex()} {sp}"
+    def __init__(self, network: bytes, sp: str, ring: KeyRing, purpose: str = "") -> None:
+        """purpose: only a cipher with the same one opens the boxes."""
+        self._name = f"yakujo own box 1 {network.hex()} {sp} {purpose}".rstrip()
         self._ring = ring
 
     def closed(self, lei: str, day: datetime.date, content: bytes) -> bytes | None:

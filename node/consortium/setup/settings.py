@@ -123,10 +123,9 @@ class ClientSettings(SettingsModel):
     instruction per fund of an agreed trade; only with drop_copy = "agreed". securities: which of them such a
     custodian settles by face amount, and which in units. price_units: the units of prices in copies.
     bic: such a custodian's, the receiver of its instructions.
-
-    missing_after_seconds: how long a trade's messages wait for each other before the missing ones are
-    reported. backup: the institution's fallback when its other SP is down. From its first message here, it
-    also gets answers and copies for what it sent through other SPs on that business day.
+    missing_after_seconds: until a trade's missing messages are reported. unknown_code_wait_seconds: until an
+    unknown fund or security is rejected. backup: the fallback when the institution's other SP is down. From
+    its first message here, it also gets answers and copies for what it sent elsewhere on that business day.
     """
 
     name: Annotated[
@@ -144,6 +143,7 @@ class ClientSettings(SettingsModel):
     staff: dict[Kind, str] = {}
     xsd_folder: Path | None = None
     missing_after_seconds: Annotated[float, Field(gt=0, le=86_400)] = 300.0
+    unknown_code_wait_seconds: Annotated[float, Field(ge=0, le=604_800)] | None = None
     backup: bool = False
     drop_copy: bool | Literal["agreed"] = False
     funds: tuple[Annotated[str, Field(min_length=1, max_length=64)], ...] = ()

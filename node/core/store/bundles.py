@@ -47,6 +47,7 @@ _DELIVERIES = """number IN (
 _OWN_ARRIVALS = """id IN (SELECT value FROM json_each(?)) AND state IN ('ordered', 'answered')
     AND origin NOT GLOB 'list:*' AND origin NOT GLOB 'page:*'
     AND NOT EXISTS (SELECT 1 FROM main.part WHERE part.raw = raw.id)
+    AND NOT EXISTS (SELECT 1 FROM main.waiting_message WHERE waiting_message.raw = raw.id)
     AND NOT EXISTS (SELECT 1 FROM main.submission WHERE submission.raw = raw.id
         AND source NOT IN (SELECT value FROM json_each(?)))"""
 

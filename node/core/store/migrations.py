@@ -341,6 +341,7 @@ def _add_agreed_records(connection: sqlite3.Connection) -> None:
     _add_delivery_attempts(connection)
     _add_dispatches(connection)
     _add_funds(connection)
+    _add_waiting_messages(connection)
     connection.execute(
         "CREATE TABLE inherited_instruction (reference TEXT PRIMARY KEY, upto INTEGER NOT NULL,"
         " reviewed INTEGER NOT NULL DEFAULT 0, changes TEXT NOT NULL DEFAULT '',"
@@ -369,6 +370,17 @@ def _add_dispatches(connection: sqlite3.Connection) -> None:
         "CREATE TABLE due_message (reference TEXT PRIMARY KEY, instruction TEXT NOT NULL,"
         " institution TEXT NOT NULL, sp TEXT NOT NULL, may_be_known INTEGER NOT NULL) STRICT"
     )
+
+
+def _add_waiting_messages(connection: sqlite3.Connection) -> None:
+    connection.execute(
+        "CREATE TABLE waiting_message (client TEXT NOT NULL, source TEXT NOT NULL,"
+        " raw INTEGER NOT NULL REFERENCES raw (id), institution TEXT NOT NULL, turn INTEGER NOT NULL,"
+        " deadline INTEGER NOT NULL, names TEXT NOT NULL, detail TEXT NOT NULL,"
+        " PRIMARY KEY (client, source)) STRICT"
+    )
+    connection.execute("CREATE INDEX waiting_message_raw ON waiting_message (raw)")
+    connection.execute("CREATE INDEX waiting_message_names ON waiting_message (institution, turn, names)")
 
 
 def _bytes_of_inherited(connection: sqlite3.Connection) -> int:

@@ -21,6 +21,7 @@ BATCH_BYTES_MAX = 250_000
 LOOKED_THROUGH_MAX = 1_000  # recent arrivals searched for the name of a resent file
 # An arrival whose bytes are lost is stored empty, so that its messages stay grouped.
 NOTHING = hashlib.sha256(b"").hexdigest()
+NOTHING_HELD = "id NOT IN (SELECT raw FROM part) AND id NOT IN (SELECT raw FROM waiting_message)"
 _ANY_ARRIVAL = 2**63 - 1
 
 
@@ -69,8 +70,8 @@ def set_state(connection: sqlite3.Connection, raw: int, state: str) -> None:
 
 
 def release_held(connection: sqlite3.Connection, state: str, raw: int | None = None) -> None:
-    """Set the state of held arrivals, or of one, if none of their parts is held any more."""
-    query = "UPDATE raw SET state = ? WHERE state = 'held' AND id NOT IN (SELECT raw FROM part)"
+    """Set the state of held arrivals, or of one, if nothing in them is held any more."""
+    query = f"UPDATE raw SET state = ? WHERE state = 'held' AND {NOTHING_HELD}"  # noqa: S608 - a constant
     if raw is None:
         connection.execute(declare(query, "raw"), (state,))
     else:
@@ -113,7 +114,7 @@ def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
 
 def delete_destroyed(connection: sqlite3.Connection) -> None:
     """Delete the arrivals listed in the temporary table `gone_raw`, unless other messages still use them."""
-    unused = "id NOT IN (SELECT raw FROM submission) AND id NOT IN (SELECT raw FROM part)"
+    unused = f"id NOT IN (SELECT raw FROM submission) AND {NOTHING_HELD}"  # noqa: S608 - a constant
     query = f"DELETE FROM raw WHERE id IN (SELECT raw FROM gone_raw) AND {unused}"  # noqa: S608 - a constant
     destroy_rows(connection, "raw", declare(query, "raw submission"))
 
@@ -124,8 +125,18 @@ def next_unread(connection: sqlite3.Connection, clients: list[str]) -> list[Stor
         "SELECT id, client, digest, bytes FROM raw WHERE state = 'stored'"
         " AND +client IN (SELECT value FROM json_each(?)) ORDER BY id LIMIT ?"
     )
+    return _take_batch(connection.execute(declare(query, "raw"), (json.dumps(clients), BATCH_MAX)))
+
+
+def load_batch(connection: sqlite3.Connection, raws: list[int]) -> list[StoredArrival]:
+    """Return the first of these arrivals, in the given order, limited in count and size."""
+    query = "SELECT raw.id, client, digest, bytes FROM json_each(?) CROSS JOIN raw ON raw.id = value"
+    return _take_batch(connection.execute(declare(query, "raw"), (json.dumps(raws[:BATCH_MAX]),)))
+
+
+def _take_batch(cursor: sqlite3.Cursor) -> list[StoredArrival]:
     found, size = list[StoredArrival](), 0
-    with closing(connection.execute(declare(query, "raw"), (json.dumps(clients), BATCH_MAX))) as rows:
+    with closing(cursor) as rows:
         for row in rows:
             size += len(row[3])
             if found and size > BATCH_BYTES_MAX:
@@ -168,11 +179,23 @@ def find(connection: sqlite3.Connection, client: str, origin: str) -> int | None
 
 
 def read_column(
-    connection: sqlite3.Connection, raw: int, column: Literal["bytes", "length(bytes)", "digest"]
+    connection: sqlite3.Connection, raw: int, column: Literal["bytes", "length(bytes)", "digest", "state"]
 ) -> Any:
-    """Return the bytes of an arrival, their length or their digest."""
+    """Return the state or the bytes of an arrival, their length or their digest."""
     query = f"SELECT {column} FROM raw WHERE id = ?"  # noqa: S608 - a literal
     return connection.execute(declare(query, "raw", arrival=1), (raw,)).fetchone()[0]
+
+
+def read_receipt(connection: sqlite3.Connection, raw: int) -> Any:
+    """Return an arrival's client, origin, time and bytes."""
+    query = "SELECT client, origin, received, bytes FROM raw WHERE id = ?"
+    return fetch_all(connection, declare(query, "raw", arrival=1), raw)[0]
+
+
+def restore_bytes(connection: sqlite3.Connection, raw: int, digest: str, content: bytes) -> None:
+    """Fill in the lost bytes of an arrival."""
+    query = "UPDATE raw SET digest = ?, bytes = ? WHERE id = ?"
+    connection.execute(declare(query, "raw", arrival=3), (digest, content, raw))
 
 
 def read_contents(connection: sqlite3.Connection, source: str, client: str) -> list[tuple[str, bytes]]:

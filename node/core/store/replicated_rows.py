@@ -55,6 +55,7 @@ _RULES: Final = {  # in the order in which they are applied
         copied_if="fate NOT IN ('under way', 'ordered')",  # the block that carries it names its sender
     ),
     "part": _Rule("part", ("client", "mapping", "key", "number"), (*_WRITES, "DELETE")),
+    "waiting": _Rule("waiting_message", ("client", "source"), (*_WRITES, "DELETE")),
     "refused": _Rule("refused", ("client", "id"), _WRITES),
     "swift": _Rule("swift_message", ("client", "reference"), (*_WRITES, "DELETE")),
     "attempt": _Rule("delivery_attempt", ("client", "id"), ("INSERT WHEN NEW.state <> 'sending'",)),
@@ -69,8 +70,11 @@ _UNCOPIED: Final = "SELECT value ->> 0, value ->> 1 FROM outbox, json_each(arriv
 """Client and origin of the arrivals that the other host lacks, or still has as unfinished."""
 _OPEN: Final = {
     "arrival": "SELECT client, origin FROM raw WHERE state = 'stored'"  # noqa: S608 - a constant
+    " UNION ALL SELECT client, origin FROM raw WHERE id IN (SELECT raw FROM waiting_message)"
     f" UNION ALL SELECT client, origin FROM raw WHERE state = 'held' UNION ALL {_UNCOPIED}",
-    "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)",
+    "submission": "SELECT client, source FROM submission WHERE raw IN (SELECT raw FROM part)"
+    " UNION ALL SELECT client, source FROM waiting_message",
+    "waiting": "SELECT client, source FROM waiting_message",
     "part": "SELECT client, mapping, key, number FROM part",
     "attempt": "SELECT client, id FROM delivery_attempt",
     "delivery": "SELECT client, id FROM delivery WHERE delivered IS NULL ORDER BY client, number",
@@ -203,6 +207,7 @@ def discard_open_rows(connection: sqlite3.Connection, institution: str, clients:
     connection.execute(query, (institution,))
     for statement in (
         "DELETE FROM part WHERE {}",
+        "DELETE FROM waiting_message WHERE {}",
         "DELETE FROM submission WHERE fate = 'under way' AND {} AND source NOT IN (SELECT source FROM said)",
         # Without its origin, the arrival is taken anew if the client repeats it.
         "UPDATE raw SET state = 'answered', origin = 'discarded:' || id || ':' || origin"

@@ -36,6 +36,22 @@ CREATE TABLE IF NOT EXISTS part (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS part_raw ON part (raw);
 
+-- Messages that wait for an unknown code, or behind one that does. names: their references and links, each on a line.
+-- detail: JSON (node.pipeline.history.waiting_messages).
+CREATE TABLE IF NOT EXISTS waiting_message (
+    client TEXT NOT NULL,
+    source TEXT NOT NULL,
+    raw INTEGER NOT NULL REFERENCES raw (id),
+    institution TEXT NOT NULL,
+    turn INTEGER NOT NULL,
+    deadline INTEGER NOT NULL,
+    names TEXT NOT NULL,
+    detail TEXT NOT NULL,
+    PRIMARY KEY (client, source)
+) STRICT;
+CREATE INDEX IF NOT EXISTS waiting_message_raw ON waiting_message (raw);
+CREATE INDEX IF NOT EXISTS waiting_message_names ON waiting_message (institution, turn, names);
+
 -- The messages of this node's own clients, with their processing state. `said` has their contents. source: digest of
 -- the raw bytes. echo: JSON, the fields that answers repeat. fate: the state (node.pipeline.history.message_state). reference: the
 -- message's own, where this node answered it without the ledger.

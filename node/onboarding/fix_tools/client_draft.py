@@ -80,6 +80,8 @@ def draft_client_file(parties: LogParties, heard: Sequence[RecordedHeader]) -> C
     draft.put(
         "", "mappings", example.mappings, InferenceConfidence.CERTAIN, "the shipped ones for this version"
     )
+    wait, why = round(example.unknown_code_wait_seconds or 0), "for a new fund or security to be added"
+    draft.put("", "unknown_code_wait_seconds", wait, InferenceConfidence.GUESS, why)
     _put_messages(draft, parties, heard, example)
     _put_link(draft, parties, heard)
     return draft

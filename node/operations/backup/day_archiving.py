@@ -45,6 +45,7 @@ from node.core.store.bundle_files import NewGroup, last_bundle, record_file
 from node.core.store.bundles import Bundle
 from node.core.store.connections import connect
 from node.core.store.locator import LOCATOR_FILE, Locator
+from node.core.store.raw_table import NOTHING_HELD
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, Store, fetch_all, read_store
 from node.operations.backup.background_work import ThrottledRunner
@@ -62,7 +63,7 @@ _COPIED_BYTES = 2**20
 _IS_ON_LEDGER = "id IN (SELECT raw FROM submission JOIN said USING (source) WHERE raw = id)"
 _IS_DONE = f"CASE state WHEN 'ordered' THEN {_IS_ON_LEDGER} ELSE state = 'answered' END"
 _MAY_GO = {
-    "raw": f"sealed_key IS NULL AND length(bytes) > 0 AND {_IS_DONE} AND id NOT IN (SELECT raw FROM part)",  # noqa: S608 - constants
+    "raw": f"sealed_key IS NULL AND length(bytes) > 0 AND {_IS_DONE} AND {NOTHING_HELD}",
     "delivery": "sealed_key IS NULL AND length(bytes) > 0 AND delivered IS NOT NULL",
     BLOCKS: "length(block) > 0",
 }

@@ -20,6 +20,7 @@ from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, StoreError, read_store
 from node.core.store.write_lock import WriteLock
 from node.operations.recovery.restore import move_store_aside
+from node.pipeline.history.waiting_messages import list_institutions
 from node.pipeline.publishing.unconfirmed_blocks import FIRST
 
 KEPT: Final = ("setting", "raw", "submission", "part", "outbox", "flight", "delivery", "unwritten")
@@ -58,6 +59,11 @@ def downgrade(data_folder: Path) -> Path:
                 raise StoreError("the members have enabled takeover, which no earlier release can follow")
             if reading.execute(_RELATIONSHIP_ENDED).fetchone():
                 raise StoreError("a firm has ended a relationship, which no earlier release can follow")
+            if list_institutions(reading):
+                raise StoreError(
+                    "messages wait for unknown codes, and an earlier release would lose them: run the node "
+                    "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
+                )
         new.unlink(missing_ok=True)
         try:
             _write(new, store)
@@ -94,6 +100,7 @@ def _write(new: Path, store: Path) -> None:
         reading.execute("DELETE FROM older.setting WHERE name <> ?", (NETWORK,))
         reading.execute("DELETE FROM older.outbox WHERE kind = 'standing'")  # others publish it too
         reading.execute("DELETE FROM older.outbox WHERE kind = 'dispatch'")  # its replay derives them
+        reading.execute("UPDATE older.outbox SET kind = 'public' WHERE kind = 'record'")
         reading.execute(declare(_DEALT_WITH, "raw submission"))
         reading.execute("COMMIT")
 

@@ -40,7 +40,7 @@ from node.pipeline.publishing.unconfirmed_blocks import TABLES
 # Rows are never deleted from these: a missing number is a lost row, and rows on an unreachable page are still
 # valid. Rows of the others come and go.
 APPEND_ONLY = ("raw", "submission", "delivery", "unwritten", "refused", "sealed_day")
-TRANSIENT = ("part", "outbox", *TABLES, "set_aside", "lapsed_approval", "swift_message")
+TRANSIENT = ("part", "outbox", *TABLES, "set_aside", "lapsed_approval", "swift_message", "waiting_message")
 BUNDLES = ("bundle_file", "bundle_group", "recalled_bundle")  # needed only to read the archived trades
 KEPT_SETTINGS = ("network", FOLDER, RENAMED, CLIENT_STARTS, ABANDONED, *SETTINGS)
 SPANS_MAX = 1_000
@@ -164,6 +164,7 @@ def salvage(damaged: Path, fresh: sqlite3.Connection, days: ArchivedDayFiles | N
             _of_tree(pages, fresh, read_table_shape(fresh, name), roots)
     _keep_archived(fresh, found, days or ArchivedDayFiles())
     dropped = fresh.execute(declare("DELETE FROM part WHERE raw NOT IN (SELECT id FROM raw)", "raw")).rowcount
+    fresh.execute(declare("DELETE FROM waiting_message WHERE raw NOT IN (SELECT id FROM raw)", "raw"))
     report = SalvageReport(
         tables=tuple(_build_report(fresh, one) for one in found),
         lost_arrivals=tuple(arrivals[:NAMED_MAX]),

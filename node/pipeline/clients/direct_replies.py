@@ -3,7 +3,7 @@
 Each sentence of the text is written where the fault is found; problem_text joins them.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from adapters.format import NativeMessage
 from adapters.mapping.mapping import MappingResult, read_reference
@@ -21,12 +21,16 @@ NO_REFERENCE = "UNKNOWN"
 
 @dataclass(frozen=True, slots=True)
 class DirectReply:
-    """A rejection or other reply that this node sends without the ledger. name: the mapping to use."""
+    """A rejection or other reply that this node sends without the ledger. name: the mapping to use.
+
+    content: of a rejected message, as far as it could be read.
+    """
 
     name: str
     echo: dict[str, str]
     answer: Answer
     fate: MessageState = MessageState.ANSWERED
+    content: MappingResult | None = field(default=None, compare=False, repr=False)
 
 
 def build_rejection(
@@ -56,7 +60,9 @@ def build_rejection(
     if replaced := read_reference({"reference": said.document.get("replaces")}):
         echo = {**echo, REPLACES: replaced}
     fits_no_answer = unread or not said.reference
-    return DirectReply("" if client.format.last_refusal and fits_no_answer else name, echo, answer)
+    return DirectReply(
+        "" if client.format.last_refusal and fits_no_answer else name, echo, answer, content=said
+    )
 
 
 def build_recorded_receipt(

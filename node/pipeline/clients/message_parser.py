@@ -160,6 +160,16 @@ class MessageParser:
         self._speaks_for = speaks_for
 
     @property
+    def directory(self) -> MasterDataIndex:
+        """The reference data by which codes are resolved."""
+        return self._directory
+
+    @property
+    def revision(self) -> tuple[object, ...]:
+        """A value that changes whenever an unknown code may have become known."""
+        return self, self._contract()
+
+    @property
     def contract(self) -> str | None:
         """The network's matching version."""
         return self._contract()

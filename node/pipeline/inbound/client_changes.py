@@ -21,7 +21,7 @@ from node.core.store import delivery_table, part_table, raw_table, set_aside, sw
 from node.core.store.store import Store, read_setting, save_setting
 from node.pipeline.clients import rejection_log
 from node.pipeline.clients.client import Client
-from node.pipeline.history import message_state
+from node.pipeline.history import message_state, waiting_messages
 from node.pipeline.history.client_starts import record_client_starts
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -131,5 +131,6 @@ def _rename(connection: sqlite3.Connection, old: str, new: str) -> None:
         swift_table,
         rejection_log,
         set_aside,
+        waiting_messages,
     ):
         owner.rename_client(connection, old, new)

@@ -1,7 +1,7 @@
 """Take a client's bytes to the outbox, or to a rejection in the client's own format.
 
     stored -> ordered    in the outbox, for the ledger
-           -> held       a part whose other parts are still missing
+           -> held       a part whose other parts are still missing, or a message with an unknown code
            -> answered   rejected, or it has nothing for the ledger
 
 Parsing runs outside the writer's thread. Its result is stored in one transaction with the new state, so after
@@ -37,6 +37,7 @@ from node.pipeline.clients.message_parser import (
     get_reference,
 )
 from node.pipeline.history.message_state import MessageState
+from node.pipeline.history.waiting_messages import list_arrivals
 from node.pipeline.inbound.failed_messages import (
     read_one_by_one,
 )
@@ -44,14 +45,16 @@ from node.pipeline.inbound.large_files import LargeFileLoader
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
+from node.pipeline.inbound.waiting.journal import WaitingJournal, list_unpublished
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 from node.pipeline.publishing.replication import Replication
 
-LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages
+LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages and waiting ones
 HOLD_SECONDS = 10.0  # until an arrival that needs an archived day's file is tried again
 _HELD = "held client/"
 WORKED_OFF_LOOK_SECONDS = 0.05
+_ParsedBatch = Sequence[tuple[StoredArrival, Sequence[ReadItem]]]
 
 
 log = structlog.get_logger(__name__)
@@ -81,6 +84,7 @@ class MessageIntake:
         self._clients = clients
         self._store = store
         self._parser = parser
+        self._accepts = accepts
         self._processor = MessageProcessor(parser, clients, deliveries, accepts, own or OwnSubmissionCache())
         self._arrived = asyncio.Event()
         self._reading = asyncio.Lock()
@@ -205,6 +209,40 @@ class MessageIntake:
                 if await self._write_with_records(self._processor.process_overdue_parts):
                     self._changed.set()
 
+    def set_journal(self, journal: WaitingJournal) -> None:
+        """Have waiting messages recorded on the ledger."""
+        self._processor.gate.journal = journal
+
+    async def watch_waiting(self, caught_up: asyncio.Event) -> None:
+        """Resume waiting messages when reference data changes or their deadline passes, until cancelled."""
+        while True:
+            await caught_up.wait()  # the ledger may show that a lost host has ended their wait
+            async with self._reading:
+                is_busy = self._accepts() and await self._resume_waiting()
+            await asyncio.sleep(0 if is_busy else LOOK_SECONDS)
+
+    async def _resume_waiting(self) -> bool:
+        """Check one batch of arrivals with waiting messages; return whether any was due."""
+        gate, arrivals = self._processor.gate, self._store.read(list_arrivals)
+        revision, now = self._parser().revision if arrivals else None, epoch_microseconds()
+        states = {
+            raw: (revision, client, deadline <= now)
+            for raw, name, lei, deadline in arrivals
+            if (client := self._clients.get(name))
+            and client.institution.lei == lei
+            and name not in self._held
+        }
+        gate.checked = {raw: state for raw, state in gate.checked.items() if raw in states}
+        unsafe = self._store.read(list_unpublished) if len(gate.checked) < len(states) else set[str]()
+        early = {raw for raw, _, lei, _ in arrivals if lei in unsafe and raw not in gate.checked}
+        if not (due := [raw for raw in states if gate.checked.get(raw) != states[raw] and raw not in early]):
+            return False
+        batch = self._store.read(partial(raw_table.load_batch, raws=due))
+        gate.checked |= {raw.id: states[raw.id] for raw in batch}
+        read = await asyncio.to_thread(self._read, batch, [None] * len(batch))
+        await self._process(self._processor.resume_batch, read)
+        return True
+
     async def finish_retries(self) -> None:
         """Process the messages queued for a retry, and have waiting parts checked again."""
         async with self._reading:
@@ -235,27 +273,28 @@ class MessageIntake:
         if batch:
             sent = [ReceivedBytes(raw.client, raw.digest, raw.raw) for raw in batch]
             read = await asyncio.to_thread(self._read, batch, await self._beside.read(sent))
-            try:
-                await self._write_with_records(partial(self._processor.process_batch, read=read))
-            except Exception as error:  # noqa: BLE001 - retried one by one below
-                raise_if_fatal(error)
-                await self._process_separately(read)
-            self._changed.set()
-            if self._alarmed:
-                await self._clear_hold_alarms({raw.client for raw in batch} - self._held)
+            await self._process(self._processor.process_batch, read)
         return bool(batch)
 
-    async def _process_separately(self, read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]]) -> None:
+    async def _process(self, job: Callable[..., None], read: _ParsedBatch) -> None:
+        try:
+            await self._write_with_records(partial(job, read=read))
+        except Exception as error:  # noqa: BLE001 - retried one by one below
+            raise_if_fatal(error)
+            await self._process_separately(job, read)
+        self._changed.set()
+        if self._alarmed:
+            await self._clear_hold_alarms({raw.client for raw, _ in read} - self._held)
+
+    async def _process_separately(self, job: Callable[..., None], read: _ParsedBatch) -> None:
         """Set aside the messages that fail; hold a client if even that needs an archived day's file."""
         with suppress(ArchivedDayError):
-            await self._write_with_records(partial(self._processor.process_batch, read=read, isolate=True))
+            await self._write_with_records(partial(job, read=read, isolate=True))
             return
         for raw, items in read:
             if raw.client not in self._held:
                 try:
-                    await self._write_with_records(
-                        partial(self._processor.process_batch, read=[(raw, items)], isolate=True)
-                    )
+                    await self._write_with_records(partial(job, read=[(raw, items)], isolate=True))
                 except ArchivedDayError as error:
                     await self._hold(raw, error)
 

@@ -36,6 +36,7 @@ from node.pipeline.clients.message_parser import (
 from node.pipeline.history.by_reference import find_submissions, has_block, has_funds, with_unused_reference
 from node.pipeline.history.earlier_fund_messages import find_corrected_fund
 from node.pipeline.history.message_state import link_parts
+from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.inbound.multipart import (
     DecodedPartCache,
     describe_missing_parts,
@@ -76,7 +77,7 @@ class PartAssembler:
 
     def __init__(self, parser: Callable[[], MessageParser]) -> None:
         self._parser = parser
-        self._decoded = DecodedPartCache()
+        self.decoded = DecodedPartCache()
         # Per-batch caches. _alone: each part parsed by itself, by client and source. _joined: for parts that
         # arrived separately, the whole's reference and their content, by raw message and number.
         self._alone: dict[tuple[str, str], CheckedMessage] = {}
@@ -118,17 +119,17 @@ class PartAssembler:
                 )
                 if found is not None:
                     refused = _reply_to_repeated_part(
-                        client, item, self._read_alone(client, item).said, *found
+                        client, item, self.read_alone(client, item).said, *found
                     )
                     return [PartOutcome(raw, number, refused)]
         if not rule.last and part_table.list_held(connection, place.group, place.number):
-            said, problems = self._own_faults(connection, client, place.group, place.number, item)
+            said, problems = self.own_faults(connection, client, place.group, place.number, item)
             if problems:  # the part that it was to correct stays
                 return [PartOutcome(raw, number, _refusal_of_part(client, item, said, problems))]
         part_table.hold(
             connection, place, raw, number, own_reference(client.mapping(item.name), item.decoded)
         )
-        self._decoded.add(connection, client, raw, number, item)
+        self.decoded.add(connection, client, raw, number, item)
         if not part_table.is_complete(connection, place.group):
             return []
         return list(self._whole_trade(connection, client, place.group, PartOutcome(raw, number, item)))
@@ -147,13 +148,13 @@ class PartAssembler:
                 continue
             if (joined := self._joined.get((one.raw, one.number))) is not None:
                 key, said = joined
-                said = said if said.reference else self._read_alone(client, item).said
+                said = said if said.reference else self.read_alone(client, item).said
                 yield replace(one, item=_status_reply(client, item, said, f"received; {key} is complete"))
             elif (place := part_table.find_held(connection, one.raw, one.number)) and not _parts_rule(
                 client, item.name
             ).last:
                 group, number = place
-                said, problems = self._own_faults(connection, client, group, number, item)
+                said, problems = self.own_faults(connection, client, group, number, item)
                 if problems:
                     self._drop_wrong_parts(connection, group, [number])
                     yield replace(one, item=_refusal_of_part(client, item, said, problems))
@@ -212,21 +213,21 @@ class PartAssembler:
             named = [part for part in held if part.reference == asked.cancels]
             if group[2] == asked.cancels or rule.last or (rule.head_lacks and not named[0].number):
                 named = held
-            parts = [self._decoded.open(connection, client, group[1], part) for part in named]
+            parts = [self.decoded.open(connection, client, group[1], part) for part in named]
             part_table.drop(connection, group, [part.number for part in named])
             left = describe_missing_parts(connection, group, rule) if len(named) < len(held) else ""
             text = f"{asked.cancels} is taken back" + (f"; {group[2]} waits for {left}" if left else "")
             answer = _status_answer(asked.source, AnswerStatus.CANCELLED, text)
             yield PartOutcome(raw, number, DirectReply(asked.mapping, asked.echo, answer))
             for place, part in zip(named, parts, strict=True):
-                said = self._read_alone(client, part).said
+                said = self.read_alone(client, part).said
                 text = f"taken back by {asked.source.reference}"
                 told = _status_reply(client, part, said, text, AnswerStatus.CANCELLED)
                 yield PartOutcome(place.raw, place.item, told)
 
     def unaddressed_cancellation(self, client: Client, item: UnresolvedMessage) -> CancellationRequest | None:
         """Parse a message with an unknown counterparty as a cancellation; None if it is not one."""
-        said = self._read_alone(client, item).said
+        said = self.read_alone(client, item).said
         cancels = said.document.get("cancels")
         if said.kinds != (Kind.CANCELLATION,) or not isinstance(cancels, str):
             return None
@@ -235,11 +236,11 @@ class PartAssembler:
 
     def close(self) -> None:
         """Clear the per-batch caches."""
-        self._decoded.shrink()
+        self.decoded.shrink()
         self._alone.clear()
         self._joined.clear()
 
-    def _read_alone(self, client: Client, item: UnresolvedMessage) -> CheckedMessage:
+    def read_alone(self, client: Client, item: UnresolvedMessage) -> CheckedMessage:
         """Parse and check a part as if it were a whole message, with caching."""
         key = client.name, item.source
         if key not in self._alone:
@@ -247,7 +248,7 @@ class PartAssembler:
         return self._alone[key]
 
     def _items_alone(self, client: Client, item: UnresolvedMessage) -> Iterator[Item]:
-        checked = self._read_alone(client, item)
+        checked = self.read_alone(client, item)
         return self._parser().build_item(client, item.name, (item.decoded,), item.source, checked)
 
     def _standing_trade(
@@ -276,8 +277,8 @@ class PartAssembler:
         """Resubmit a trade that single parts repeat, so that the client gets its status."""
         found: list[PartOutcome] = []
         for part in part_table.list_held(connection, group) if not _parts_rule(client, group[1]).last else ():
-            item = self._decoded.open(connection, client, group[1], part)
-            said = self._read_alone(client, item).said
+            item = self.decoded.open(connection, client, group[1], part)
+            said = self.read_alone(client, item).said
             if messages := self._standing_trade(connection, client, item, said):
                 part_table.drop(connection, group, [part.number])
                 sender, echo = client.institution.lei, client.echo(item.name, item.decoded)
@@ -307,11 +308,12 @@ class PartAssembler:
         """
         held = part_table.list_held(connection, group)
         is_headless = bool(held and held[0].number)
-        if not held or not _parts_rule(client, group[1]).head_lacks:
+        is_waiting = has_waiting_part(connection, client.institution.lei, group)
+        if not held or not _parts_rule(client, group[1]).head_lacks or is_waiting:
             return
         if is_headless and (list_missing_parts(held) != (0,) or part_table.awaits_head(connection, group)):
             return
-        decoded = [self._decoded.open(connection, client, group[1], part).decoded for part in held]
+        decoded = [self.decoded.open(connection, client, group[1], part).decoded for part in held]
         for item in self._parser().read(client, group[1], decoded, digest_parts(held), None):
             if isinstance(item, ParsedSubmission):
                 part_table.drop(connection, group, [part.number for part in held])
@@ -329,7 +331,7 @@ class PartAssembler:
         held: Sequence[HeldPart],
         whole: str,
     ) -> None:
-        sources = [self._decoded.open(connection, client, group[1], part).source for part in held]
+        sources = [self.decoded.open(connection, client, group[1], part).source for part in held]
         named = ((source, client.name, part.raw) for source, part in zip(sources, held, strict=True))
         link_parts(connection, group[1], named, whole)
 
@@ -338,10 +340,10 @@ class PartAssembler:
     ) -> Iterator[PartOutcome]:
         """Yield a reply to the first held part that lists the missing parts."""
         held = part_table.list_held(connection, group)
-        if not held:  # complete by now
+        if not held or has_waiting_part(connection, client.institution.lei, group):
             return
-        part = self._decoded.open(connection, client, group[1], held[0])
-        said = self._read_alone(client, part).said
+        part = self.decoded.open(connection, client, group[1], held[0])
+        said = self.read_alone(client, part).said
         missing = describe_missing_parts(connection, group, _parts_rule(client, group[1]))
         text = f"{group[2]} still waits for {missing}"
         told = _status_reply(client, part, said, text, AnswerStatus.PENDING)
@@ -353,7 +355,7 @@ class PartAssembler:
     ) -> Iterator[PartOutcome]:
         """Combine all parts into one message, or reject the invalid ones while the rest wait."""
         held = part_table.list_held(connection, group)
-        parts = [self._decoded.open(connection, client, group[1], part) for part in held]
+        parts = [self.decoded.open(connection, client, group[1], part) for part in held]
         decoded = [part.decoded for part in parts]
         checked = self._parser().check(client, group[1], decoded, digest_parts(held))
         whole = list(self._parser().build_item(client, group[1], decoded, digest_parts(held), checked))
@@ -368,13 +370,13 @@ class PartAssembler:
                     if part.number and refused is None
                 }
                 self._note_what_parts_became(connection, client, group, held, digest_parts(held))
-            self._decoded.forget(held)
+            self.decoded.forget(held)
             yield from (replace(last, item=item) for item in whole)
             return
         wrong = self._wrong_parts(connection, client, group, parts, refused.answer.problems)
         self._drop_wrong_parts(connection, group, [held[at].number for at in wrong])
         for at, problems in wrong.items():
-            said = self._read_alone(client, parts[at]).said
+            said = self.read_alone(client, parts[at]).said
             yield PartOutcome(
                 held[at].raw, held[at].item, _refusal_of_part(client, parts[at], said, problems)
             )
@@ -390,9 +392,7 @@ class PartAssembler:
         """Assign the whole message's `problems` to the parts that cause them, by index."""
         if any(problem.field == "message" for problem in problems):  # no single part is at fault
             return dict.fromkeys(range(len(parts)), tuple(problems))
-        alone = {
-            at: self._own_faults(connection, client, group, at, part)[1] for at, part in enumerate(parts)
-        }
+        alone = {at: self.own_faults(connection, client, group, at, part)[1] for at, part in enumerate(parts)}
         if wrong := {at: found for at, found in alone.items() if found}:
             return wrong
         found: dict[int, tuple[Problem, ...]] = {}
@@ -412,7 +412,7 @@ class PartAssembler:
         if 0 in numbers:
             part_table.reject_head(connection, group)
 
-    def _own_faults(
+    def own_faults(
         self,
         connection: sqlite3.Connection,
         client: Client,
@@ -422,9 +422,9 @@ class PartAssembler:
     ) -> tuple[MappingResult, tuple[Problem, ...]]:
         """Return a part's content and the problems that are its alone. number: 0 for the head."""
         heads = part_table.list_held(connection, group, 0) if number else []
-        head = self._decoded.open(connection, client, item.name, heads[0]).decoded if heads else None
+        head = self.decoded.open(connection, client, item.name, heads[0]).decoded if heads else None
         checked = (
-            self._read_alone(client, item)
+            self.read_alone(client, item)
             if head is None
             else self._parser().check(client, item.name, (item.decoded,), item.source, head=head)
         )

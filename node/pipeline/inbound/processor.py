@@ -28,7 +28,14 @@ from node.pipeline.clients.message_parser import (
     reject_valid_message,
 )
 from node.pipeline.clients.network_reports import ParsedNetworkReport
-from node.pipeline.history.message_state import MessageState, find_processed_sources, record_message
+from node.pipeline.history import waiting_messages
+from node.pipeline.history.message_state import (
+    MessageState,
+    find_processed_sources,
+    is_processed,
+    record_message,
+)
+from node.pipeline.history.waiting_messages import WaitingMessage
 from node.pipeline.inbound.failed_messages import (
     SUPERSEDED,
     FailedMessage,
@@ -48,6 +55,8 @@ from node.pipeline.inbound.steps.counterparty import (
     find_counterparty,
 )
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
+from node.pipeline.inbound.waiting.gate import WaitingGate
+from node.pipeline.inbound.waiting.inspection import TradeItem
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission
@@ -82,6 +91,7 @@ class MessageProcessor:
         self._accepts = accepts
         self._own = own
         self._gathering = PartAssembler(parser)
+        self.gate = WaitingGate(parser, clients, deliveries, self._gathering)
         self._retried: dict[int, set[str] | None] = {}  # of the batch: see take_retries
         self._known: dict[int, set[str]] = {}  # of the batch: see find_processed_sources
 
@@ -97,22 +107,77 @@ class MessageProcessor:
             ids = [raw.id for raw, _ in read]
             self._known = find_processed_sources(connection, ids)
             self._retried = take_retries(connection, ids)
+            self.gate.begin_batch(connection)
             unknown = {raw.id: self._select(raw, items) for raw, items in read}
             for raw, items in read:
                 new, states = unknown[raw.id], set[str]()
                 for number, item in new:
                     with self._isolated(connection, raw, {number: item}) if isolate else nullcontext():
-                        states.add(self.process_item(connection, raw, number, item))
+                        states.add(self._screen(connection, raw, number, item))
                 if len(new) < len(items):
                     states.add("ordered")  # its state before a part was lost
-                state = (
-                    "ordered" if "ordered" in states else HELD if is_held(connection, raw.id) else ANSWERED
-                )
-                raw_table.set_state(connection, raw.id, state)
+                _save_state(connection, raw.id, states)
             for raw, _ in read:
                 self._review(connection, raw, unknown[raw.id], isolate=isolate)
             raw_table.release_held(connection, ANSWERED)
+            self.gate.end_batch(connection)
             self._known, self._retried = {}, {}
+
+    def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
+        """Process a new message, unless it has to wait for a code."""
+        client = self._clients[raw.client]
+        if self.gate.is_concerned(client, item) and self._accepts():
+            item = item.parse() if isinstance(item, UnchangedSubmission) else item
+            if isinstance(item, TradeItem):
+                if (screened := self.gate.screen(connection, client, raw.id, _source(item), item)) is None:
+                    return HELD
+                item = screened
+        return self.process_item(connection, raw, number, item)
+
+    def resume_batch(
+        self,
+        connection: sqlite3.Connection,
+        read: Sequence[tuple[StoredArrival, Sequence[ReadItem]]],
+        *,
+        isolate: bool = False,
+    ) -> None:
+        """Process those waiting messages of some arrivals that can go on now, or are overdue."""
+        with closing(self._gathering):
+            self._known, self._retried = {}, {}
+            self.gate.begin_batch(connection)
+            for raw, items in read:
+                found = {_source(item): (number, item) for number, item in enumerate(items)}
+                states, ended = {raw_table.read_column(connection, raw.id, "state")}, dict[int, ReadItem]()
+                for one in waiting_messages.list_in_arrival(connection, raw.id):
+                    number, item = found.get(one.source, (0, None))
+                    own = {number: item} if item is not None else {}
+                    state: str | None = ANSWERED  # if it is set aside
+                    with self._isolated(connection, raw, own) if isolate else nullcontext():
+                        state = self._resume(connection, raw, number, one, item)
+                    if state is not None:
+                        self.gate.end(connection, one)
+                        states.add(state)
+                        ended |= own
+                if ended or not waiting_messages.list_in_arrival(connection, raw.id):
+                    _save_state(connection, raw.id, states)
+                    self._review(connection, raw, list(ended.items()), isolate=isolate)
+                    self._gathering.reset_overdue()
+            raw_table.release_held(connection, ANSWERED)
+
+    def _resume(
+        self,
+        connection: sqlite3.Connection,
+        raw: StoredArrival,
+        number: int,
+        one: WaitingMessage,
+        item: ReadItem | None,
+    ) -> str | None:
+        """Process a waiting message and return its arrival's state; None if it goes on waiting."""
+        if is_processed(connection, one.source, one.client):  # by a host that was lost
+            return "ordered"
+        if item is None or isinstance(item, TradeItem):
+            item = self.gate.resume(connection, one, item)
+        return self.process_item(connection, raw, number, item) if item is not None else None
 
     def process_overdue_parts(self, connection: sqlite3.Connection) -> bool:
         """Assemble or send reminders for overdue parts; return whether anything was queued."""
@@ -350,6 +415,12 @@ class MessageProcessor:
         """Return whether this trade was assembled from the same arrival before a takeover or a restore."""
         known = self._known.get(one.raw, ()) if one.raw not in self._retried else ()
         return isinstance(one.item, ParsedSubmission) and one.item.source in known
+
+
+def _save_state(connection: sqlite3.Connection, raw: int, states: set[str]) -> None:
+    """Set an arrival's state from those of its messages. The batch's end releases it if none is held."""
+    is_open = "ordered" not in states and (HELD in states or is_held(connection, raw))
+    raw_table.set_state(connection, raw, "ordered" if "ordered" in states else HELD if is_open else ANSWERED)
 
 
 def _source(item: ReadItem) -> str:

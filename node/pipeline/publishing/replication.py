@@ -8,7 +8,6 @@ records of its institution are on the ledger, where they survive the loss of thi
 import asyncio
 import datetime
 import json
-import secrets
 import sqlite3
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
@@ -25,7 +24,7 @@ from adapters.messages import CodedText
 from node.core.store.alarms import sync_alarms
 from node.core.store.replicated_rows import ChangeRecorder, RowChange, stop_recording
 from node.core.store.store import Store, StoreError, fetch_all, read_setting, save_setting
-from node.pipeline.publishing.host_records import RECORD_BYTES_MAX, HostRecords
+from node.pipeline.publishing.host_records import HostRecords
 from node.pipeline.publishing.host_state import RESTORING, is_following, read_active_host
 from node.pipeline.publishing.lease import HostLease
 from node.pipeline.publishing.outbox import name_arrivals, remove_records
@@ -38,7 +37,7 @@ from node.pipeline.publishing.replicated_files import (
     read_stamps,
     save_stamp,
 )
-from node.pipeline.publishing.standby_updates import CLIENTS, HEAD, TOPIC, UNCERTAIN, UpdateKind
+from node.pipeline.publishing.standby_updates import CLIENTS, TOPIC, UNCERTAIN, UpdateKind, split_update
 
 FILES_SECONDS: Final = 0.5
 REPEATS_SECONDS: Final = 120
@@ -231,11 +230,8 @@ class StandbyReplication(Replication):
         self, connection: sqlite3.Connection, lei: str, kind: UpdateKind, *arguments: Any
     ) -> int | None:
         """Queue an update, in as many records as it needs; return the outbox row of the last."""
-        update, size = cbor2.dumps([kind.value, *arguments]), RECORD_BYTES_MAX - HEAD.size
-        name, count, day = secrets.token_bytes(8), -(-len(update) // size), self._today()
-        row = None
-        for number in range(count):
-            content = HEAD.pack(name, number, count) + update[number * size : (number + 1) * size]
+        row, day = None, self._today()
+        for content in split_update(cbor2.dumps([kind.value, *arguments])):
             if (row := self._records.queue(connection, lei, day, TOPIC, content)) is None:
                 log.warning("the standby gets no changes: this node lacks the day key", institution=lei)
                 return None

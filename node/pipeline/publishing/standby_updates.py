@@ -7,9 +7,10 @@ active host does. They wait in its queue until an update says that they were del
 import base64
 import hashlib
 import json
+import secrets
 import sqlite3
 import struct
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from enum import StrEnum
 from pathlib import Path
 from typing import Any, Final
@@ -36,6 +37,7 @@ from node.pipeline.history.after_restore import (
     read_last_delivered,
     rewind_last_delivered,
 )
+from node.pipeline.publishing.host_records import RECORD_BYTES_MAX
 from node.pipeline.publishing.host_state import is_following, read_active_host
 from node.pipeline.publishing.replicated_files import FilePiece, FileStamp, save_stamp, write_piece
 
@@ -74,7 +76,7 @@ class StandbyUpdates:
 
     def __call__(self, connection: sqlite3.Connection, record: bytes) -> None:
         """Keep a record, and apply its update if that is complete. Raises StandbyFileError."""
-        if not is_following(connection) or (update := _join(connection, record)) is None:
+        if not is_following(connection) or (update := join_records(connection, record)) is None:
             return
         _queue_new_answers(connection)
         if (restart := read_setting(connection, _RESTART)) is not None:
@@ -127,7 +129,15 @@ def retry_update(connection: sqlite3.Connection, item: WorkItem) -> None:
     apply_change(connection, RowChange(*cbor2.loads(bytes.fromhex(item.detail))))
 
 
-def _join(connection: sqlite3.Connection, record: bytes) -> bytes | None:
+def split_update(update: bytes) -> Iterator[bytes]:
+    """Split an update into as many records as it needs."""
+    size = RECORD_BYTES_MAX - HEAD.size
+    name, count = secrets.token_bytes(8), -(-len(update) // size)
+    for number in range(count):
+        yield HEAD.pack(name, number, count) + update[number * size : (number + 1) * size]
+
+
+def join_records(connection: sqlite3.Connection, record: bytes) -> bytes | None:
     """Return the update that a record completes, if any."""
     name, number, count = HEAD.unpack_from(record)
     content, prefix = record[HEAD.size :], f"{_RECORDS}{name.hex()}/"

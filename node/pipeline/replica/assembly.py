@@ -34,6 +34,7 @@ from node.pipeline.contracts.records import MatchStateCache
 from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion, VersionSelector, installed_contracts
 from node.pipeline.inbound.client_changes import separate_client_data
+from node.pipeline.inbound.waiting.journal import PURPOSE, restore_waiting
 from node.pipeline.match_workers.pool import MatchWorkerPool
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.block_builder import BlockKey
@@ -100,7 +101,8 @@ async def build_replica(
     midnight = datetime.combine(today, time.min, ZoneInfo(network.time_zone))
     boxes = SelfCipher(register.id, settings.sp, ring)
     replica.own.read_origins(OriginRecorder(boxes), to_microseconds(midnight))
-    replica.own.read_records(HostRecords(boxes, records).restore_from)
+    waiting = partial(restore_waiting, SelfCipher(register.id, settings.sp, ring, PURPOSE))
+    replica.own.read_records(waiting, HostRecords(boxes, records).restore_from)
     replica.own.after_restore = DispatchRecovery(deliveries, handlers.instructing).finish
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)

@@ -36,6 +36,7 @@ from node.pipeline.contracts.matching_status import (
     find_matching_wait,
     list_version_warnings,
 )
+from node.pipeline.history.waiting_messages import has_waiting_part
 from node.pipeline.inbound.large_files import FileProgress, list_file_progress
 from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
@@ -71,6 +72,7 @@ from node.reporting.inspection.members import (
 from node.reporting.inspection.possible_loss import find_possible_loss
 from node.reporting.inspection.processes import NodeProcess, list_processes
 from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.unknown_codes import AwaitedCode, find_missing_securities, list_awaited_codes
 
 SILENT_SECONDS_MAX = 15.0
 UNREAD_SECONDS_MAX = 60.0
@@ -130,7 +132,7 @@ class NodeStatus(OutputModel):
     matching version awaited. votes: proposals on which this member has yet to vote. findings: problems that
     need attention; empty if all is well. coded_findings: the findings with their codes.
     host: its role, if it runs with [standby]. archive_disk: the
-    disk of archived days, if it is not that of the data folder.
+    disk of archived days, if it is not that of the data folder. unknown_codes: those for which messages wait.
     """
 
     sp: str
@@ -173,6 +175,7 @@ class NodeStatus(OutputModel):
     trades: dict[str, int]
     awaiting_trust_bank: int = 0
     without_sender: int = 0
+    unknown_codes: tuple[AwaitedCode, ...] = ()
     findings: tuple[str, ...]
     coded_findings: tuple[StatusFinding, ...] = ()
 
@@ -189,14 +192,14 @@ def read_node_status(
     clock = read_time_status(connection, [one.sp for one in register.now.members], own=view.settings.sp)
     waits, expiring = find_matching_wait(connection, register.contracts, at.size), _expiring(view)
     standing = list_member_statuses(connection, register, at.size)
-    alarms = _alarms(connection, running=running)
+    alarms, codes = _alarms(connection, running=running), list_awaited_codes(view)
     findings = (
         *map(_finding, _pulse_findings(view, pulse, running=running)),
         *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
         *(StatusFinding(text=one.text, code=one.code, parameters=one.parameters) for one in alarms),
         *map(_finding, chain(time_findings(clock, view.network.time_zone), map(describe_expiry, expiring))),
         *map(_finding, chain(list_version_warnings(register, at.size), _store_findings(view, queues))),
-        *map(_finding, _waiting_findings(view, counted["without_sender"])),
+        *map(_finding, _waiting_findings(view, counted["without_sender"], codes)),
     )
     return NodeStatus(
         sp=view.settings.sp,
@@ -223,7 +226,7 @@ def read_node_status(
         **_of_heartbeat(pulse),
         **_of_disks(view),
         host=read_host_status(folder) if pulse and view.settings.standby else None,
-        **counted,
+        **counted | {"unknown_codes": codes},
         findings=tuple(one.text for one in findings),
         coded_findings=findings,
     )
@@ -377,11 +380,18 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
             )
 
 
-def _waiting_findings(view: StoreReader, without_sender: int) -> Iterator[CodedText]:
-    """Yield findings for trades with overdue parts or an unknown sending client."""
+def _waiting_findings(
+    view: StoreReader, without_sender: int, codes: Sequence[AwaitedCode]
+) -> Iterator[CodedText]:
+    """Yield findings for trades with overdue parts, an unknown security or an unknown sending client."""
+    yield from find_missing_securities(codes, view.network.time_zone)
     now, waiting = current_time(), list_incomplete(view.connection)
     for client in view.settings.clients:
-        since = {key: from_microseconds(last) for (name, _, key), last in waiting if name == client.name}
+        since = {
+            group[2]: from_microseconds(last)
+            for group, last in waiting
+            if group[0] == client.name and not has_waiting_part(view.connection, client.institution, group)
+        }
         late = {
             key: at for key, at in since.items() if (now - at).total_seconds() > client.missing_after_seconds
         }

@@ -20,7 +20,7 @@ class AnswerHead(OutputModel):
 
 
 class SubmissionShown(OutputModel):
-    """A submission. state: stored, ordered (on its way to the ledger) or answered (rejected).
+    """A submission. state: stored, held (pending), ordered (on its way to the ledger) or answered (rejected).
 
     received: when it arrived, or first arrived if the same bytes were sent several times.
     """

@@ -1,0 +1,163 @@
+"""Writes and queries the table `waiting_message`: client messages that wait for an unknown code."""
+
+import json
+import sqlite3
+from collections.abc import Iterable
+from datetime import date
+from typing import Literal
+
+from pydantic import BaseModel
+
+from canonical.message import Kind
+from node.core.store.part_table import PartGroup
+from node.core.store.statements import declare
+from node.core.store.store import fetch_all
+from node.pipeline.history.message_state import REPLACES, MessageState, record_message
+
+
+class UnknownCode(BaseModel, frozen=True):
+    """A code that reference data lacks. investor: the LEI of a fund's asset manager. scheme: of a fund."""
+
+    kind: Literal["fund", "security"]
+    code: str
+    investor: str = ""
+    scheme: str = ""
+
+
+class MessageOutline(BaseModel, frozen=True):
+    """The references by which a message relates to others of its sender. Unknown values are empty.
+
+    target: the reference that it replaces or cancels as a whole. cited: all references that it names. funds:
+    its funds' own references. group: the key that it shares with the other parts of a multi-part message.
+    number: among those, from 0. has_head: part 0 stands for the whole block.
+    is_fragment: the parts have no numbers and share one reference.
+    """
+
+    reference: str
+    kinds: tuple[Kind, ...]
+    counterparty: str = ""
+    trade_date: date | None = None
+    target: str = ""
+    cited: tuple[str, ...] = ()
+    funds: tuple[str, ...] = ()
+    links: tuple[str, ...] = ()
+    group: str = ""
+    number: int | None = None
+    has_head: bool = False
+    is_fragment: bool = False
+
+    @property
+    def is_cancellation(self) -> bool:
+        """Whether the message only cancels another."""
+        return self.kinds == (Kind.CANCELLATION,)
+
+    @property
+    def names(self) -> set[str]:
+        """The references and links of which two related messages share at least one."""
+        return {self.reference, self.group, *self.cited, *self.links} - {""}
+
+
+class WaitingMessage(BaseModel, frozen=True):
+    """A message that waits. Times are in microseconds since 1970.
+
+    turn: orders an institution's messages; a resend inherits it. original: the outline's target or, if that
+    was itself superseded while waiting, what that was to replace. codes: empty if it only waits its turn.
+    """
+
+    client: str
+    source: str
+    raw: int
+    institution: str
+    turn: int
+    deadline: int
+    mapping: str
+    echo: dict[str, str]
+    outline: MessageOutline
+    original: str = ""
+    codes: tuple[UnknownCode, ...] = ()
+
+
+def save(connection: sqlite3.Connection, one: WaitingMessage) -> None:
+    """Store a waiting message, and record it as answered without the ledger."""
+    names = "\n".join(("", *sorted(one.outline.names.union(one.outline.funds, [one.original])), ""))
+    detail = one.model_dump_json(exclude={"client", "raw"}, exclude_defaults=True)
+    connection.execute(
+        "INSERT OR REPLACE INTO waiting_message VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+        (one.client, one.source, one.raw, one.institution, one.turn, one.deadline, names, detail),
+    )
+    record_message(
+        connection,
+        one.source,
+        one.client,
+        MessageState.ANSWERED,
+        mapping=one.mapping,
+        echo={**one.echo, REPLACES: one.original},
+        raw=one.raw,
+        reference=one.outline.reference,
+    )
+
+
+def delete(connection: sqlite3.Connection, one: WaitingMessage) -> None:
+    """Delete a message that waits no longer."""
+    query = "DELETE FROM waiting_message WHERE client = ? AND source = ?"
+    connection.execute(query, (one.client, one.source))
+
+
+def rename_client(connection: sqlite3.Connection, old: str, new: str) -> None:
+    """Move a client's waiting messages to another client name."""
+    connection.execute("UPDATE waiting_message SET client = ? WHERE client = ?", (new, old))
+
+
+def count_waiting(connection: sqlite3.Connection, institution: str) -> tuple[int, int]:
+    """Return the number of an institution's waiting messages, and their last turn."""
+    query = "SELECT COUNT(*), IFNULL(MAX(turn), 0) FROM waiting_message WHERE institution = ?"
+    [(count, turn)] = fetch_all(connection, query, institution)
+    return count, turn
+
+
+def list_institutions(connection: sqlite3.Connection) -> set[str]:
+    """Return the LEIs of the institutions that have a waiting message."""
+    return {lei for (lei,) in fetch_all(connection, "SELECT DISTINCT institution FROM waiting_message")}
+
+
+def list_arrivals(connection: sqlite3.Connection) -> list[tuple[int, str, str, int]]:
+    """List number, client, institution and last deadline of the read arrivals in which a message waits."""
+    query = """SELECT raw, raw.client, institution, MAX(deadline) FROM waiting_message
+        CROSS JOIN raw ON raw.id = raw WHERE state <> 'stored' GROUP BY raw ORDER BY MIN(turn)"""
+    return fetch_all(connection, declare(query, "raw"))
+
+
+def list_waiting(connection: sqlite3.Connection, institution: str) -> list[WaitingMessage]:
+    """List an institution's waiting messages in order."""
+    return _load(connection, "institution = ?", institution)
+
+
+def list_in_arrival(connection: sqlite3.Connection, raw: int) -> list[WaitingMessage]:
+    """List the waiting messages of one arrival in order."""
+    return _load(connection, "raw = ?", raw)
+
+
+def list_named(
+    connection: sqlite3.Connection, institution: str, names: Iterable[str]
+) -> list[WaitingMessage]:
+    """List in order an institution's waiting messages that have one of these references or links."""
+    among = """rowid IN (SELECT own.rowid FROM json_each(?) CROSS JOIN waiting_message AS own
+        WHERE institution = ? AND instr(names, value))"""
+    return _load(connection, among, json.dumps([f"\n{name}\n" for name in names]), institution)
+
+
+def has_waiting_part(connection: sqlite3.Connection, institution: str, group: PartGroup) -> bool:
+    """Return whether a part of a multi-part message waits."""
+    named = list_named(connection, institution, [group[2]])
+    return any((one.client, one.mapping, one.outline.group) == group for one in named)
+
+
+def find(connection: sqlite3.Connection, client: str, source: str) -> WaitingMessage | None:
+    """Return a client's message if it waits."""
+    return next(iter(_load(connection, "client = ? AND source = ?", client, source)), None)
+
+
+def _load(connection: sqlite3.Connection, condition: str, *values: str | int) -> list[WaitingMessage]:
+    query = f"""SELECT json_set(detail, '$.client', client, '$.raw', raw) FROM waiting_message
+        WHERE {condition} ORDER BY turn"""  # noqa: S608 - constants
+    return [WaitingMessage.model_validate_json(text) for (text,) in fetch_all(connection, query, *values)]

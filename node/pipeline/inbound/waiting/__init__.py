@@ -1,0 +1,7 @@
+"""Messages that wait until an unknown fund or security is added.
+
+gate         decides whether a message goes on, waits, or supersedes one that waits
+inspection   finds a message's references and unknown codes
+relations    tells from their references how two messages relate
+journal      records waiting messages on the ledger, for a restore
+"""

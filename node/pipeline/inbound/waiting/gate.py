@@ -1,0 +1,348 @@
+"""Decide whether a client's message goes on, waits for an unknown code, or supersedes one that waits.
+
+A waiting message has had no effect. When reference data changes it is parsed again from its bytes, and takes
+the usual route. At its deadline it takes that route too, and so gets the usual rejection.
+
+"Pending", and the answer to its cancellation, come from `resume`: by then the journal is on the ledger.
+"""
+
+import sqlite3
+from collections.abc import Callable, Mapping, Sequence
+from datetime import UTC
+from typing import Final
+
+from adapters.bounded_problem import build_problem
+from adapters.clock import epoch_microseconds
+from adapters.mapping.mapping import MappingResult
+from adapters.messages import CodedText, code_of, translate
+from canonical.answer import Answer, AnswerStatus
+from canonical.message import Cancellation
+from canonical.problems import Rule
+from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.store import part_table, raw_table
+from node.core.store.part_table import PartGroup
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
+from node.pipeline.history import waiting_messages
+from node.pipeline.history.by_reference import find_submissions
+from node.pipeline.history.message_state import is_processed
+from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.inbound.multipart import ANSWERED
+from node.pipeline.inbound.part_assembly import PartAssembler
+from node.pipeline.inbound.steps.correction import is_reference_known
+from node.pipeline.inbound.waiting.inspection import Inspection, MessageInspector, TradeItem
+from node.pipeline.inbound.waiting.journal import WaitingJournal
+from node.pipeline.inbound.waiting.relations import (
+    is_resend,
+    is_withdrawn_by,
+    may_share_counterparty,
+    must_follow,
+)
+from node.pipeline.outbound.deliveries import DeliveryRouter
+from node.pipeline.outbound.retryable import queue_reply
+
+WAITING_MAX: Final = 2_000  # messages of one institution
+_CODES_NAMED: Final = 3  # in an answer
+
+
+class WaitingGate:
+    """Screens messages before they are processed. Used by one store job at a time.
+
+    journal: None in tools without a ledger. checked: for each arrival, the state of reference data and
+    deadline in which its waiting messages could not go on.
+    """
+
+    def __init__(
+        self,
+        parser: Callable[[], MessageParser],
+        clients: Mapping[str, Client],
+        deliveries: DeliveryRouter,
+        parts: PartAssembler,
+    ) -> None:
+        self.journal: WaitingJournal | None = None
+        self.checked: dict[int, object] = {}
+        self._clients = clients
+        self._deliveries = deliveries
+        self._inspector = MessageInspector(parser, parts)
+        self._behind: dict[str, set[int]] = {}  # by source: the arrivals that wait for that message
+        self._institutions = set[str]()  # those with a waiting message
+        self._unrecorded: dict[int, str] = {}  # of the batch: arrivals for the journal, with their LEI
+        self._now = 0
+
+    def begin_batch(self, connection: sqlite3.Connection) -> None:
+        """Prepare for a batch of messages."""
+        self._institutions, self._unrecorded = waiting_messages.list_institutions(connection), {}
+        self._now = epoch_microseconds()
+
+    def end_batch(self, connection: sqlite3.Connection) -> None:
+        """Record the batch's waiting messages on the ledger, behind its submissions."""
+        if self.journal is not None:
+            for raw, lei in self._unrecorded.items():
+                self.journal.record_arrival(connection, lei, raw)
+
+    def is_concerned(self, client: Client, item: object) -> bool:
+        """Return whether a message needs screening."""
+        if client.settings.drop_copy:
+            return False
+        if client.institution.lei in self._institutions:
+            return True
+        return bool(client.settings.unknown_code_wait_seconds) and self._inspector.may_lack_code(client, item)
+
+    def screen(
+        self, connection: sqlite3.Connection, client: Client, raw: int, source: str, item: TradeItem
+    ) -> TradeItem | None:
+        """Return what to process for a new message; None if it waits."""
+        found, related = self._inspect(connection, client, item)
+        seconds, outline = client.settings.unknown_code_wait_seconds or 0, found.outline
+        if not (found.is_sound or outline.is_fragment) or (found.codes and not seconds):
+            return found.item
+        if not (found.codes or related) or is_processed(connection, source, client.name):
+            return item
+        count, last = waiting_messages.count_waiting(connection, client.institution.lei)
+        new = WaitingMessage(
+            client=client.name,
+            source=source,
+            raw=raw,
+            institution=client.institution.lei,
+            turn=max(self._now, last + 1),
+            deadline=self._now + round(seconds * 1_000_000),
+            mapping=item.name,
+            echo=client.echo(item.name, item.decoded) if isinstance(item, UnresolvedMessage) else item.echo,
+            outline=outline,
+            original=outline.target,
+        )
+        if ended := _list_superseded(connection, new, related):
+            new = self._supersede(connection, new, ended)
+            if outline.is_fragment:  # it was inspected with the superseded message's fragments
+                found = self._inspector.inspect(connection, client, item)
+        new = new.model_copy(update={"codes": found.codes})
+        ahead = self._find_ahead(new, [one for one in related if one not in ended])
+        self._note_parts(connection, new, related)
+        if not found.is_sound or not (found.codes or ahead or _cancels_waiting(new)):
+            return _retarget(found.item, new)
+        if count - len(ended) >= WAITING_MAX:
+            return found.item if found.codes else _reject(client, new, CodedText("waiting_too_many"))
+        self._unrecorded[raw] = new.institution
+        waiting_messages.save(connection, new)
+        self._institutions.add(new.institution)
+        return None
+
+    def resume(
+        self, connection: sqlite3.Connection, one: WaitingMessage, item: TradeItem | None
+    ) -> TradeItem | None:
+        """Return what to process for a waiting message, and then to `end`; None if it goes on waiting.
+
+        item: the message, parsed again; None if the client's present settings no longer read it.
+        """
+        client = self._clients[one.client]
+        if _cancels_waiting(one):
+            text = CodedText("waiting_cancelled", reference=one.outline.target)
+            return DirectReply(one.mapping, one.echo, _answer(client, one, AnswerStatus.CANCELLED, text))
+        if item is None:
+            return _reject(client, one, CodedText("waiting_unreadable"))
+        found = self._inspector.inspect(connection, client, item, one.outline.counterparty)
+        if not found.is_sound or (found.codes and one.deadline <= self._now):
+            return found.item
+        if one.codes and one.deadline <= self._now:  # a lost host may have rejected it already
+            if one.outline.is_fragment:
+                self._drop_parts(connection, one)
+            return _reject(client, one, CodedText("waiting_too_late"))
+        ahead = self._find_ahead(one, self._list_related(connection, client, one.outline.names))
+        if not found.codes and ahead is None:
+            return _retarget(found.item, one)
+        if found.codes != one.codes:
+            waiting_messages.save(connection, one := one.model_copy(update={"codes": found.codes}))
+        self._announce(connection, one, ahead)
+        return None
+
+    def end(self, connection: sqlite3.Connection, one: WaitingMessage) -> None:
+        """End a message's wait, and have the messages behind it checked again."""
+        waiting_messages.delete(connection, one)
+        for raw in self._behind.pop(one.source, ()):
+            self.checked[raw] = None
+        if self.journal is not None:
+            self.journal.record_end(connection, one, is_late=bool(one.codes) and one.deadline <= self._now)
+            if one.outline.group and not part_table.list_held(connection, _group_of(one)):
+                self.journal.record_dropped(connection, one.institution, _group_of(one))
+
+    def _inspect(
+        self, connection: sqlite3.Connection, client: Client, item: TradeItem
+    ) -> tuple[Inspection, list[WaitingMessage]]:
+        """Inspect a new message, and list the waiting ones that may relate to it."""
+        found = self._inspector.inspect(connection, client, item)
+        if client.institution.lei not in self._institutions:
+            return found, []
+        target = found.outline.target
+        groups = part_table.find_groups(connection, client.name, target) if target else []
+        related = self._list_related(connection, client, found.outline.names.union(one[2] for one in groups))
+        if found.lacks_party:
+            named = (one for one in related if must_follow(found.outline, one) or _group_of(one) in groups)
+            if len(parties := {one.outline.counterparty for one in named} - {""}) == 1:
+                found = self._inspector.inspect(connection, client, item, parties.pop())
+        return found, related
+
+    def _list_related(
+        self, connection: sqlite3.Connection, client: Client, names: set[str]
+    ) -> list[WaitingMessage]:
+        """List the institution's waiting messages with one of these names, and their waiting parts."""
+        related = waiting_messages.list_named(connection, client.institution.lei, names)
+        if groups := {one.outline.group for one in related} - names - {""}:
+            related = waiting_messages.list_named(connection, client.institution.lei, names | groups)
+        return [one for one in related if one.client in self._clients]
+
+    def _find_ahead(self, new: WaitingMessage, related: Sequence[WaitingMessage]) -> WaitingMessage | None:
+        """Return the last waiting message that a message must not overtake."""
+        may_wait = self._clients[new.client].settings.unknown_code_wait_seconds
+        earlier = (one for one in related if one.turn < new.turn and (may_wait or one.client == new.client))
+        return next((one for one in reversed(list(earlier)) if must_follow(new.outline, one)), None)
+
+    def _supersede(
+        self, connection: sqlite3.Connection, new: WaitingMessage, ended: Sequence[WaitingMessage]
+    ) -> WaitingMessage:
+        """End waiting messages, and return the new one with the turn and the target that it inherits."""
+        outline, original = new.outline, new.original
+        named = [
+            one
+            for one in ended
+            if outline.target in (one.outline.target, one.outline.reference)
+            or not is_resend(outline, one.outline)
+        ]
+        if named and outline.target and not _is_submitted(connection, new, outline.target):
+            original = named[0].original
+        whole = _list_withdrawn_groups(connection, new, ended)
+        is_cancelled = outline.is_cancellation and not original
+        for one in ended:
+            if one.source != new.source and (one.outline.is_fragment or _group_of(one) in whole):
+                self._drop_parts(connection, one)
+            self.end(connection, one)
+            raw_table.release_held(connection, ANSWERED, one.raw)
+            if (one.client, one.outline.reference) != (new.client, outline.reference):
+                status = AnswerStatus.CANCELLED if is_cancelled else AnswerStatus.RECEIVED
+                self._reply(connection, one, status, CodedText("waiting_superseded", by=outline.reference))
+        return new.model_copy(update={"turn": ended[0].turn, "original": original})
+
+    def _drop_parts(self, connection: sqlite3.Connection, one: WaitingMessage) -> None:
+        held = part_table.list_held(connection, _group_of(one))
+        part_table.drop(connection, _group_of(one), [part.number for part in held])
+
+    def _note_parts(
+        self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+    ) -> None:
+        """Have the journal record the parts that are held for a waiting one."""
+        if new.outline.group:
+            is_first = all(_group_of(one) != _group_of(new) for one in related)
+            held = part_table.list_held(connection, _group_of(new)) if is_first else []
+            self._unrecorded |= dict.fromkeys((*(part.raw for part in held), new.raw), new.institution)
+
+    def _announce(
+        self, connection: sqlite3.Connection, one: WaitingMessage, ahead: WaitingMessage | None
+    ) -> None:
+        """Answer "pending", unless this store has done so."""
+        if one.codes:
+            codes = ", ".join(code.code for code in one.codes[:_CODES_NAMED])
+            until = f"{from_microseconds(one.deadline).astimezone(UTC):%Y-%m-%d %H:%M} UTC"
+            text = CodedText("waiting_pending", codes=codes, until=until)
+        else:
+            assert ahead is not None
+            self._behind.setdefault(ahead.source, set()).add(one.raw)
+            text = CodedText("waiting_behind", reference=ahead.outline.reference)
+        self._reply(connection, one, AnswerStatus.PENDING, text)
+
+    def _reply(
+        self, connection: sqlite3.Connection, one: WaitingMessage, status: AnswerStatus, text: CodedText
+    ) -> None:
+        client = self._clients[one.client]
+        answer = _answer(client, one, status, text)
+        # Every host gives this wait the same id; the same bytes sent again get another.
+        answer = answer.model_copy(update={"id": f"{answer.id}-w{one.deadline:x}"})
+        queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)
+
+
+def _group_of(one: WaitingMessage) -> PartGroup:
+    return one.client, one.mapping, one.outline.group
+
+
+def _cancels_waiting(one: WaitingMessage) -> bool:
+    """Return whether a cancellation has ended a waiting message, and so has nothing for the ledger."""
+    return one.outline.is_cancellation and bool(one.outline.target) and not one.original
+
+
+def _list_superseded(
+    connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+) -> list[WaitingMessage]:
+    """List the waiting messages that a new one ends. Two trades of one file are no resends of each other."""
+    whole = _list_withdrawn_groups(connection, new, related)
+    return [
+        one
+        for one in related
+        if one.raw <= new.raw  # a retried message is older
+        and (
+            is_withdrawn_by(new.outline, one)
+            or (_group_of(one) in whole and one.outline.target != new.outline.target)
+            or (one.raw != new.raw and is_resend(new.outline, one.outline))
+        )
+    ]
+
+
+def _list_withdrawn_groups(
+    connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+) -> set[PartGroup]:
+    """Return the multi-part messages whose key, head or original a new message cancels or replaces."""
+    found, target = set[PartGroup](), new.outline.target
+    for one in related if target else ():
+        is_sibling = _group_of(one) == _group_of(new) and one.outline.target == target
+        if one.outline.group and not is_sibling and may_share_counterparty(new.outline, one.outline):
+            heads = [part.reference for part in part_table.list_held(connection, _group_of(one), 0)]
+            heads += [one.outline.reference] if one.outline.number == 0 else []
+            if target in (one.outline.group, one.original, *(heads if one.outline.has_head else ())):
+                found.add(_group_of(one))
+    return found
+
+
+def _is_submitted(connection: sqlite3.Connection, new: WaitingMessage, reference: str) -> bool:
+    """Return whether a reference is in use with a message's counterparty, on the ledger or on its way."""
+    return is_reference_known(connection, reference, new.institution, accepted=True) and any(
+        new.outline.counterparty in ("", messages[0].broker.lei, messages[0].investor.lei)
+        for messages in find_submissions(connection, reference, new.institution)
+    )
+
+
+def _retarget(item: TradeItem, one: WaitingMessage) -> TradeItem:
+    """Point a message at the original, if it names a correction that was superseded while waiting."""
+    if not isinstance(item, ParsedSubmission) or one.original == one.outline.target:
+        return item
+    messages = list(item.submission.messages)
+    for number, message in enumerate(messages):
+        field = "cancels" if isinstance(message, Cancellation) else "replaces"
+        if getattr(message, field) == one.outline.target and (one.original or field == "replaces"):
+            messages[number] = message.model_copy(update={field: one.original or None})
+    return item.saying(item.submission.model_copy(update={"messages": tuple(messages)}))
+
+
+def _summarize(one: WaitingMessage) -> MappingResult:
+    outline = one.outline
+    return MappingResult((), (), outline.reference, outline.trade_date, outline.kinds)
+
+
+def _reject(client: Client, one: WaitingMessage, text: CodedText) -> DirectReply:
+    problem = build_problem(field="message", rule=Rule.UNAVAILABLE, text=text)
+    return build_rejection(client, one.mapping, _summarize(one), one.source, one.echo, (problem,))
+
+
+def _answer(client: Client, one: WaitingMessage, status: AnswerStatus, text: CodedText) -> Answer:
+    japanese, reason = translate("ja", **code_of(text)) or "", ""
+    if one.codes and status is AnswerStatus.PENDING:
+        reason = Rule.UNKNOWN_ACCOUNT if one.codes[0].kind == "fund" else Rule.UNKNOWN_INSTRUMENT
+    return Answer(
+        id=f"{one.source[:32]}-{status.value}",
+        outcome="",
+        to=(build_answer_source(client, _summarize(one), one.source),),
+        status=status,
+        trade_date=one.outline.trade_date,
+        reason=reason,
+        text=text,
+        text_ja=japanese,
+        summary=text,
+        summary_ja=japanese,
+    )

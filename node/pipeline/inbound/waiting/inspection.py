@@ -1,0 +1,214 @@
+"""Find the references and the unknown codes of a message, without changing the store."""
+
+import re
+import sqlite3
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from adapters.mapping.mapping import MappingResult
+from adapters.messages import code_of
+from canonical.contracts.facade import relationship
+from canonical.identifiers import Party
+from canonical.message import Kind, Role, whole_reference
+from canonical.problems import Problem, Rule
+from node.core.store.part_table import list_held
+from node.pipeline.clients.client import Client
+from node.pipeline.clients.code_lookup import try_validate
+from node.pipeline.clients.direct_replies import DirectReply
+from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage, text_at
+from node.pipeline.history.by_reference import find_submissions
+from node.pipeline.history.sides import find_sides_by_reference, load_side
+from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode
+from node.pipeline.inbound.multipart import locate_numbered_part
+from node.pipeline.inbound.part_assembly import PartAssembler
+from node.pipeline.inbound.steps.counterparty import find_counterparty
+
+TradeItem = ParsedSubmission | DirectReply | UnresolvedMessage
+
+_INCURABLE: Final = ("security_codes_differ", "security_code_abroad")
+"""The causes that no addition to the reference data removes."""
+_BY_SECURITY: Final = frozenset(
+    ("settlement_date", "price", "gross", "net", "commission", "consumption_tax", "accrued", "bond")
+)
+"""The fields that cannot be derived or checked without a security's kind and market."""
+_CITING: Final = ("replaces", "cancels", "answers", "about")
+_FUND_LISTS: Final = ("allocations", "funds")
+_Document = dict[str, Any]
+
+
+class Inspection(NamedTuple):
+    """The findings about a message. is_sound: it has no problem besides the unknown `codes`.
+
+    item: the message, parsed as far as possible. lacks_party: only an earlier message can name that.
+    """
+
+    item: TradeItem
+    outline: MessageOutline
+    codes: tuple[UnknownCode, ...]
+    is_sound: bool
+    lacks_party: bool = False
+
+
+class MessageInspector:
+    """Inspects messages for the gate. parser: gives the current parser. Writer thread only."""
+
+    def __init__(self, parser: Callable[[], MessageParser], parts: PartAssembler) -> None:
+        self._parser = parser
+        self._parts = parts
+
+    def may_lack_code(self, client: Client, item: object) -> bool:
+        """Return False, cheaply, for most messages whose codes are all known."""
+        if isinstance(item, DirectReply):
+            return any(map(_is_unknown_code, item.answer.problems))
+        if not isinstance(item, UnresolvedMessage):
+            return False
+        mapping = client.mapping(item.name)
+        return not (mapping.looks_up or mapping.looks_up_own)
+
+    def inspect(
+        self, connection: sqlite3.Connection, client: Client, item: TradeItem, counterparty: str = ""
+    ) -> Inspection:
+        """Inspect a message. counterparty: the LEI to use if it names none."""
+        if isinstance(item, ParsedSubmission):
+            messages = item.submission.messages
+            said = MappingResult(messages, (), messages[0].reference, None, tuple(m.kind for m in messages))
+            return self._describe(connection, client, item, said, ())
+        if isinstance(item, DirectReply):
+            said = item.content or MappingResult((), (), "", None, ())
+            return self._describe(connection, client, item, said, item.answer.problems)
+        if client.is_part(item.name, item.decoded):
+            return self._inspect_part(connection, client, item)
+        return self._inspect_citing(connection, client, item, counterparty)
+
+    def _inspect_part(
+        self, connection: sqlite3.Connection, client: Client, item: UnresolvedMessage
+    ) -> Inspection:
+        """Inspect a numbered part by itself, and the last fragment together with those before it."""
+        rule, checked = client.mapping(item.name).parts, self._parts.read_alone(client, item)
+        assert rule is not None
+        group = (client.name, item.name, text_at(item.decoded, rule.key))
+        said, problems, number = checked.said, checked.problems, None
+        if rule.last and text_at(item.decoded, rule.last) == "N":
+            problems = ()
+        elif rule.last and (held := list_held(connection, group)):
+            parts = [self._parts.decoded.open(connection, client, item.name, one).decoded for one in held]
+            checked = self._parser().check(client, item.name, (*parts, item.decoded), item.source)
+            said, problems = checked.said, checked.problems
+        elif group[2] and not rule.last:
+            place = locate_numbered_part(client.name, item.name, rule, item.decoded)
+            number = place.number if place is not None else None
+            if problems:
+                said, problems = self._parts.own_faults(connection, client, group, int(number != 0), item)
+        found = self._describe(connection, client, item, said, problems)
+        flags = {"has_head": bool(rule.head_lacks), "is_fragment": bool(rule.last)}
+        position = {"group": group[2], "number": number, **flags}
+        return found._replace(outline=found.outline.model_copy(update=position))
+
+    def _inspect_citing(
+        self, connection: sqlite3.Connection, client: Client, item: UnresolvedMessage, counterparty: str
+    ) -> Inspection:
+        """Inspect a message that takes its counterparty from an earlier one, which may be waiting."""
+        parser, mapping, own = self._parser(), client.mapping(item.name), client.institution
+        partners = parser.partners(own) if mapping.looks_up or mapping.looks_up_own else ()
+        known = find_counterparty(connection, own, mapping, item.decoded, partners)
+        lei, decoded = known or (counterparty or None, item.decoded)
+        checked = parser.check(client, item.name, (decoded,), item.source, counterparty=lei)
+        found = self._describe(connection, client, item, checked.said, checked.problems)
+        cited = [text_at(decoded, at) for at in (mapping.looks_up_own, mapping.party_of) if at]
+        outline = found.outline.model_copy(update={"cited": (*found.outline.cited, *filter(None, cited))})
+        built = next(parser.build_item(client, item.name, (decoded,), item.source, checked), None)
+        return found._replace(
+            item=built if lei and isinstance(built, TradeItem) else item,
+            outline=outline,
+            lacks_party=not outline.counterparty,
+        )
+
+    def _describe(
+        self,
+        connection: sqlite3.Connection,
+        client: Client,
+        item: TradeItem,
+        said: MappingResult,
+        problems: Sequence[Problem],
+    ) -> Inspection:
+        documents = [one.model_dump(exclude_none=True) for one in said.messages] or [said.document]
+        own = client.institution
+        party = try_validate(Party, documents[0].get("investor" if own.role is Role.BROKER else "broker"))
+        other = self._parser().directory.institution(party) if party is not None else None
+        outline = _build_outline(said, documents, other.lei if other is not None else "")
+        if other is not None and (answers := documents[0].get("answers")):
+            outline = _with_answered_trade(connection, client, outline, str(answers))
+        investor = outline.counterparty if own.role is Role.BROKER else own.lei
+        codes = tuple(dict.fromkeys(_list_codes(problems, documents, investor)))
+        excused = _BY_SECURITY if any(one.kind == "security" for one in codes) else frozenset[str]()
+        is_sound = all(_is_unknown_code(one) or excused.intersection(_split(one.path)) for one in problems)
+        return Inspection(item, outline, codes, is_sound and bool(said.reference and said.kinds))
+
+
+def _is_unknown_code(problem: Problem) -> bool:
+    if not problem.value or code_of(problem.text).get("code") in _INCURABLE:
+        return False
+    is_fund = problem.rule is Rule.UNKNOWN_ACCOUNT and _split(problem.path)[-1] == "code"
+    return is_fund or problem.rule is Rule.UNKNOWN_INSTRUMENT
+
+
+def _split(path: str) -> list[str]:
+    return re.split(r"[./]", path)
+
+
+def _build_outline(said: MappingResult, documents: Sequence[_Document], counterparty: str) -> MessageOutline:
+    first = documents[0]
+    is_cancellation = said.kinds == (Kind.CANCELLATION,)
+    target = None if "account" in first else first.get("cancels" if is_cancellation else "replaces")
+    cited = [str(one[name]) for one in documents for name in _CITING if one.get(name)]
+    days = (one["terms"]["trade_date"] for one in documents if said.messages and "terms" in one)
+    return MessageOutline(
+        reference=said.reference,
+        kinds=said.kinds,
+        counterparty=counterparty,
+        trade_date=next(days, said.trade_date),
+        target=str(target or ""),
+        cited=tuple(dict.fromkeys(cited)),
+        funds=tuple(sorted({str(one["reference"]) for one in _list_funds(documents) if "reference" in one})),
+        links=_list_links(documents),
+    )
+
+
+def _list_funds(documents: Sequence[_Document]) -> list[_Document]:
+    return [fund for one in documents for name in _FUND_LISTS for fund in one.get(name, ())]
+
+
+def _list_links(documents: Sequence[_Document]) -> tuple[str, ...]:
+    links = (link for one in documents for link in one.get("links", ()) if link.get("value"))
+    return tuple(sorted({f"{link.get('kind')}={link['value']}" for link in links}))
+
+
+def _with_answered_trade(
+    connection: sqlite3.Connection, client: Client, outline: MessageOutline, answers: str
+) -> MessageOutline:
+    """Add to a response the links of the answered message, and the sender's references in its trade."""
+    own, other = client.institution, outline.counterparty
+    is_broker = own.role is Role.BROKER
+    between = relationship(own.lei, other) if is_broker else relationship(other, own.lei)
+    cited, links = set(outline.cited), set(outline.links)
+    for name in {answers, whole_reference(answers)[0]}:
+        for messages in find_submissions(connection, name, other):
+            links.update(_list_links([one.model_dump(include={"links"}) for one in messages]))
+        role = Role.INVESTOR if is_broker else Role.BROKER
+        for theirs in find_sides_by_reference(connection, between, role, name):
+            if (ours := load_side(connection, theirs.other)) is not None:
+                cited.update(one.source.reference for one in ours.statements)
+    return outline.model_copy(update={"cited": tuple(sorted(cited)), "links": tuple(sorted(links))})
+
+
+def _list_codes(
+    problems: Sequence[Problem], documents: Sequence[_Document], investor: str
+) -> Iterator[UnknownCode]:
+    accounts = (fund["account"] for fund in _list_funds(documents) if "account" in fund)
+    schemes = {str(one.get("code")).strip(): str(one.get("scheme", "")) for one in accounts}
+    for problem in filter(_is_unknown_code, problems):
+        code = problem.value.strip()
+        if problem.rule is Rule.UNKNOWN_ACCOUNT:
+            yield UnknownCode(kind="fund", code=code, investor=investor, scheme=schemes.get(code, ""))
+        else:
+            yield UnknownCode(kind="security", code=code)

@@ -1,0 +1,114 @@
+"""Record on the ledger when messages begin and cease to wait, encrypted for this provider alone.
+
+A restore replays these records, so that it neither loses a message that came after its backup, nor revives
+one that was cancelled since. They travel in origin entries, which every release accepts and skips.
+"""
+
+import datetime
+import hashlib
+import sqlite3
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Final
+
+import cbor2
+import structlog
+
+from adapters.clock import epoch_microseconds
+from node.consortium.encryption.self_encryption import SUITE, SelfCipher
+from node.core.ledger.block import Block
+from node.core.ledger.entry import EntryKind, OriginEntry
+from node.core.store import part_table, raw_table
+from node.core.store.errors import ArchivedDayError
+from node.core.store.store import fetch_all
+from node.pipeline.history import waiting_messages
+from node.pipeline.history.message_state import is_processed
+from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.inbound.multipart import ANSWERED, HELD
+from node.pipeline.publishing.outbox import queue_record
+from node.pipeline.publishing.standby_updates import join_records, split_update
+
+PURPOSE: Final = "waiting messages"
+"""Separates these boxes from those that name a block's senders."""
+_REPEATED_MICROSECONDS: Final = 86_400 * 1_000_000  # a restore repeats the rejections of this last period
+
+log = structlog.get_logger(__name__)
+
+
+class WaitingJournal:
+    """Queues the records. boxes: for PURPOSE. today: gives the business day. Writer thread only."""
+
+    def __init__(self, boxes: SelfCipher, today: Callable[[], datetime.date]) -> None:
+        self._boxes = boxes
+        self._today = today
+
+    def record_arrival(self, connection: sqlite3.Connection, lei: str, raw: int) -> None:
+        """Record an arrival's bytes, with its waiting messages and held parts."""
+        messages = [one.model_dump_json() for one in waiting_messages.list_in_arrival(connection, raw)]
+        parts = part_table.dump_arrival(connection, raw)
+        if messages or parts:
+            self._queue(connection, lei, "arrival", raw_table.read_receipt(connection, raw), messages, parts)
+
+    def record_end(
+        self, connection: sqlite3.Connection, one: WaitingMessage, *, is_late: bool = False
+    ) -> None:
+        """Record that a message waits no longer. is_late: it is rejected at its deadline."""
+        self._queue(connection, one.institution, "end", one.client, one.source, one.deadline, is_late)
+
+    def record_dropped(self, connection: sqlite3.Connection, lei: str, group: part_table.PartGroup) -> None:
+        """Record that the parts which were held for a waiting one are gone."""
+        self._queue(connection, lei, "dropped", *group)
+
+    def _queue(self, connection: sqlite3.Connection, lei: str, *fields: object) -> None:
+        day = self._today()
+        for content in split_update(cbor2.dumps(fields)):
+            if (box := self._boxes.closed(lei, day, content)) is None:
+                log.warning("a waiting message is only in the store: no day key", institution=lei)
+                return
+            queue_record(connection, lei, OriginEntry(SUITE, day, (box,)))
+
+
+def list_unpublished(connection: sqlite3.Connection) -> set[str]:
+    """Return the LEIs of the institutions with a record that is not on the ledger yet."""
+    query = "SELECT DISTINCT sender FROM outbox WHERE kind = 'record' AND substr(body, 2, 1) = ?"
+    return {lei for (lei,) in fetch_all(connection, query, bytes([EntryKind.ORIGIN]))}
+
+
+def restore_waiting(boxes: SelfCipher, connection: sqlite3.Connection, block: Block) -> None:
+    """Apply the records in a block that this provider published before it was restored."""
+    for content in boxes.open_entries(block, EntryKind.ORIGIN):
+        match cbor2.loads(record) if (record := join_records(connection, content)) else None:
+            case ["arrival", receipt, messages, parts]:
+                with suppress(ArchivedDayError):  # an arrival is archived only once nothing in it waits
+                    _restore_arrival(connection, receipt, messages, parts)
+            case ["end", client, source, deadline, is_late]:
+                is_repeated = is_late and epoch_microseconds() - deadline < _REPEATED_MICROSECONDS
+                one = waiting_messages.find(connection, client, source)
+                if one is not None and one.deadline == deadline and not is_repeated:
+                    waiting_messages.delete(connection, one)
+                    state = "ordered" if is_processed(connection, source, client) else ANSWERED
+                    raw_table.release_held(connection, state, one.raw)
+            case ["dropped", client, mapping, key]:
+                part_table.drop_received_before(connection, (client, mapping, key), block.time)
+            case _:
+                pass  # more pieces follow
+
+
+def _restore_arrival(
+    connection: sqlite3.Connection, receipt: list[Any], messages: list[str], parts: list[Any]
+) -> None:
+    """Restore what waits in an arrival, unless this store has read that itself and so knows better."""
+    client, origin, received, content = receipt
+    digest = hashlib.sha256(content).hexdigest()
+    raw = raw_table.find(connection, client, origin)
+    if raw is None:
+        raw = raw_table.insert(connection, client, origin, received, digest, content, state=HELD)
+        assert raw is not None
+    elif raw_table.read_column(connection, raw, "digest") == raw_table.NOTHING:
+        raw_table.restore_bytes(connection, raw, digest, content)
+    elif raw_table.read_column(connection, raw, "state") != "stored":
+        return
+    for one in map(WaitingMessage.model_validate_json, messages):
+        waiting_messages.save(connection, one.model_copy(update={"raw": raw}))
+    for *place, item, reference in parts:
+        part_table.hold(connection, part_table.PartPosition(*place), raw, item, reference)

@@ -1,0 +1,50 @@
+"""Tell from their references whether a message supersedes a waiting one, or must stay behind it."""
+
+from node.pipeline.history.waiting_messages import MessageOutline, WaitingMessage
+
+
+def is_resend(new: MessageOutline, old: MessageOutline) -> bool:
+    """Return whether a message repeats another's reference, or its place in a multi-part message."""
+    if _is_sibling(new, old) and new.number is not None:
+        return new.number == old.number and _may_share_trade(new, old)
+    return new.reference == old.reference and _has_same_kind(new, old) and _may_share_trade(new, old)
+
+
+def is_withdrawn_by(new: MessageOutline, waiting: WaitingMessage) -> bool:
+    """Return whether a message replaces or cancels a waiting one, or what that was to replace."""
+    old = waiting.outline
+    if not new.target or old.is_cancellation or not may_share_counterparty(new, old):
+        return False
+    if _is_sibling(new, old) and new.target == old.target:
+        return False
+    is_named = new.target in (old.reference, old.group, old.target, waiting.original)
+    return is_named and (new.is_cancellation or _has_same_kind(new, old))
+
+
+def must_follow(new: MessageOutline, waiting: WaitingMessage) -> bool:
+    """Return whether a message is about the trade of a waiting one. The parts of a message have no order."""
+    old = waiting.outline
+    if not may_share_counterparty(new, old) or _is_sibling(new, old):
+        return False
+    if not {old.reference, old.group, waiting.original, *old.cited, *old.funds}.isdisjoint(new.cited):
+        return True
+    is_linked = new.reference == old.reference or not set(new.links).isdisjoint(old.links)
+    return is_linked and _may_share_trade(new, old)
+
+
+def _is_sibling(new: MessageOutline, old: MessageOutline) -> bool:
+    return bool(new.group) and new.group == old.group and not new.is_fragment
+
+
+def _has_same_kind(new: MessageOutline, old: MessageOutline) -> bool:
+    return not set(new.kinds).isdisjoint(old.kinds)
+
+
+def may_share_counterparty(new: MessageOutline, old: MessageOutline) -> bool:
+    """Return False if two messages are known to be for different counterparties."""
+    return len({new.counterparty, old.counterparty} - {""}) <= 1
+
+
+def _may_share_trade(new: MessageOutline, old: MessageOutline) -> bool:
+    """Senders reuse references and order numbers with other counterparties, and on other days."""
+    return may_share_counterparty(new, old) and len({new.trade_date, old.trade_date} - {None}) <= 1

@@ -1,0 +1,38 @@
+"""List the work queue's items for unknown codes: one for each code, however many messages wait for it."""
+
+from collections.abc import Iterator
+from urllib.parse import urlencode
+
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.dismissals import build_item_key
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.inspection.unknown_codes import list_awaited_codes
+
+
+def list_waiting_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
+    """Yield an item for each unknown code. That of a fund leads to the form that adds it."""
+    for one in list_awaited_codes(builder.view, builder.institution):
+        if one.kind == "security":
+            title, link = words("waiting_security", code=one.code, count=one.count), None
+            step = words("waiting_add_security")
+        else:
+            title = words("waiting_fund", code=one.code, count=one.count)
+            link = f"/settings/funds/new?{urlencode(one.model_dump(include={'code', 'scheme', 'investor'}))}"
+            step = words("waiting_add_fund")
+            if one.investor != builder.institution:
+                step = words("waiting_add_alias", investor=builder.view.name_of(one.investor))
+        references = ", ".join(one.references) + (", …" if one.count > len(one.references) else "")
+        key = build_item_key("waiting", one.kind, one.investor, one.scheme, one.code)
+        yield builder.without_trade(
+            one.since,
+            QueueCause.WAITING,
+            key=key,
+            group=key,
+            reference=one.references[0],
+            title=title,
+            step=step,
+            note=words("waiting_references", references=references) if one.count > 1 else None,
+            deadline=one.deadline,
+            link=link,
+        )
