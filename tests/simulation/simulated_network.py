@@ -32,6 +32,8 @@ from node.daemon.periodic_tasks import TaskIntervals
 NATIVE_CLIENTS = {BROKER: "broker", INVESTOR: "investor", RIVAL: "rival"}
 JSON_CLIENTS = {BROKER: "broker-json", INVESTOR: "manager-json"}
 FUNDS = tuple(f"{letter}{number}" for number in range(32) for letter in "AB")
+NEW_FUND = "N1"  # the network does not know it at first
+WAIT_SECONDS = 3 * 86_400
 OPENING = time(9)  # also when the nodes archive
 PATIENCE_SECONDS = 150.0
 PACE = TaskIntervals(look=2.0, watch=10.0)
@@ -45,6 +47,7 @@ class ClientMessage:
     """A message that a client sends to a member, and the answers that it has got on the link.
 
     is_invalid: that member must reject it. is_safe: the network has come to rest since it was acknowledged.
+    may_wait: it is about an unknown fund, so that others may overtake it.
     """
 
     sp: str
@@ -53,6 +56,7 @@ class ClientMessage:
     trade: str = ""
     reference: str = ""
     is_invalid: bool = False
+    may_wait: bool = False
     origin: str = ""
     is_acknowledged: bool = False
     is_safe: bool = False
@@ -116,8 +120,9 @@ class SimulatedNetwork:
         clients = [client(NATIVE_CLIENTS[firm], backup=backup) for firm in firms]
         for firm in (one for one in firms if one in JSON_CLIENTS):
             own = {"name": JSON_CLIENTS[firm], "institution": firm, "backup": backup, "link": clients[0].link}
+            own["unknown_code_wait_seconds"] = WAIT_SECONDS
             clients.append(ClientSettings.model_validate({"format": "canonical", **own}))
-        custody = {**self.custody, "F1": "bank-a", "F2": "bank-b"}
+        custody = {**self.custody, "F1": "bank-a", "F2": "bank-b", NEW_FUND: "bank-a"}
         for name, firm in CUSTODIANS.items():
             if firm in firms:
                 funds = tuple(fund for fund in custody if custody[fund] == name)

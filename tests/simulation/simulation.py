@@ -16,6 +16,7 @@ from network_setup import BROKER, INVESTOR, RIVAL
 from scene import DAY
 from simulated_network import NATIVE_CLIENTS, OPENING, SimulatedNetwork, wait_for
 from simulated_trades import ConversationTrade, NativeTrade, SimulatedTrade
+from simulated_waiting import WaitingTrade
 from simulation_checks import check_agreed_again, check_answered, check_instructed
 from simulation_faults import (
     ARCHIVE_POLL_SECONDS,
@@ -97,17 +98,20 @@ async def _play(network: SimulatedNetwork) -> None:
         network.story.add(f"{sp} serves {', '.join(NATIVE_CLIENTS[one] for one in firms) or 'nobody'}")
     await _set_up(network)
     trades: list[SimulatedTrade] = []
+    waiting = WaitingTrade(network)
     for number, faults in enumerate(network.plan.rounds):
         if number and NEED_OLD_DAYS & set(faults):
             await pass_week(network)
         _start_round(network, trades, number)
-        await _check_round(network, trades)
+        network.start(waiting.play(), waiting.name)
+        await _check_round(network, [*trades, waiting])
     network.story.add("the faults have ended, and every fund gets a custodian")
     network.custody = {fund: custodian or "bank-a" for fund, custodian in network.custody.items()}
     await asyncio.gather(*(update_clients(network, host) for host in network.hosts))
     trades.append(ConversationTrade(network, len(trades), agrees_first=True, steps=0))
     network.start(trades[-1].play())
-    await _check_round(network, trades)
+    network.start(waiting.add_fund(), waiting.name)
+    await _check_round(network, [*trades, waiting])
     check_agreed_again(network, trades[-1])
     network.story.traffic.update(trades=len(trades), messages=len(network.messages))
     await check_stores(network)

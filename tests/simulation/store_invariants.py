@@ -17,6 +17,7 @@ async def check_stores(network: SimulatedNetwork) -> None:
     scene = network.scene
     assert len({node.head() for node in network.hosts}) == 1
     assert_all_final(scene)
+    assert not any(node.rows("SELECT 1 FROM waiting_message") for node in network.hosts)
     if not any(any(host.home.glob("old-days/*")) for host in network.hosts):
         assert_one_state(scene)
     if network.plan.standby is None and network.plan.faults <= set(KEEPING_ROWS):
@@ -68,7 +69,7 @@ def assert_all_answered(network: SimulatedNetwork) -> None:
         refusals = [one.answers for one in node.link.to(client.name) if "-refused-" in one.id]
         if client.format.kind != "canonical":  # a random conversation does not know its mistakes
             assert refusals == [sent.origin for sent in taken if sent.is_invalid]
-        ordered = [digest(sent.raw) for sent in taken if sent.origin not in refusals]
+        ordered = [digest(sent.raw) for sent in taken if sent.origin not in refusals and not sent.may_wait]
         query = "SELECT source FROM said WHERE sp = ? AND sender = ? ORDER BY position"
         assert [one for (one,) in node.rows(query, node.sp, client.institution) if one in ordered] == ordered
         expected += Counter(ordered)
@@ -76,6 +77,8 @@ def assert_all_answered(network: SimulatedNetwork) -> None:
     for node in scene.nodes.values():
         for source, count in first_answers(node).items():
             found.setdefault(source, set()).add(count)
+    for one in network.messages.values():
+        assert not one.may_wait or found.pop(digest(one.raw), {1}) == {1}
     assert found == {source: {count} for source, count in expected.items()}
 
 

@@ -122,13 +122,6 @@ def drop_arrival(connection: sqlite3.Connection, raw: int, items: Collection[int
     connection.execute(query, (raw, json.dumps(list(items))))
 
 
-def drop_received_before(connection: sqlite3.Connection, group: PartGroup, time: int) -> None:
-    """Delete the stored parts of a message that had arrived by a time, in microseconds since 1970."""
-    query = """DELETE FROM part WHERE client = ? AND mapping = ? AND key = ?
-        AND (SELECT received FROM raw WHERE id = part.raw) <= ?"""
-    connection.execute(declare(query, "raw"), (*group, time))
-
-
 def dump_arrival(connection: sqlite3.Connection, raw: int) -> list[tuple[str | int, ...]]:
     """List the held parts of an arrival: the fields of each one's position, its item and its reference."""
     query = "SELECT client, mapping, key, number, total, item, reference FROM part WHERE raw = ?"

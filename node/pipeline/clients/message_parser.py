@@ -165,11 +165,6 @@ class MessageParser:
         return self._directory
 
     @property
-    def revision(self) -> tuple[object, ...]:
-        """A value that changes whenever an unknown code may have become known."""
-        return self, self._contract()
-
-    @property
     def contract(self) -> str | None:
         """The network's matching version."""
         return self._contract()

@@ -76,6 +76,11 @@ class WaitingMessage(BaseModel, frozen=True):
     original: str = ""
     codes: tuple[UnknownCode, ...] = ()
 
+    @property
+    def group(self) -> PartGroup:
+        """The key under which the message's other parts, if any, are held."""
+        return self.client, self.mapping, self.outline.group
+
 
 def save(connection: sqlite3.Connection, one: WaitingMessage) -> None:
     """Store a waiting message, and record it as answered without the ledger."""
@@ -121,8 +126,8 @@ def list_institutions(connection: sqlite3.Connection) -> set[str]:
 
 
 def list_arrivals(connection: sqlite3.Connection) -> list[tuple[int, str, str, int]]:
-    """List number, client, institution and last deadline of the read arrivals in which a message waits."""
-    query = """SELECT raw, raw.client, institution, MAX(deadline) FROM waiting_message
+    """List number, client, institution and first deadline of the read arrivals in which a message waits."""
+    query = """SELECT raw, raw.client, institution, MIN(deadline) FROM waiting_message
         CROSS JOIN raw ON raw.id = raw WHERE state <> 'stored' GROUP BY raw ORDER BY MIN(turn)"""
     return fetch_all(connection, declare(query, "raw"))
 
@@ -149,7 +154,7 @@ def list_named(
 def has_waiting_part(connection: sqlite3.Connection, institution: str, group: PartGroup) -> bool:
     """Return whether a part of a multi-part message waits."""
     named = list_named(connection, institution, [group[2]])
-    return any((one.client, one.mapping, one.outline.group) == group for one in named)
+    return any(one.group == group for one in named)
 
 
 def find(connection: sqlite3.Connection, client: str, source: str) -> WaitingMessage | None:

@@ -36,6 +36,7 @@ from node.pipeline.clients.message_parser import (
     ParsedSubmission,
     get_reference,
 )
+from node.pipeline.funds.table import read_revision
 from node.pipeline.history.message_state import MessageState
 from node.pipeline.history.waiting_messages import list_arrivals
 from node.pipeline.inbound.failed_messages import (
@@ -51,6 +52,7 @@ from node.pipeline.publishing.outbox import OwnSubmissionCache
 from node.pipeline.publishing.replication import Replication
 
 LOOK_SECONDS = 0.5  # polling interval for incomplete multipart messages and waiting ones
+RECHECK_SECONDS = 300  # of waiting messages, for old fund records that become readable late
 HOLD_SECONDS = 10.0  # until an arrival that needs an archived day's file is tried again
 _HELD = "held client/"
 WORKED_OFF_LOOK_SECONDS = 0.05
@@ -224,7 +226,12 @@ class MessageIntake:
     async def _resume_waiting(self) -> bool:
         """Check one batch of arrivals with waiting messages; return whether any was due."""
         gate, arrivals = self._processor.gate, self._store.read(list_arrivals)
-        revision, now = self._parser().revision if arrivals else None, epoch_microseconds()
+        if not arrivals:
+            gate.checked = {}
+            return False
+        parser, now = self._parser(), epoch_microseconds()  # new securities or acts give a new parser
+        period = now // (RECHECK_SECONDS * 1_000_000)
+        revision = (parser, parser.contract, self._store.read(read_revision), period)
         states = {
             raw: (revision, client, deadline <= now)
             for raw, name, lei, deadline in arrivals

@@ -32,7 +32,7 @@ from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.correction import is_reference_known
 from node.pipeline.inbound.waiting.inspection import Inspection, MessageInspector, TradeItem
-from node.pipeline.inbound.waiting.journal import WaitingJournal
+from node.pipeline.inbound.waiting.journal import WaitingJournal, drop_parts
 from node.pipeline.inbound.waiting.relations import (
     is_resend,
     is_withdrawn_by,
@@ -83,7 +83,7 @@ class WaitingGate:
 
     def is_concerned(self, client: Client, item: object) -> bool:
         """Return whether a message needs screening."""
-        if client.settings.drop_copy:
+        if client.settings.drop_copy or not client.settings.link.answers:
             return False
         if client.institution.lei in self._institutions:
             return True
@@ -146,7 +146,7 @@ class WaitingGate:
             return found.item
         if one.codes and one.deadline <= self._now:  # a lost host may have rejected it already
             if one.outline.is_fragment:
-                self._drop_parts(connection, one)
+                drop_parts(connection, one)
             return _reject(client, one, CodedText("waiting_too_late"))
         ahead = self._find_ahead(one, self._list_related(connection, client, one.outline.names))
         if not found.codes and ahead is None:
@@ -163,8 +163,6 @@ class WaitingGate:
             self.checked[raw] = None
         if self.journal is not None:
             self.journal.record_end(connection, one, is_late=bool(one.codes) and one.deadline <= self._now)
-            if one.outline.group and not part_table.list_held(connection, _group_of(one)):
-                self.journal.record_dropped(connection, one.institution, _group_of(one))
 
     def _inspect(
         self, connection: sqlite3.Connection, client: Client, item: TradeItem
@@ -177,7 +175,7 @@ class WaitingGate:
         groups = part_table.find_groups(connection, client.name, target) if target else []
         related = self._list_related(connection, client, found.outline.names.union(one[2] for one in groups))
         if found.lacks_party:
-            named = (one for one in related if must_follow(found.outline, one) or _group_of(one) in groups)
+            named = (one for one in related if must_follow(found.outline, one) or one.group in groups)
             if len(parties := {one.outline.counterparty for one in named} - {""}) == 1:
                 found = self._inspector.inspect(connection, client, item, parties.pop())
         return found, related
@@ -213,8 +211,8 @@ class WaitingGate:
         whole = _list_withdrawn_groups(connection, new, ended)
         is_cancelled = outline.is_cancellation and not original
         for one in ended:
-            if one.source != new.source and (one.outline.is_fragment or _group_of(one) in whole):
-                self._drop_parts(connection, one)
+            if one.source != new.source and (one.outline.is_fragment or one.group in whole):
+                drop_parts(connection, one)
             self.end(connection, one)
             raw_table.release_held(connection, ANSWERED, one.raw)
             if (one.client, one.outline.reference) != (new.client, outline.reference):
@@ -222,17 +220,13 @@ class WaitingGate:
                 self._reply(connection, one, status, CodedText("waiting_superseded", by=outline.reference))
         return new.model_copy(update={"turn": ended[0].turn, "original": original})
 
-    def _drop_parts(self, connection: sqlite3.Connection, one: WaitingMessage) -> None:
-        held = part_table.list_held(connection, _group_of(one))
-        part_table.drop(connection, _group_of(one), [part.number for part in held])
-
     def _note_parts(
         self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
     ) -> None:
         """Have the journal record the parts that are held for a waiting one."""
         if new.outline.group:
-            is_first = all(_group_of(one) != _group_of(new) for one in related)
-            held = part_table.list_held(connection, _group_of(new)) if is_first else []
+            is_first = all(one.group != new.group for one in related)
+            held = part_table.list_held(connection, new.group) if is_first else []
             self._unrecorded |= dict.fromkeys((*(part.raw for part in held), new.raw), new.institution)
 
     def _announce(
@@ -259,10 +253,6 @@ class WaitingGate:
         queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)
 
 
-def _group_of(one: WaitingMessage) -> PartGroup:
-    return one.client, one.mapping, one.outline.group
-
-
 def _cancels_waiting(one: WaitingMessage) -> bool:
     """Return whether a cancellation has ended a waiting message, and so has nothing for the ledger."""
     return one.outline.is_cancellation and bool(one.outline.target) and not one.original
@@ -279,7 +269,7 @@ def _list_superseded(
         if one.raw <= new.raw  # a retried message is older
         and (
             is_withdrawn_by(new.outline, one)
-            or (_group_of(one) in whole and one.outline.target != new.outline.target)
+            or (one.group in whole and one.outline.target != new.outline.target)
             or (one.raw != new.raw and is_resend(new.outline, one.outline))
         )
     ]
@@ -291,12 +281,12 @@ def _list_withdrawn_groups(
     """Return the multi-part messages whose key, head or original a new message cancels or replaces."""
     found, target = set[PartGroup](), new.outline.target
     for one in related if target else ():
-        is_sibling = _group_of(one) == _group_of(new) and one.outline.target == target
+        is_sibling = one.group == new.group and one.outline.target == target
         if one.outline.group and not is_sibling and may_share_counterparty(new.outline, one.outline):
-            heads = [part.reference for part in part_table.list_held(connection, _group_of(one), 0)]
+            heads = [part.reference for part in part_table.list_held(connection, one.group, 0)]
             heads += [one.outline.reference] if one.outline.number == 0 else []
             if target in (one.outline.group, one.original, *(heads if one.outline.has_head else ())):
-                found.add(_group_of(one))
+                found.add(one.group)
     return found
 
 

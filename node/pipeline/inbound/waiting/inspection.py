@@ -3,9 +3,11 @@
 import re
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
-from adapters.mapping.mapping import MappingResult
+from adapters.format import NativeMessage
+from adapters.mapping.mapping import MEANT, MappingResult
 from adapters.messages import code_of
 from canonical.contracts.facade import relationship
 from canonical.identifiers import Party
@@ -18,14 +20,14 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage, text_at
 from node.pipeline.history.by_reference import find_submissions
 from node.pipeline.history.sides import find_sides_by_reference, load_side
-from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode
+from node.pipeline.history.waiting_messages import MessageOutline, UnknownCode, list_named
 from node.pipeline.inbound.multipart import locate_numbered_part
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.counterparty import find_counterparty
 
 TradeItem = ParsedSubmission | DirectReply | UnresolvedMessage
 
-_INCURABLE: Final = ("security_codes_differ", "security_code_abroad")
+_INCURABLE: Final = ("security_codes_differ", "security_code_abroad", "funds_ambiguous")
 """The causes that no addition to the reference data removes."""
 _BY_SECURITY: Final = frozenset(
     ("settlement_date", "price", "gross", "net", "commission", "consumption_tax", "accrued", "bond")
@@ -99,6 +101,7 @@ class MessageInspector:
             number = place.number if place is not None else None
             if problems:
                 said, problems = self._parts.own_faults(connection, client, group, int(number != 0), item)
+                problems += tuple(filter(_is_unknown_code, checked.problems))
         found = self._describe(connection, client, item, said, problems)
         flags = {"has_head": bool(rule.head_lacks), "is_fragment": bool(rule.last)}
         position = {"group": group[2], "number": number, **flags}
@@ -111,7 +114,7 @@ class MessageInspector:
         parser, mapping, own = self._parser(), client.mapping(item.name), client.institution
         partners = parser.partners(own) if mapping.looks_up or mapping.looks_up_own else ()
         known = find_counterparty(connection, own, mapping, item.decoded, partners)
-        lei, decoded = known or (counterparty or None, item.decoded)
+        lei, decoded = known or (counterparty or None, _with_linked_message(connection, client, item))
         checked = parser.check(client, item.name, (decoded,), item.source, counterparty=lei)
         found = self._describe(connection, client, item, checked.said, checked.problems)
         cited = [text_at(decoded, at) for at in (mapping.looks_up_own, mapping.party_of) if at]
@@ -143,6 +146,20 @@ class MessageInspector:
         excused = _BY_SECURITY if any(one.kind == "security" for one in codes) else frozenset[str]()
         is_sound = all(_is_unknown_code(one) or excused.intersection(_split(one.path)) for one in problems)
         return Inspection(item, outline, codes, is_sound and bool(said.reference and said.kinds))
+
+
+def _with_linked_message(
+    connection: sqlite3.Connection, client: Client, item: UnresolvedMessage
+) -> NativeMessage:
+    """Fill in the reference of the one waiting message that a cancellation names only by a link."""
+    mapping, decoded = client.mapping(item.name), item.decoded
+    if mapping.looks_up or not mapping.looks_up_links:
+        return decoded
+    links = [f"{kind}={text_at(decoded, at)}" for at, kind in mapping.looks_up_links.items()]
+    linked = list_named(connection, client.institution.lei, links)
+    names = {one.outline.group or one.outline.reference for one in linked}
+    is_meant = len(names) == 1 and not text_at(decoded, mapping.looks_up_own)
+    return replace(decoded, fields={**decoded.fields, MEANT: names.pop()}) if is_meant else decoded
 
 
 def _is_unknown_code(problem: Problem) -> bool:

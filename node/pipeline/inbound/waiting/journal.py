@@ -53,11 +53,9 @@ class WaitingJournal:
         self, connection: sqlite3.Connection, one: WaitingMessage, *, is_late: bool = False
     ) -> None:
         """Record that a message waits no longer. is_late: it is rejected at its deadline."""
-        self._queue(connection, one.institution, "end", one.client, one.source, one.deadline, is_late)
-
-    def record_dropped(self, connection: sqlite3.Connection, lei: str, group: part_table.PartGroup) -> None:
-        """Record that the parts which were held for a waiting one are gone."""
-        self._queue(connection, lei, "dropped", *group)
+        has_parts = bool(part_table.list_held(connection, one.group))
+        fields = (one.client, one.source, one.deadline, is_late, has_parts)
+        self._queue(connection, one.institution, "end", *fields)
 
     def _queue(self, connection: sqlite3.Connection, lei: str, *fields: object) -> None:
         day = self._today()
@@ -81,17 +79,33 @@ def restore_waiting(boxes: SelfCipher, connection: sqlite3.Connection, block: Bl
             case ["arrival", receipt, messages, parts]:
                 with suppress(ArchivedDayError):  # an arrival is archived only once nothing in it waits
                     _restore_arrival(connection, receipt, messages, parts)
-            case ["end", client, source, deadline, is_late]:
-                is_repeated = is_late and epoch_microseconds() - deadline < _REPEATED_MICROSECONDS
+            case ["end", client, source, deadline, is_late, has_parts]:
                 one = waiting_messages.find(connection, client, source)
-                if one is not None and one.deadline == deadline and not is_repeated:
-                    waiting_messages.delete(connection, one)
-                    state = "ordered" if is_processed(connection, source, client) else ANSWERED
-                    raw_table.release_held(connection, state, one.raw)
-            case ["dropped", client, mapping, key]:
-                part_table.drop_received_before(connection, (client, mapping, key), block.time)
+                if one is not None and one.deadline == deadline:
+                    if not has_parts:
+                        drop_parts(connection, one)
+                    is_recent = epoch_microseconds() - block.time < _REPEATED_MICROSECONDS
+                    _restore_end(connection, one, rejects_again=is_late and is_recent)
             case _:
                 pass  # more pieces follow
+
+
+def drop_parts(connection: sqlite3.Connection, one: WaitingMessage) -> None:
+    """Drop the parts that are held for a waiting one."""
+    held = part_table.list_held(connection, one.group)
+    part_table.drop(connection, one.group, [part.number for part in held])
+    for part in held:
+        raw_table.release_held(connection, ANSWERED, part.raw)
+
+
+def _restore_end(connection: sqlite3.Connection, one: WaitingMessage, *, rejects_again: bool) -> None:
+    """End a message's wait. rejects_again: its rejection may have been lost, so make it overdue instead."""
+    if rejects_again and one.codes and one.deadline:
+        waiting_messages.save(connection, one.model_copy(update={"deadline": 0}))
+        return
+    waiting_messages.delete(connection, one)
+    is_ordered = is_processed(connection, one.source, one.client)
+    raw_table.release_held(connection, "ordered" if is_ordered else ANSWERED, one.raw)
 
 
 def _restore_arrival(

@@ -1,0 +1,237 @@
+"""A message with an unknown code waits, and then goes on once and in order, or is rejected for good."""
+
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+from iso_messages import fund, head
+from memory_ledger import MemoryLedger
+from messages import block, file, fix, fragment, report
+from native_messages import amended, broker_cancellation, cancellation, taken
+from network_setup import BROKER, INVESTOR, RIVAL, client
+from new_codes import declare_fund
+from scene import Node, Scene, in_folder, running, two_nodes, until
+from standby_hosts import enabled, take_over, two_hosts
+from store_reader import seen
+
+from adapters.clock import current_time, epoch_microseconds
+from node.core.store.store import StoreError
+from node.operations.recovery.downgrade import downgrade
+from node.operations.recovery.restore import restore_store
+from node.pipeline.inbound.waiting import gate
+from node.reporting.inspection.status import read_node_status
+from node.reporting.trade_index.index import TradeIndex
+from node.web.api.work_queue import WorkQueueReader
+
+WAITS = {"unknown_code_wait_seconds": 3600}
+
+
+@pytest.fixture
+def scene(tmp_path: Path) -> Scene:
+    made = two_nodes(tmp_path, MemoryLedger())
+    made.sp1.clients = (client("broker", reads={"AS": "AS", "8": "8"}, **WAITS),)
+    made.sp2.clients = (*(client(name, **WAITS) for name in ("investor", "iso", "fix")), client("rival"))
+    return made
+
+
+def in_new_fund(raw: bytes) -> bytes:
+    """Return a FIX message with the fund F9 in place of F1."""
+    fields = raw.decode().replace("79=F1", "79=F9").split("\x01")[2:-2]
+    return fix(*(tuple(one.split("=", 1)) for one in fields))
+
+
+def submitted(node: Node) -> list[str]:
+    """List the references of the node's submissions, in ledger order."""
+    query = """SELECT MIN(reference) FROM said JOIN reference USING (position)
+        WHERE sp = ? AND length(reference) > 1"""
+    return [name for (name,) in node.rows(f"{query} GROUP BY position ORDER BY position", node.sp)]
+
+
+def rejected(node: Node) -> list[str]:
+    return [name for (name,) in node.rows("SELECT reference FROM refused ORDER BY at")]
+
+
+async def until_waiting(scene: Scene, node: Node, count: int) -> None:
+    """Wait until so many messages wait, each with its answer."""
+    query = """SELECT EXISTS (SELECT 1 FROM delivery WHERE source = own.source AND status = 'pending')
+        FROM waiting_message AS own"""
+    await scene.settled()
+    await until(lambda: node.rows(query) == [(1,)] * count)
+    await scene.settled()
+
+
+async def add_fund(scene: Scene, node: Node) -> None:
+    declare_fund(scene.sp2, "F9")
+    await until_waiting(scene, node, 0)
+
+
+def queue_of(node: Node, lei: str) -> list:
+    with seen(node) as view, TradeIndex(node.folder) as index:
+        items = WorkQueueReader(lei).read(view, index, current_time(), 60).items
+    return [one for one in items if one.cause == "waiting"]
+
+
+@pytest.mark.smoke
+async def test_both_sides_go_on_once_the_fund_is_added(scene: Scene):
+    async with running(scene):
+        await scene.sp1.arrives("broker", in_new_fund(report("B-1")))
+        await scene.sp2.arrives(
+            "investor", file(block("A-1", order="B-1", fund="F9"), block("A-2", security="6758"))
+        )
+        await until_waiting(scene, scene.sp1, 1)
+        await until_waiting(scene, scene.sp2, 1)
+        assert submitted(scene.sp2) == ["A-2"]
+        [answer] = (one.raw for one in scene.sp1.link.to("broker") if b"755=B-1" in one.raw)
+        assert re.search(rb"\x0187=3\x01.*58=pending: F9 not known yet", answer)
+        assert b"\x0188=" not in answer
+        [ours], [theirs] = queue_of(scene.sp2, INVESTOR), queue_of(scene.sp1, BROKER)
+        assert (ours.reference, theirs.reference) == ("A-1", "B-1")
+        assert (
+            ours.link == theirs.link == f"/settings/funds/new?code=F9&investor={INVESTOR}&scheme=proprietary"
+        )
+        assert queue_of(scene.sp2, RIVAL) == []
+        await add_fund(scene, scene.sp1)
+        await until_waiting(scene, scene.sp2, 0)
+        assert b"MAGR" in scene.sp1.link.to("broker")[-1].raw
+        assert submitted(scene.sp2) == ["A-2", "A-1"]
+        assert queue_of(scene.sp2, INVESTOR) == []
+
+
+async def test_only_a_sound_message_of_a_client_with_the_setting_waits(scene: Scene, monkeypatch):
+    monkeypatch.setattr(gate, "WAITING_MAX", 1)
+    async with running(scene):
+        await scene.sp2.arrives("rival", file(block("OFF", fund="F9")))
+        await scene.sp2.arrives("investor", file(block("WRONG", fund="F9").replace("2026/11/25", "soon")))
+        await scene.sp2.arrives("investor", file(block("SOUND", fund="F9"), block("OVER", fund="F9")))
+        await until_waiting(scene, scene.sp2, 1)
+        assert sorted(rejected(scene.sp2)) == ["OFF", "OVER", "WRONG"]
+        await add_fund(scene, scene.sp2)
+        assert submitted(scene.sp2) == ["SOUND"]
+
+
+async def test_later_messages_about_the_trade_stay_behind_it_and_its_resend(scene: Scene):
+    async with running(scene):
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1", fund="F8")))
+        await scene.sp2.arrives("fix", taken("B-1", "0"))
+        await scene.settled()
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1", fund="F9")))
+        await scene.settled()
+        assert submitted(scene.sp2) == []
+        await add_fund(scene, scene.sp2)
+        first, _ = submitted(scene.sp2)
+        assert first == "A-1"
+
+
+@pytest.mark.parametrize("named", ["B-1", "B-2"])
+@pytest.mark.parametrize("last", [broker_cancellation, amended])
+async def test_what_supersedes_a_waiting_correction_applies_to_the_original(scene: Scene, named: str, last):
+    async with running(scene):
+        for raw in (report("B-1"), in_new_fund(amended("B-2", "B-1")), last("B-3", named)):
+            await scene.sp1.arrives("broker", raw)
+        await until_waiting(scene, scene.sp1, 0)
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1", commission="56912")))
+        await add_fund(scene, scene.sp1)
+        assert (submitted(scene.sp1), rejected(scene.sp1)) == (["B-1", "B-3"], [])
+        statuses = {status for (status,) in scene.sp1.rows("SELECT status FROM delivery")}
+        assert statuses & {"matched", "cancelled"} == {"matched" if last is amended else "cancelled"}
+
+
+@pytest.mark.parametrize("is_added_meanwhile", [False, True])
+async def test_a_message_is_rejected_at_its_deadline_for_good(scene: Scene, *, is_added_meanwhile: bool):
+    node = scene.sp1
+    async with running(scene):
+        await node.arrives("broker", in_new_fund(report("B-1")))
+        await until_waiting(scene, node, 1)
+        await node.stop()
+        with pytest.raises(StoreError, match="wait for unknown codes"):
+            downgrade(node.folder)
+        if is_added_meanwhile:
+            await add_fund(scene, scene.sp2)
+        node.clock = lambda: epoch_microseconds() + 3601 * 10**6
+        await node.start()
+        await until_waiting(scene, node, 0)
+        assert b"\x0187=1\x01" in node.link.to("broker")[-1].raw
+        await add_fund(scene, node)
+        node.clock = epoch_microseconds
+        await restart(node, "lost")
+        await until_waiting(scene, node, 0)
+        assert (submitted(node), rejected(node)) == ([], ["B-1"])
+
+
+async def restart(node: Node, store: str) -> None:
+    """Restart a node. store: kept, salvaged or lost."""
+    await node.stop()
+    if store == "lost":
+        shutil.rmtree(node.folder)
+    if store != "kept":
+        restore_store(node.folder)
+    await node.start()
+
+
+@pytest.mark.parametrize("store", ["kept", "salvaged", "lost"])
+async def test_a_restore_loses_and_revives_nothing(scene: Scene, store: str):
+    node = scene.sp1
+    fragments = [fragment("F1", 20000, is_last=False), fragment("F2", 10000, is_last=True)]
+    async with running(scene):
+        for number, raw in enumerate((*fragments, *fragments, report("B-2"), report("B-3"))):
+            await node.arrives("broker", in_new_fund(raw), f"file-{number}")
+        await until_waiting(scene, node, 3)
+        await node.arrives("broker", broker_cancellation("B-4", "B-2"))
+        await until_waiting(scene, node, 2)
+        await restart(node, store)
+        await add_fund(scene, node)
+        await restart(node, store)
+        await until_waiting(scene, node, 0)
+        assert (submitted(node), rejected(node)) == (["B-1", "B-3"], [])
+        assert node.rows("SELECT 1 FROM part UNION SELECT 2 FROM raw WHERE state = 'held'") == []
+
+
+async def test_the_standby_takes_over_waiting_messages(tmp_path: Path):
+    scene = in_folder(tmp_path, MemoryLedger())
+    scene.sp1.clients = (client("broker", **WAITS),)
+    async with two_hosts(tmp_path, scene) as hosts:
+        await enabled(hosts)
+        for raw in (report("B-1"), report("B-2"), broker_cancellation("B-3", "B-2")):
+            await hosts.a.arrives("broker", in_new_fund(raw))
+        await until_waiting(scene, hosts.a, 1)
+        await take_over(hosts, hosts.a, hosts.b)
+        await add_fund(scene, hosts.b)
+        assert submitted(hosts.b) == ["B-1"]
+
+
+@pytest.mark.parametrize("store", ["kept", "lost"])
+async def test_a_block_in_parts_waits_for_one_fund_and_is_cancelled_whole(scene: Scene, store: str):
+    node, by_block = scene.sp2, cancellation("X", "K2").replace(b"InstgPtyTxId", b"BlckId")
+    async with running(scene):
+        for name in ("K1", "K2"):
+            for raw in (head(name), fund(1, name, SfkpgAcct="F9"), fund(2, name)):
+                await node.arrives("iso", raw)
+        await until_waiting(scene, node, 2)
+        await node.arrives("iso", cancellation("X", "K2-0") if store == "kept" else by_block)
+        await until_waiting(scene, node, 1)
+        await restart(node, store)
+        await add_fund(scene, node)
+        assert (submitted(node), rejected(node)) == (["K1-0"], [])
+        assert node.rows("SELECT 1 FROM part") == []
+
+
+async def test_an_unknown_security_is_shown_to_the_operator(scene: Scene):
+    fields = (
+        "35=8|49=B|56=Y|34=1|52=20261120-06:31:00|37=O1|11=C1|17=E1|150=F|39=2|54=1|55=9984|38=100|14=100|151=0"
+        "|6=900|15=JPY|75=20261120|453=1|448=ASMGJPJT|447=B|452=9"
+    )
+    async with running(scene):
+        await scene.sp1.arrives("broker", fix(*(tuple(one.split("=")) for one in fields.split("|"))))
+        await scene.sp2.arrives("investor", file(block("A-1", security="9984")))
+        await scene.settled()
+        for node in (scene.sp1, scene.sp2):
+            assert node.rows("SELECT text FROM refused") == []
+            await until_waiting(scene, node, 1)
+            with seen(node) as view:
+                status = read_node_status(view)
+            assert [(one.kind, one.code) for one in status.unknown_codes] == [("security", "9984")]
+            assert any("9984" in one and "yakujo securities import" in one for one in status.findings)
+        assert re.search(rb"35=Q.*127=A.*58=pending: 9984", scene.sp1.link.to("broker")[0].raw)
