@@ -232,9 +232,8 @@ async def serve(
         *(*_both_ways(serving, api, replica.caught_up, lease), *_acts(desk, inbound, store, changed, state)),
         *_links(serving, decrypting, _copies(settings, network, serving, store), first),
         *_operators(settings, links, api, guarded, operating, first),
-        *_routes(guarded, handlers, store, replica.caught_up),
     )
-    await run_together(tasks)
+    await run_together((*tasks, *_routes(guarded, handlers, store, replica.caught_up)))
 
 
 def _applying(replica: Replica, workers: NodeWorkers) -> Iterator[NamedTask]:

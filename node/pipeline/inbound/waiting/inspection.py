@@ -143,8 +143,8 @@ class MessageInspector:
             outline = _with_answered_trade(connection, client, outline, str(answers))
         investor = outline.counterparty if own.role is Role.BROKER else own.lei
         codes = tuple(dict.fromkeys(_list_codes(problems, documents, investor)))
-        excused = _BY_SECURITY if any(one.kind == "security" for one in codes) else frozenset[str]()
-        is_sound = all(_is_unknown_code(one) or excused.intersection(_split(one.path)) for one in problems)
+        lacks_security = any(one.kind == "security" for one in codes)
+        is_sound = all(_is_unknown_code(one) or (lacks_security and _needs_security(one)) for one in problems)
         return Inspection(item, outline, codes, is_sound and bool(said.reference and said.kinds))
 
 
@@ -167,6 +167,11 @@ def _is_unknown_code(problem: Problem) -> bool:
         return False
     is_fund = problem.rule is Rule.UNKNOWN_ACCOUNT and _split(problem.path)[-1] == "code"
     return is_fund or problem.rule is Rule.UNKNOWN_INSTRUMENT
+
+
+def _needs_security(problem: Problem) -> bool:
+    is_derived = problem.rule in (Rule.REQUIRED, Rule.SUM, Rule.DECIMALS)
+    return is_derived and not _BY_SECURITY.isdisjoint(_split(problem.path))
 
 
 def _split(path: str) -> list[str]:

@@ -103,9 +103,10 @@ async def test_only_a_sound_message_of_a_client_with_the_setting_waits(scene: Sc
     async with running(scene):
         await scene.sp2.arrives("rival", file(block("OFF", fund="F9")))
         await scene.sp2.arrives("investor", file(block("WRONG", fund="F9").replace("2026/11/25", "soon")))
+        await scene.sp2.arrives("investor", file(block("TYPO", security="9984").replace("5691,", "5x,")))
         await scene.sp2.arrives("investor", file(block("SOUND", fund="F9"), block("OVER", fund="F9")))
         await until_waiting(scene, scene.sp2, 1)
-        assert sorted(rejected(scene.sp2)) == ["OFF", "OVER", "WRONG"]
+        assert sorted(rejected(scene.sp2)) == ["OFF", "OVER", "TYPO", "WRONG"]
         await add_fund(scene, scene.sp2)
         assert submitted(scene.sp2) == ["SOUND"]
 
@@ -207,7 +208,7 @@ async def test_a_block_in_parts_waits_for_one_fund_and_is_cancelled_whole(scene:
     node, by_block = scene.sp2, cancellation("X", "K2").replace(b"InstgPtyTxId", b"BlckId")
     async with running(scene):
         for name in ("K1", "K2"):
-            for raw in (head(name), fund(1, name, SfkpgAcct="F9"), fund(2, name)):
+            for raw in (head(name), fund(1, name).replace(b">F1<", b">F9<"), fund(2, name)):
                 await node.arrives("iso", raw)
         await until_waiting(scene, node, 2)
         await node.arrives("iso", cancellation("X", "K2-0") if store == "kept" else by_block)
