@@ -3,6 +3,7 @@
 import re
 import unicodedata
 from collections.abc import Callable, Mapping
+from datetime import date
 from decimal import Decimal
 from typing import Any, Final
 
@@ -76,6 +77,12 @@ def _parse_percent(text: str) -> Decimal:
     return Decimal(digits)
 
 
+def _parse_maturity(text: str) -> date:
+    """Parse a date that may lie beyond the years of trades, as that of a century bond does."""
+    late = re.fullmatch(r"(2[12][0-9]{2})([-/]?)([0-9]{2})\2([0-9]{2})", text)
+    return date(int(late[1]), int(late[3]), int(late[4])) if late else parse_typed_date(text)
+
+
 def _choice_parser(choices: Mapping[str, object]) -> Callable[[str], object]:
     """Return a parser of one of `choices`, whatever its case, width, spaces, hyphens and underscores."""
 
@@ -95,5 +102,6 @@ _PARSERS: Final[Mapping[str, Callable[[str], object]]] = {
     "coupon": _parse_percent,
     "frequency": _choice_parser(_FREQUENCIES),
     "convention": _choice_parser(_CONVENTIONS),
-    **dict.fromkeys(("maturity", "dated", "first_coupon"), parse_typed_date),
+    "maturity": _parse_maturity,
+    **dict.fromkeys(("dated", "first_coupon"), parse_typed_date),
 }

@@ -161,7 +161,8 @@ class SecurityListReader:
         terms = {name: row.get(name, "") for name in COUPON_COLUMNS.values()}
         table, errors = convert_security_row(dict.fromkeys(SECURITY_COLUMNS, "") | terms)
         if errors:
-            raise ValueError("; ".join(f"{column} {text}" for column, text in errors.items()))
+            self._note(f"the coupon is left out: {' '.join(next(iter(errors.items())))}")
+            return ""
         return Coupon.model_validate(table.get("coupon")).model_dump_json(exclude_none=True)
 
     def _add(self, record: SecurityRecord) -> None:
