@@ -63,7 +63,8 @@ def _write_list(node: Path, numbers: range, *, has_codes: bool) -> Path:
 
 def _run(*words: object) -> float:
     before = os.times()
-    subprocess.run([YAKUJO, *map(str, words)], check=True, stdout=subprocess.DEVNULL)
+    done = subprocess.run([YAKUJO, *map(str, words)], check=False, capture_output=True)
+    assert done.returncode == 0, done
     after = os.times()
     return after.children_user + after.children_system - before.children_user - before.children_system
 

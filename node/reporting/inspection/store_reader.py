@@ -11,6 +11,7 @@ from canonical.base import Canonical
 from canonical.contracts import RECORDS
 from node.consortium.network.loader import load_network
 from node.consortium.network.network_file import Network
+from node.consortium.network_state.fund_rows import FundRows
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
@@ -20,7 +21,7 @@ from node.core.store.connections import find_udf_error
 from node.core.store.internal_errors import report_error
 from node.core.store.statements import declare
 from node.core.store.store import STORE_FILE, read_store
-from node.pipeline.funds.table import StoredFundRows
+from node.pipeline.funds.table import StoredFundRows, refresh_rows
 
 Record = TypeVar("Record", bound=Canonical)
 KnownRules = Callable[[], Mapping[str, RulesDocument]]
@@ -82,6 +83,8 @@ def load_current_state(settings: NodeSettings) -> NetworkState:
     """Load the network state with the provider's cross-reference, even before the node's first start."""
     if (settings.data_folder / STORE_FILE).exists():
         with open_reader(settings) as view:
+            view.register.fund_rows = rows = FundRows()  # the connection is about to close
+            refresh_rows(view.connection, rows)
             return view.register
     state = NetworkState(load_network(settings.network_file))
     state.cross_reference = open_cross_reference(settings.data_folder)
