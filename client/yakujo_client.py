@@ -1205,6 +1205,22 @@ class FiguresReport(TypedDict):
     verification: NotRequired[Verification]
 
 
+class Fund(TypedDict):
+    """An investor's fund. account: its code on the ledger. aliases: other codes that messages may use.
+
+    last_trade_date: the fund is closed for later trades. custodian, custodian_bic: the client that gets its
+    instructions; counterparties do not see them. A broker's record has only that broker's own aliases.
+    """
+
+    account: FundAccount
+    aliases: list[FundAccount]
+    custodian: NotRequired[str]
+    custodian_bic: NotRequired[str]
+    investor: str
+    last_trade_date: NotRequired[str]
+    name: str
+
+
 class FundAccount(TypedDict):
     """The account of a fund that takes part of a block."""
 
@@ -1264,6 +1280,51 @@ class FundCompared(TypedDict):
     settlement_date: Tolerance
     side: Tolerance
     trade_date: Tolerance
+
+
+class FundEffect(TypedDict):
+    """The values that a change alters, and the fund's open trades and live instructions.
+
+    waits: the change is proposed, and a colleague has to approve it on the page.
+    """
+
+    changes: list[AuditChange]
+    open_trades: list[TouchedItem]
+    instructions: list[TouchedItem]
+    waits: bool
+
+
+class FundPage(TypedDict):
+    """Your funds or, for a broker, its counterparties'. next: the `offset` of the next page, if any.
+
+    custodians: the names that you can choose from.
+    """
+
+    funds: list[Fund]
+    pending: list[PendingFund]
+    custodians: list[str]
+    next: NotRequired[int]
+
+
+class FundRequest(TypedDict):
+    """A new fund, or a change of one. Whatever you leave out stays as it is.
+
+    is_new: true to add the fund. investor: a broker names the fund's asset manager, and changes only its own
+    aliases. aliases: to add. custodian: a name from /v1/funds; empty for the provider's settings.
+    last_trade_date: closes the fund for later trades. ssis: for this fund. dry_run: only show the effect.
+    """
+
+    account: SentFundAccount
+    is_new: NotRequired[bool]
+    investor: NotRequired[str | None]
+    name: NotRequired[str | None]
+    aliases: NotRequired[list[SentFundAccount]]
+    remove_aliases: NotRequired[list[SentFundAccount]]
+    custodian: NotRequired[str | None]
+    last_trade_date: NotRequired[str | None]
+    reopen: NotRequired[bool]
+    ssis: NotRequired[list[StandingDetail]]
+    dry_run: NotRequired[bool]
 
 
 class FundShown(TypedDict):
@@ -1511,6 +1572,14 @@ class Party(TypedDict):
     bic: NotRequired[str]
     lei: NotRequired[str]
     local: NotRequired[LocalCode]
+
+
+class PendingFund(TypedDict):
+    """A change that awaits a colleague's approval on the page. fund: as it would be."""
+
+    id: str
+    person: str
+    fund: Fund
 
 
 class Price(TypedDict):
@@ -2296,6 +2365,23 @@ class Spread(TypedDict):
     remainder: NotRequired[Remainder]
 
 
+class StandingDetail(TypedDict):
+    """One standing settlement instruction (SSI).
+
+    account: a fund's code. market: a two-letter country code, or the BIC of a place of settlement.
+    currency: of the payment. security: an ISIN or ISIN prefix. since: the first settlement date that it
+    covers. place, own: as in a message; without both, the entry ends the earlier SSI with these keys.
+    """
+
+    account: NotRequired[str | None]
+    currency: NotRequired[str | None]
+    market: NotRequired[str | None]
+    own: NotRequired[SentSettlementSide | None]
+    place: NotRequired[str | None]
+    security: NotRequired[str | None]
+    since: str
+
+
 class Step(TypedDict):
     """One step: `of` gives `exact`, which `rule` makes `rounded`.
 
@@ -2494,6 +2580,14 @@ class Totals(TypedDict):
     fees: list[Fee]
     gross: Charge
     net: Money
+
+
+class TouchedItem(TypedDict):
+    """An open trade or a live instruction of a fund. trade: the trade's id."""
+
+    trade: str
+    reference: str
+    trade_date: str
 
 
 class TradeActs(TypedDict):
@@ -2952,6 +3046,30 @@ class Client(Caller):
         name: A reference of the trade, or its id.
         """
         found: TradeShown = json.loads(self._call("GET", f"/v1/trades/{_in_path(name)}"))
+        return found
+
+    def list_funds(
+        self, *, search: str | None = None, limit: int | None = None, offset: int | None = None
+    ) -> FundPage:
+        """Funds by code.
+
+        search: Securities with this text in a code or a name only.
+        limit: At most so many. Trades that were opened by one message stay together.
+        offset: How many items to skip.
+        """
+        found: FundPage = json.loads(
+            self._call("GET", "/v1/funds", {"search": search, "limit": limit, "offset": offset})
+        )
+        return found
+
+    def propose_fund(self, body: FundRequest, *, idempotency_key: str | None = None) -> FundEffect:
+        """Add, change or close a fund, or preview that. A colleague approves it on the page.
+
+        idempotency_key: A submission that is sent again with the same key is processed only once.
+        """
+        found: FundEffect = json.loads(
+            self._call("POST", "/v1/funds", headers={"Idempotency-Key": idempotency_key}, body=body)
+        )
         return found
 
     def get_today(self, *, trade_date: str | None = None) -> Today:

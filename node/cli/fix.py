@@ -26,7 +26,8 @@ from node.onboarding.fix_tools.session_log import (
     query_session_log,
 )
 from node.pipeline.clients.canonical_client import build_client
-from node.reporting.inspection.store_reader import load_current_network, open_reader
+from node.pipeline.funds.directory import include_private_funds
+from node.reporting.inspection.store_reader import load_current_state, open_reader
 
 TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
 WAYS = {MessageDirection.IN: "from", MessageDirection.OUT: "to"}
@@ -117,7 +118,7 @@ def spec(
     """
     settings = load_node_settings(folder)
     speaking = load_fix_client(settings, client)
-    network = load_current_network(settings)
+    network = include_private_funds(load_current_state(settings))
     mapped = build_client(speaking.settings, network, settings.provider_bic)
     rules = build_engagement(speaking, mapped, network, settings.sp)
     if as_json:

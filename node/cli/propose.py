@@ -14,6 +14,7 @@ from adapters.file_errors import describe_os_error
 from adapters.secret_files import read_secret
 from canonical.contracts import DRAFTS
 from node.cli.change_review import Replace, Review, print_remark
+from node.cli.fund_grant import fund_management
 from node.cli.governance_submit import submit_all_and_exit, submit_and_exit
 from node.cli.options import (
     HERE,
@@ -437,6 +438,7 @@ def details(
     make_console().print(f"standing details proposed: {count}, {where}")
 
 
+propose.command()(fund_management)
 propose.command()(admit)
 propose.command()(remove)
 propose.command()(replace_key)

@@ -6,6 +6,7 @@ from typing import Annotated
 import typer
 
 from node.cli.change_review import DryRun, Replace, Review
+from node.cli.fund_grant import read_grant_file, submit_grant
 from node.cli.governance_submit import submit_all_and_exit
 from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.consortium.network.loader import load_network
@@ -39,6 +40,8 @@ def submit(
     does not count, or is not on the ledger yet.
     """
     settings, signed = load_node_settings(folder), read_signed_rules(file)
+    if (grant := read_grant_file(file)) is not None:
+        submit_grant(settings, grant, 0 if no_wait else wait, dry_run=dry_run, as_json=as_json)
     acts = read_statements(file) if signed is None else [signed.statement]
     network = load_network(settings.network_file).id
     opened = open_signed_document(signed, network) if signed is not None else None

@@ -55,6 +55,8 @@ from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.exposed_clients import read_exposed_clients
 from node.pipeline.clients.links import NullRejectionHandler, build_links
 from node.pipeline.clients.settings_files import paths_named_in
+from node.pipeline.funds.directory import FundDirectory, include_private_funds
+from node.pipeline.funds.table import refresh_rows
 from node.pipeline.publishing.block_builder import BlockKey
 from node.pipeline.settlement.custodian_coverage import find_coverage_errors
 from node.web.api.service import http_settings
@@ -113,7 +115,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     for client, finding in await check_links(settings):
         verdict = CheckSeverity(finding.verdict)
         checks.append(PreflightCheck(subject=f"client {client}", verdict=verdict, text=finding.text))
-    checks += [_warning("custodians", one) for one in find_coverage_errors(settings.clients, register.now)]
+    checks += [_warning("custodians", one) for one in _check_custodians(settings, register)]
     checks += _catch_os_error("page", _page(settings, register))
     checks += _ports(settings)
     checks += _catch_os_error("data", _disk(settings))
@@ -211,7 +213,16 @@ def _register(settings: NodeSettings, network: Network) -> NetworkState:
     if not path.exists():
         return NetworkState(network)
     with closing(read_store(path)) as connection:
-        return load_network_state(connection, network)
+        state = load_network_state(connection, network)
+        refresh_rows(connection, state.fund_rows)
+        return state
+
+
+def _check_custodians(settings: NodeSettings, state: NetworkState) -> list[str]:
+    directory = FundDirectory(state)
+    funds = (one for lei in state.served_by(settings.sp) for one in directory.search(lei))
+    chosen = {(one.investor, one.account.code) for one in funds if one.custodian}
+    return list(find_coverage_errors(settings.clients, include_private_funds(state), chosen))
 
 
 def _keys(settings: NodeSettings, register: NetworkState) -> Iterator[PreflightCheck]:

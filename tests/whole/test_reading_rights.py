@@ -85,6 +85,8 @@ POST /v1/trades/C2/notes        | 400                     | 400                 
 POST /v1/trades/C2/acts         | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 POST /v1/acts                   | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 POST /v1/acts/review            | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
+/v1/funds?search=GF1            | G1                      | -                    | 404         | 404      | 404     | G1          | -        | 401
+POST /v1/funds                  | 400                     | 400                  | 404         | 404      | 404     | 400         | 400      | 401
 /v1/today                       | C2 counts               | counts               | 404         | 404      | 404     | counts      | -        | 401
 /v1/queue                       | C2                      | -                    | 404         | 404      | 404     | -           | -        | 401
 /v1/audit                       | C2                      | C2 note              | 404         | 404      | 404     | -           | -        | 401

@@ -43,6 +43,9 @@ _DEALT_WITH = """
     UPDATE older.raw SET state = 'answered' WHERE state = 'ordered'
     AND id NOT IN (SELECT raw FROM main.submission WHERE fate = 'under way')
 """
+_FUNDS_MANAGED = (
+    "SELECT 1 FROM fund WHERE record ->> 'decision' IN (SELECT lower(hex(id)) FROM standing_change)"
+)
 _TAKEOVER_ENABLED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"enable_takeover"%'"""
 _RELATIONSHIP_ENDED = """SELECT 1 FROM act WHERE in_effect AND act LIKE '{"act":"end_relationship"%'"""
 
@@ -63,6 +66,10 @@ def downgrade(data_folder: Path) -> Path:
                 raise StoreError(
                     "messages wait for unknown codes, and an earlier release would lose them: run the node "
                     "until the codes in `yakujo status` are added, or the messages are cancelled or rejected"
+                )
+            if reading.execute(_FUNDS_MANAGED).fetchone():
+                raise StoreError(
+                    "a client manages funds on the page: an earlier release would lack their SSIs"
                 )
         new.unlink(missing_ok=True)
         try:

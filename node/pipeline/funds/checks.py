@@ -8,7 +8,7 @@ from canonical.identifiers import FundAccount
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange, build_key
-from node.pipeline.funds.sharing import list_outdated_providers, read_grant
+from node.pipeline.funds.shared_lists import list_outdated_providers, read_grant
 
 
 def check_change(

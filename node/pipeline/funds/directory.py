@@ -3,10 +3,12 @@
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property, lru_cache
 from itertools import islice
+from zoneinfo import ZoneInfo
 
+from adapters.clock import current_time
 from canonical.identifiers import AccountScheme, FundAccount
 from canonical.message import Role
-from node.consortium.network.network_file import FundEntry
+from node.consortium.network.network_file import FundEntry, Network, copy_network
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.funds.records import Fund, FundRecord, build_key, fold_code
 
@@ -102,7 +104,7 @@ class FundDirectory:
     def _list_owners(self, investor: str, viewer: str) -> tuple[str, ...]:
         if viewer in ("", investor):
             return (investor,)
-        return (investor, viewer) if is_counterparty(self._state, viewer, investor) else ()
+        return (investor, viewer) if self._state.is_relationship(viewer, investor) else ()
 
     @cached_property
     def _public(self) -> dict[tuple[str, str], list[FundEntry]]:
@@ -114,7 +116,9 @@ class FundDirectory:
 
 
 def is_counterparty(state: NetworkState, broker: str, investor: str) -> bool:
-    """Return whether a broker may read an investor's funds."""
+    """Return whether a broker gets an investor's funds, as it does until their relationship ends."""
+    if (ending := state.departures.endings.get((broker, investor))) is not None:
+        return current_time(ZoneInfo(state.now.time_zone)).date() <= ending.last_trade_date
     return state.is_relationship(broker, investor)
 
 
@@ -123,6 +127,16 @@ def list_investors(state: NetworkState, firm: str) -> list[str]:
     if state.now.by_lei[firm].role is Role.INVESTOR:
         return [firm]
     return [one.lei for one in state.now.institutions if is_counterparty(state, firm, one.lei)]
+
+
+def include_private_funds(state: NetworkState, firm: str = "") -> Network:
+    """Return the network with the funds that a firm, or else this node, can read. For offline use."""
+    if not any(any(state.fund_rows.search(lei, lei, "")) for lei in state.now.by_lei):
+        return state.now
+    directory, investors = FundDirectory(state), list_investors(state, firm) if firm else state.now.by_lei
+    funds = (one for lei in investors for one in directory.search(lei, viewer=firm))
+    entries = (FundEntry(investor=one.investor, account=one.account, aliases=one.aliases) for one in funds)
+    return copy_network(state.now, funds=tuple(entries))
 
 
 def _read_account(record: str) -> FundAccount:

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from canonical.base import WHOLE_NUMBER_MAX, Canonical
 from canonical.encoding import canonical_bytes
-from canonical.identifiers import Bic, FundAccount, Lei
+from canonical.identifiers import AccountScheme, Bic, FundAccount, Lei
 from node.consortium.network.network_file import Name
 
 ALIASES_MAX: Final = 100
@@ -79,6 +79,20 @@ class FundGrant(Canonical):
     def bytes_to_sign(self, network: bytes) -> bytes:
         """Return the bytes that the identity key signs. network: the network's id."""
         return f"{network.hex()}\n".encode() + canonical_bytes(self.model_copy(update={"signature": ""}))
+
+
+def format_code(account: FundAccount) -> str:
+    """Write a code as users type it: with its scheme first, as in jasdec:12345, unless it is proprietary."""
+    is_bare = account.scheme is AccountScheme.PROPRIETARY and split_code(account.code)["code"] == account.code
+    return account.code if is_bare else f"{account.scheme}:{account.code}"
+
+
+def split_code(text: str) -> dict[str, str]:
+    """Split a typed code into the fields of a FundAccount."""
+    scheme, colon, code = text.partition(":")
+    if colon and scheme.lower() in set(AccountScheme):
+        return {"scheme": scheme.lower(), "code": code.strip()}
+    return {"scheme": AccountScheme.PROPRIETARY.value, "code": text}
 
 
 def fold_code(code: str) -> str:

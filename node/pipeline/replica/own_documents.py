@@ -4,7 +4,7 @@ import sqlite3
 
 from node.consortium.encryption.document import DocumentKind, PrivateDocument
 from node.consortium.network_state.state import NetworkState
-from node.pipeline.funds.sharing import FundSharer, apply_fund_list
+from node.pipeline.funds.shared_lists import FundSharer, apply_fund_list
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.settlement.ssi import apply_ssi_document, index_stored_changes

@@ -1,6 +1,6 @@
 """Check that each of an institution's funds has exactly one custodian."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings
@@ -8,8 +8,13 @@ from node.consortium.setup.settings import ClientSettings
 FUNDS_MAX = 10  # funds listed in one message
 
 
-def find_coverage_errors(clients: Iterable[ClientSettings], network: Network) -> Iterator[str]:
-    """Yield a message for operators about the funds that have several custodians, or none."""
+def find_coverage_errors(
+    clients: Iterable[ClientSettings], network: Network, chosen: Collection[tuple[str, str]] = ()
+) -> Iterator[str]:
+    """Yield a message for operators about the funds that have several custodians, or none.
+
+    chosen: investor and code of the funds whose own record names a custodian.
+    """
     by_institution: dict[str, list[ClientSettings]] = {}
     for one in clients:
         if one.instructions:
@@ -17,7 +22,8 @@ def find_coverage_errors(clients: Iterable[ClientSettings], network: Network) ->
     for lei, custodians in by_institution.items():
         name = network.by_lei[lei].name if lei in network.by_lei else lei
         own = [fund.account.code for fund in network.funds if fund.investor == lei]
-        known = dict.fromkeys([*own, *(code for one in custodians for code in one.funds)])
+        codes = dict.fromkeys([*own, *(code for one in custodians for code in one.funds)])
+        known = [code for code in codes if (lei, code) not in chosen]
         holding = {code: [one.name for one in custodians if code in (one.funds or (code,))] for code in known}
         if twice := [code for code in known if len(holding[code]) > 1]:
             them = " and ".join(dict.fromkeys(each for code in twice for each in holding[code]))

@@ -20,7 +20,12 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.file import purge_log, reset_tables, schedule_purge, write_transaction
 from node.reporting.trade_index.groups import HALVES_AT_ONCE, filter_dropped, list_open_halves
 from node.reporting.trade_index.index_entry import LedgerTimeCache
-from node.reporting.trade_index.names import add_imported_names, has_imported_names, write_names
+from node.reporting.trade_index.names import (
+    add_imported_names,
+    has_imported_names,
+    write_names,
+    write_private_names,
+)
 from node.reporting.trade_index.outcome_batch import Halves, OutcomeBatch, ResultKey
 from node.reporting.trade_index.rows import TradeRowWriter
 from node.reporting.trade_index.store_snapshot import (
@@ -115,6 +120,7 @@ class _UpdatePass:
             self._rows.write(self._moment.instructed_since(known))
         if not known or known["acts"] != self._moment.known["acts"]:
             write_names(self._index, self._view.register.now)
+        write_private_names(self._index, self._store, known.get("funds", [-1])[0])
         marks = [(name, json.dumps(value)) for name, value in self._moment.known.items()]
         self._index.executemany("INSERT OR REPLACE INTO mark VALUES (?, ?)", marks)
         return True

@@ -1,11 +1,13 @@
 """Index the names of securities, institutions and funds from the network's master data, for searches."""
 
+import json
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from node.consortium.network.network_file import Network
 from node.consortium.securities.cross_reference import CrossReference
 from node.core.store.store import fetch_all
+from node.pipeline.funds.records import FundRecord
 from node.reporting.trade_index.text_folding import fold_text
 
 SECURITY, INSTITUTION, FUND, FUND_NAME = "security", "institution", "fund", "fund name"
@@ -15,7 +17,7 @@ LETTERS_MIN = 2  # shortest partial name, such as 日産
 
 def write_names(index: sqlite3.Connection, network: Network) -> None:
     """Replace the index's names with the current master data. Call it within a transaction."""
-    index.execute("DELETE FROM called")
+    index.execute("DELETE FROM called WHERE instr(kind, '/') = 0")
     index.executemany("INSERT INTO called VALUES (?, ?, ?)", _names(network))
 
 
@@ -41,7 +43,21 @@ def add_imported_names(index: sqlite3.Connection, imported: CrossReference, isin
         index.execute("INSERT INTO called VALUES (?, ?, ?)", (_IMPORTED, names, one.isin))
 
 
-def resolve_name(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
+def write_private_names(index: sqlite3.Connection, store: sqlite3.Connection, after: int) -> None:
+    """Index the private funds that changed after a ledger position, by owner. Former names stay."""
+    for owner, text in fetch_all(store, "SELECT owner, record FROM fund WHERE position > ?", after):
+        fund = FundRecord.model_validate_json(text).fund
+        names = {FUND: _joined(*(one.code for one in fund.aliases)), FUND_NAME: _joined(fund.name)}
+        rows = [(f"{kind}/{owner}", name, fund.account.code) for kind, name in names.items()]
+        index.executemany("INSERT INTO called VALUES (?, ?, ?)", rows)
+
+
+def resolve_fund(index: sqlite3.Connection, text: str, owners: Collection[str]) -> list[str]:
+    """Return the funds that a text names by alias, or else by name. owners: whose private records count."""
+    return resolve_name(index, FUND, text, owners) or resolve_name(index, FUND_NAME, text, owners)
+
+
+def resolve_name(index: sqlite3.Connection, kind: str, text: str, owners: Collection[str] = ()) -> list[str]:
     """Return the codes that a text names: a FUND by a whole alias, others by part of a name."""
     if kind == FUND:
         looked_for = f"\n{text}\n"
@@ -49,11 +65,12 @@ def resolve_name(index: sqlite3.Connection, kind: str, text: str) -> list[str]:
         return []
     else:
         looked_for = text if len(text) >= LETTERS_MIN else f" {text}\n"  # as in "Asset Management A"
-    query = "SELECT DISTINCT means FROM called WHERE kind IN (?, ?) AND instr(name, ?) > 0"
-    return [
-        means
-        for (means,) in fetch_all(index, query, kind, _IMPORTED if kind == SECURITY else kind, looked_for)
-    ]
+    kinds = json.dumps(
+        [kind, _IMPORTED if kind == SECURITY else kind, *(f"{kind}/{owner}" for owner in owners)]
+    )
+    query = """SELECT DISTINCT means FROM called
+        WHERE kind IN (SELECT value FROM json_each(?)) AND instr(name, ?) > 0"""
+    return [means for (means,) in fetch_all(index, query, kinds, looked_for)]
 
 
 def _names(network: Network) -> Iterator[tuple[str, str, str]]:

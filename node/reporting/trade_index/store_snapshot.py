@@ -11,6 +11,7 @@ from node.core.store.bundle_names import Series
 from node.core.store.history import iter_range
 from node.core.store.statements import declare
 from node.core.store.store import fetch_all
+from node.pipeline.funds.table import read_revision
 from node.reporting.trade_index.outcome_batch import Halves, OutcomeBatch, ResultKey
 
 StoreMarks = Mapping[str, Any]
@@ -59,6 +60,7 @@ class StoreSnapshot:
         self.known: StoreMarks = {
             "last": _first(store, declare(_LAST, "outcome"), [0, ""]),
             "block": _first(store, _BLOCK, [0, ""]),
+            "funds": [read_revision(store)],
             "acts": _first(store, _ACTS, []),
             "custodians": _first(store, declare(_CUSTODIANS, "instruction"), []),
         }

@@ -18,10 +18,15 @@ from adapters.clock import monotonic
 from adapters.mapping.short_references import parse_alias
 from canonical.amounts import plain
 from canonical.identifiers import INVISIBLE
-from canonical.message import whole_reference
+from canonical.message import Role, whole_reference
 from node.core.store.store import fetch_all
 from node.reporting.trade_index.amount_terms import list_amount_terms, without_amount_terms
-from node.reporting.trade_index.names import FUND, FUND_NAME, INSTITUTION, SECURITY, resolve_name
+from node.reporting.trade_index.names import (
+    INSTITUTION,
+    SECURITY,
+    resolve_fund,
+    resolve_name,
+)
 from node.reporting.trade_index.own_columns import find_role, own_column
 from node.reporting.trade_index.row_conversion import select_columns, trade_from_row
 from node.reporting.trade_index.rows import PARTS, to_fixed_point
@@ -138,6 +143,7 @@ class SearchSql:
         self._others = dict(fetch_all(index, _OTHERS, institution))
         self._relationships = json.dumps(sorted(self._others))
         self._role = find_role(index, institution)
+        self._fund_owners = (institution, *(self._others.values() if self._role is Role.BROKER else ()))
         self._own = partial(own_column, reader=self._role)
         self._is_by_day = False
         self._is_by_price = False
@@ -148,7 +154,7 @@ class SearchSql:
             self._add(*_any_of(codes, self._own("isin"), self._own("japan_code")))
             self._look_for(f"\n{fold_text(code)}\n" for code in codes)
         if fund := _clean(asked.fund):
-            accounts = resolve_name(index, FUND, fund) or resolve_name(index, FUND_NAME, fund)
+            accounts = resolve_fund(index, fund, self._fund_owners)
             self._any_part([f"\n{fold_text(account)}\n" for account in (fund, *accounts)])
         if reference := _clean(asked.reference):
             self._any_part(_parts(reference))
@@ -223,7 +229,7 @@ class SearchSql:
         if trade is not None:
             self._add("trade.number = ?", trade[0])
             return
-        accounts = resolve_name(self._index, FUND, word) or resolve_name(self._index, FUND_NAME, word)
+        accounts = resolve_fund(self._index, word, self._fund_owners)
         parts = [*_parts(word), *(f"\n{fold_text(account)}\n" for account in accounts)]
         codes, sides = resolve_name(self._index, SECURITY, word), self._with(word)
         if _FIGURE.fullmatch(word) and not codes and not self._has(word):

@@ -22,7 +22,7 @@ from rich.console import Console
 
 from node.core.base.logs import LogLevel, configure_logging
 from node.trials.demo.colleagues import add_colleagues
-from node.trials.demo.custodians import INSTRUCTING, add_custodians, wait_for_ssis
+from node.trials.demo.custodians import INSTRUCTING, add_custodians, grant_fund_management, wait_for_ssis
 from node.trials.demo.dates import TOKYO, in_tokyo, list_trade_dates
 from node.trials.demo.earlier_days import script_earlier_days
 from node.trials.demo.english_names import add_english_names
@@ -140,6 +140,7 @@ def _prepared(folder: Path, *, traded: date, clock: ReplayClock, pages: bool) ->
         sftp=True,
     )
     add_custodians(providers, INSTRUCTING, all_markets=True)
+    grant_fund_management(providers, INSTRUCTING)
     if pages:
         add_colleagues(providers)
     for provider in providers:

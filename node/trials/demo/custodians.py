@@ -22,10 +22,12 @@ from node.consortium.network_state.ledger_time import to_microseconds
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.node_folder import NETWORK_FILE, NODE_FILE, write_client
 from node.consortium.setup.settings import ClientSettings, load_settings
+from node.core.keys.identity import load_identity
 from node.core.ledger.entry import DocumentEntry
 from node.core.store.file import connect_for_reading
 from node.core.store.store import close_store, fetch_all, open_store
 from node.operations.governance.act_submission import submit_entries
+from node.pipeline.funds.shared_lists import FundList, build_list_entry, sign_grant
 from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal, build_ssi_entry
 from node.trials.demo.instruments import list_market_ssis
@@ -126,6 +128,21 @@ def _queue_ssis(provider: DemoProvider, firms: Iterable[DemoFirm], *, all_market
             queue_public(connection, entry)
     finally:
         close_store(connection, provider.store)
+
+
+def grant_fund_management(providers: Iterable[DemoProvider], firms: Iterable[DemoFirm]) -> None:
+    """Let the asset managers' staff manage their funds. Call it before the first start."""
+    by_sp = {provider.sp: provider for provider in providers}
+    for firm in (one for one in firms if one is not BROKER):
+        provider = by_sp[firm.sp]
+        state = NetworkState(load_network(provider.folder / NETWORK_FILE))
+        identity = load_identity(provider.folder.parent / "institutions" / firm.lei, None)
+        granted = FundList(grant=sign_grant(identity, state.id, allows=True), signed=0)
+        connection = open_store(provider.store)
+        try:
+            queue_public(connection, build_list_entry(state, granted, state.now.by_lei[firm.lei].delegations))
+        finally:
+            close_store(connection, provider.store)
 
 
 def submit_ssis(provider: DemoProvider, firms: Iterable[DemoFirm]) -> None:

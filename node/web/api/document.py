@@ -22,10 +22,12 @@ from node.reporting.breaks.models import Today
 from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.securities import ListedSecurities
 from node.reporting.stats.report import FiguresReport
+from node.web.action_handlers.fund_changes import FundRequest
 from node.web.api.actions import ActTaken, ActWanted, TradeActs
 from node.web.api.audit import AuditQuery
 from node.web.api.bulk_actions import BulkActsTaken, BulkActsWanted, BulkReview, BulkReviewWanted
 from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
+from node.web.api.funds import FundEffect, FundPage, FundsQuery
 from node.web.api.notes import TradeNotes, WrittenNote
 from node.web.api.rules import RelationshipRules, RulesQuery
 from node.web.api.schemas import REF, build_schemas, query_schema, schema_without
@@ -207,6 +209,18 @@ OPERATIONS = (
         {200: TradeShown},
         named="A reference of the trade, or its id.",
         refuses=(404,),
+    ),
+    ApiOperation(
+        "list_funds", "get", "/v1/funds", "Funds by code.", {200: FundPage}, FundsQuery, refuses=(404,)
+    ),
+    ApiOperation(
+        "propose_fund",
+        "post",
+        "/v1/funds",
+        "Add, change or close a fund, or preview that. A colleague approves it on the page.",
+        {202: FundEffect, 200: FundEffect},
+        takes=FundRequest,
+        refuses=(404, 408, 409, 413, 415),
     ),
     ApiOperation(
         "get_today",

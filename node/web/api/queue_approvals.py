@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
-from node.pipeline.settlement.ssi import list_ssi_changes
+from node.pipeline.settlement.ssi import list_pending_changes
 from node.pipeline.trade_notes.user_action import UserAction
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
@@ -53,13 +53,12 @@ class ApprovalItems:
                 )
         for deed in list_upload_proposals(view, institution, today):
             yield _build_item(builder, _name_proposal(deed, UPLOAD_ACTION), deed.at, deed.words)
-        for name, proposed, answer in list_ssi_changes(view.connection, institution):
-            if answer is None:
-                full_name = proposed.full_name or proposed.person
-                proposal = QueuedProposal(
-                    id=name, act=SSI_ACTION, person=proposed.person, full_name=full_name
-                )
-                yield _build_item(builder, proposal, proposed.at, "SSI")
+        for name, proposed, _ in list_pending_changes(view.connection, institution):
+            full_name, funds = proposed.full_name or proposed.person, proposed.funds
+            act, reference = ("fund", funds[0].fund.account.code) if funds else (SSI_ACTION, "SSI")
+            proposal = QueuedProposal(id=name, act=act, person=proposed.person, full_name=full_name)
+            item = _build_item(builder, proposal, proposed.at, reference)
+            yield item.model_copy(update={"link": f"/settings/funds/change?id={name}"}) if funds else item
         yield from _list_rule_changes(builder, today)
 
     def _list_proposals(self, view: StoreReader, institution: str, today: date) -> list[ActionProposal]:

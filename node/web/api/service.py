@@ -33,6 +33,7 @@ from node.web.api.bulk_actions import BulkEndpoints
 from node.web.api.document import Health
 from node.web.api.endpoints import Endpoint, PublicEndpoint, RightsLookup, build_routes
 from node.web.api.events import EventEndpoint
+from node.web.api.funds import FundEndpoints
 from node.web.api.mailbox import NodeMailbox
 from node.web.api.notes import NoteSubmitter
 from node.web.api.query_runner import QueryRunner
@@ -83,7 +84,7 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
     ) -> tuple[Endpoint | PublicEndpoint, ...]:
         write = partial(_write_note, speak, mailbox)
         read = QueryEndpoints(questions, register.agreed.document, api.answer_seconds, health, write)
-        kinds = (ActionEndpoints, BulkEndpoints)
+        kinds = (ActionEndpoints, BulkEndpoints, FundEndpoints)
         acting = [
             one for kind in kinds if desk for one in kind(questions, desk, api.answer_seconds).endpoints()
         ]

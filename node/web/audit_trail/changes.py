@@ -13,6 +13,7 @@ from canonical.settlement.conditions import flatten_settlement
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import Allocation, FundFigures
 from node.core.store import decrypted_table
+from node.pipeline.funds.records import Fund, FundChange, format_code
 from node.pipeline.history.by_reference import has_same_parties
 from node.pipeline.history.trade_results import read_history
 from node.pipeline.settlement.ssi import SsiChange, list_approved_ssis
@@ -80,8 +81,35 @@ def compare_unsent(view: StoreReader, action: UserAction) -> list[AuditChange]:
 
 def compare_ssis(change: SsiChange, earlier: Iterable[SsiChange]) -> Iterator[AuditChange]:
     """List what an SSI change alters. earlier: the changes that were decided before it."""
-    approved = sorted((one.detail for one in list_approved_ssis(earlier)), key=lambda one: one.since)
-    for detail in change.proposed.details:
+    for fund in change.proposed.funds or ():
+        yield from compare_fund(fund)
+    yield from compare_details(change.proposed.details, (one.detail for one in list_approved_ssis(earlier)))
+
+
+def compare_fund(change: FundChange) -> Iterator[AuditChange]:
+    """List what a change alters in a fund's record."""
+    before = _record_values(change.before) if change.before is not None else {}
+    for name, new in _record_values(change.fund).items():
+        if new != (old := before.get(name, "")):
+            yield AuditChange(fund=change.fund.account.code, field=f"funds_{name}", before=old, after=new)
+
+
+def _record_values(fund: Fund) -> dict[str, str]:
+    return {
+        "code": format_code(fund.account),
+        "name": fund.name,
+        "aliases": ", ".join(map(format_code, fund.aliases)),
+        "custodian": " ".join(filter(None, (fund.custodian, fund.custodian_bic))),
+        "last_trade_date": str(fund.last_trade_date or ""),
+    }
+
+
+def compare_details(
+    details: Iterable[StandingDetail], known: Iterable[StandingDetail]
+) -> Iterator[AuditChange]:
+    """List how new SSIs differ from the known ones that they replace."""
+    approved = sorted(known, key=lambda one: one.since)
+    for detail in details:
         old = [one for one in approved if one.keys == detail.keys and one.since <= detail.since]
         before = _ssi_values(old[-1], detail) if old else {}
         scope = " ".join(filter(None, detail.keys[1:]))

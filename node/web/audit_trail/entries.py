@@ -77,7 +77,7 @@ def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> Au
     if answer is not None:
         outcome = AuditOutcome.DONE if answer.approves else AuditOutcome.REJECTED
     return AuditEntry(
-        action="ssi",
+        action="fund" if record.change.proposed.funds else "ssi",
         outcome=outcome,
         by=_step(view, record.change.proposed, position),
         approved=_step(view, answer, None) if answer is not None and answer.approves else None,

@@ -147,6 +147,8 @@ def _label(field: str, say: Translator) -> str:
         return say(f"audit_{field}")
     if field.startswith("link_"):
         return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))
+    if field.startswith("funds_"):
+        return say(field)
     if field.startswith("ssi_"):
         return say("details_safekeeping" if field == "ssi_account" else field.replace("ssi_", "details_"))
     is_bond = field == "unit_price"

@@ -7,6 +7,7 @@ from typing import Final
 
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
 from node.pipeline.clients.permissions import Permission
+from node.pipeline.funds.directory import include_private_funds
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.web.action_handlers.protocol import ActionStatus
@@ -61,7 +62,9 @@ async def _show_form(call: HttpRequest, _: Viewer) -> ViewResult:
 
 async def _download_template(sources: PageData, _: HttpRequest, reader: Viewer) -> HttpResponse:
     institution, say = reader.rights.institution, get_translator(reader.language)
-    workbook = await sources.ask(lambda store, _: write_template(store.register.now, institution, say))
+    workbook = await sources.ask(
+        lambda store, _: write_template(include_private_funds(store.register, institution), institution, say)
+    )
     headers = {"Content-Disposition": 'attachment; filename="trades.xlsx"'}
     return HttpResponse(HTTPStatus.OK, workbook, _WORKBOOK, headers)
 

@@ -73,7 +73,7 @@ class MasterDataLookup:
         self._network = network
         self._parties: dict[str, str] = {}
         self._funds: dict[str, str] = {}
-        self.funds = tuple(one.account.code for one in network.funds if one.investor == institution)
+        self.funds = tuple(one.account.code for one in directory.funds.search(institution))
         in_markets = network.markets and all(
             market_for(network.markets, one.isin, date.max) for one in network.securities
         )
@@ -210,7 +210,9 @@ class MasterDataLookup:
         if text not in self._funds:
             investors = self.partners if self.own.role is Role.BROKER else (self.own,)
             account = try_validate(FundAccount, {"code": text.strip()})
-            is_known = account and any(self.directory.fund(one.lei, account) for one in investors)
+            is_known = account and any(
+                self.directory.fund(one.lei, account, self.own.lei) for one in investors
+            )
             self._funds[text] = text.strip() if is_known else ""
         return self._funds[text]
 

@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 
 from pydantic import ValidationError
 
-from adapters.clock import current_time
+from adapters.clock import current_time, epoch_microseconds
 from canonical.base import Canonical
 from canonical.contracts import WITH_AGREED_TRADE
 from canonical.encoding import canonical_bytes
@@ -20,10 +20,10 @@ from node.consortium.encryption.cipher import BadCiphertextError
 from node.consortium.encryption.document import DocumentKind, PrivateDocument, encrypt_document, new_document
 from node.consortium.network.network_file import Delegation, delegation_id
 from node.consortium.network_state.state import NetworkState
-from node.core.keys.identity import verify_statement
+from node.core.keys.identity import InstitutionIdentity, sign_statement, verify_statement
 from node.core.keys.node_keys import parse_encryption_key
 from node.core.ledger.entry import BOXES_MAX, DocumentEntry
-from node.core.store.store import read_setting, save_setting
+from node.core.store.store import fetch_all, read_setting, save_setting
 from node.pipeline.funds.directory import is_counterparty
 from node.pipeline.funds.records import Count, FundGrant, FundRecord
 from node.pipeline.funds.table import list_changed, store_record
@@ -70,7 +70,7 @@ class FundSharer:
         investor = granted.grant.institution
         queued = self._queued.setdefault(investor, {})
         reached = _read_reached(connection, investor, self._sp) | queued
-        readers, behind = _list_readers(self._state, investor), dict[int, list[str]]()
+        readers, behind = _list_readers(connection, self._state, investor), dict[int, list[str]]()
         own = [one for one in self._state.now.by_lei[investor].delegations if one.sp == self._sp]
         for name in readers:
             behind.setdefault(reached.get(name, -1), []).append(name)
@@ -115,6 +115,14 @@ def build_list_entry(state: NetworkState, funds: FundList, readers: Iterable[Del
     return encrypt_document(document, [parse_encryption_key(one) for one in keys])
 
 
+def sign_grant(identity: InstitutionIdentity, network: bytes, *, allows: bool) -> FundGrant:
+    """Sign a grant, or its withdrawal. network: the network's id."""
+    grant = FundGrant(institution=identity.lei, allows=allows, at=epoch_microseconds())
+    return grant.model_copy(
+        update={"signature": sign_statement(identity.signing, grant.bytes_to_sign(network))}
+    )
+
+
 def is_signed(state: NetworkState, grant: FundGrant, position: int) -> bool:
     """Return whether a grant is signed by the identity key that its investor had at a ledger position."""
     firm = state.at(position).by_lei.get(grant.institution)
@@ -139,10 +147,15 @@ def list_outdated_providers(state: NetworkState, firm: str) -> list[str]:
     ]
 
 
-def _list_readers(state: NetworkState, investor: str) -> dict[str, Delegation]:
+def _list_readers(
+    connection: sqlite3.Connection, state: NetworkState, investor: str
+) -> dict[str, Delegation]:
+    """Name each reader by its delegation and its provider's last upgrade: a downgrade loses the records."""
+    query = """SELECT sp, MAX(position) FROM act WHERE act LIKE '{"act":"installed"%' GROUP BY sp"""
+    upgrades: dict[str, int] = dict(fetch_all(connection, query))
     today = current_time(ZoneInfo(state.now.time_zone)).date()
     return {
-        delegation_id(firm.lei, one).hex(): one
+        f"{delegation_id(firm.lei, one).hex()}/{upgrades.get(one.sp)}": one
         for firm in state.now.institutions
         if firm.lei == investor or is_counterparty(state, firm.lei, investor)
         for one in firm.delegations

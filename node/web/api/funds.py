@@ -1,0 +1,173 @@
+"""List funds and propose changes through the API. The page shows the same lists and effects."""
+
+from collections.abc import Iterable, Sequence
+from datetime import date
+from http import HTTPStatus
+from typing import Annotated, Final
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from adapters.bounded_problem import build_problem
+from adapters.links.http.call import (
+    HttpRequest,
+    HttpResponse,
+    http_error,
+    json_response,
+    parse_body,
+    parse_query,
+)
+from canonical.problems import Rule
+from canonical.settlement.standing_details import StandingDetail
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.funds.directory import FundDirectory, list_investors
+from node.pipeline.funds.records import Fund, FundChange
+from node.pipeline.settlement.ssi import find_ssis, list_pending_changes
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
+from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.actions import BYTES_MAX, dispatch
+from node.web.api.endpoints import Endpoint
+from node.web.api.query_runner import QueryRunner
+from node.web.audit_trail.changes import compare_details, compare_fund
+from node.web.audit_trail.models import AuditChange
+
+PATH: Final = "/v1/funds"
+
+
+class FundsQuery(BaseModel):
+    """The parameters of /v1/funds.
+
+    search: a part of a name or code. limit: the most funds to return. offset: how many funds to skip.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    search: Annotated[str, Field(max_length=140)] = ""
+    limit: Annotated[int, Field(ge=1, le=1_000)] = 50
+    offset: Annotated[int, Field(ge=0, le=1_000_000)] = 0
+
+
+class PendingFund(OutputModel):
+    """A change that awaits a colleague's approval on the page. fund: as it would be."""
+
+    id: str
+    person: str
+    fund: Fund
+
+
+class FundPage(OutputModel):
+    """Your funds or, for a broker, its counterparties'. next: the `offset` of the next page, if any.
+
+    custodians: the names that you can choose from.
+    """
+
+    funds: tuple[Fund, ...]
+    pending: tuple[PendingFund, ...]
+    custodians: tuple[str, ...]
+    next: int | None = None
+
+
+class TouchedItem(OutputModel):
+    """An open trade or a live instruction of a fund. trade: the trade's id."""
+
+    trade: str
+    reference: str
+    trade_date: date
+
+
+class FundEffect(OutputModel):
+    """The values that a change alters, and the fund's open trades and live instructions.
+
+    waits: the change is proposed, and a colleague has to approve it on the page.
+    """
+
+    changes: tuple[AuditChange, ...]
+    open_trades: tuple[TouchedItem, ...]
+    instructions: tuple[TouchedItem, ...]
+    waits: bool = False
+
+
+class FundEndpoints:
+    """The handlers of /v1/funds."""
+
+    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
+        self._questions, self._desk, self._seconds = questions, desk, 2 * seconds_max + 1
+
+    def endpoints(self) -> tuple[Endpoint, ...]:
+        """Return the GET and POST endpoints."""
+        return (
+            Endpoint(PATH, Permission.INSTITUTION, self._list, self._seconds),
+            Endpoint(PATH, Permission.INSTITUTION, self._propose, self._seconds, BYTES_MAX),
+        )
+
+    async def _list(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        query = parse_query(call, FundsQuery)
+        return json_response(
+            await self._questions.ask(lambda view: load_funds(view, rights.institution, query))
+        )
+
+    async def _propose(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        request, firm = parse_body(call, FundRequest), rights.institution
+        change, ssis, errors = await self._questions.ask(lambda view: draft_change(view, firm, request))
+        if errors:
+            problems = [
+                build_problem(
+                    field="account" if name in ("", "code") else name,
+                    value="",
+                    rule=Rule.NOT_ALLOWED,
+                    text=text,
+                )
+                for name, text in errors.items()
+            ]
+            raise http_error(400, "nothing was proposed: correct the problems", problems)
+        effect = await self._questions.ask(lambda view: describe_effect(view, firm, [change], ssis))
+        if request.dry_run:
+            return json_response(effect)
+        answer = await dispatch(self._desk, rights, "propose fund", {"request": request})
+        if answer.told is not ActionStatus.PROPOSED:
+            raise http_error(409, "nothing was proposed, as the fund or your rights have changed: look again")
+        return json_response(effect.model_copy(update={"waits": True}), HTTPStatus.ACCEPTED)
+
+
+def load_funds(view: StoreReader, firm: str, query: FundsQuery, investor: str = "") -> FundPage:
+    """List a page of the funds that a firm may read. investor: only this one's."""
+    directory, end, found = FundDirectory(view.register), query.offset + query.limit, list[Fund]()
+    for lei in list_investors(view.register, firm):
+        if investor in ("", lei) and len(found) <= end:
+            found += directory.search(lei, query.search, firm, end + 1 - len(found))
+    return FundPage(
+        funds=tuple(found[query.offset : end]),
+        pending=tuple(
+            PendingFund(id=name, person=proposed.full_name or proposed.person, fund=one.fund)
+            for name, proposed, _ in list_pending_changes(view.connection, firm)
+            for one in proposed.funds or ()
+        ),
+        custodians=tuple(one.name for one in list_custodians(view, firm)),
+        next=end if len(found) > end else None,
+    )
+
+
+def describe_effect(
+    view: StoreReader, firm: str, funds: Sequence[FundChange], ssis: Iterable[StandingDetail]
+) -> FundEffect:
+    """Compare a firm's change with what applies now, and find what it touches. A new fund touches nothing."""
+    changes = [row for one in funds for row in compare_fund(one)]
+    for ssi in ssis:
+        changes += compare_details([ssi], find_ssis(view.connection, firm, ssi.account or ""))
+    known = [one.fund for one in funds if one.before is not None]
+    scope = ChangeScope(parties={one.investor for one in known}, accounts={one.account for one in known})
+    impact, trades = find_impact(view, scope, firm) if known else ChangeImpact(), list[TouchedItem]()
+    for trade in impact.trades:
+        own = trade.broker_references if trade.broker == firm else trade.investor_references
+        reference = (*own, *trade.broker_references, *trade.investor_references, trade.id)[0]
+        trades.append(TouchedItem(trade=trade.id, reference=reference, trade_date=trade.trade_date))
+    instructions = (
+        TouchedItem(
+            trade=one.trade, reference=one.instruction.reference, trade_date=one.instruction.terms.trade_date
+        )
+        for one in impact.instructions
+    )
+    return FundEffect(changes=tuple(changes), open_trades=tuple(trades), instructions=tuple(instructions))
