@@ -47,7 +47,8 @@ def review_change(
         preview = preview_change(view, acts)
         if not (preview.differences or review.dry_run or review.asks):
             return
-        build_act_entries(view, acts, document)  # an invalid act has no effect to show
+        if len(acts) == 1 or review.dry_run:  # a long list is checked only once, when it is submitted
+            build_act_entries(view, acts, document)  # an invalid act has no effect to show
     if review.dry_run and as_json:
         print_json(preview)
     else:

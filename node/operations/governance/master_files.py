@@ -196,12 +196,11 @@ def load_own_changes(
 ) -> tuple[InstitutionAct, ...]:
     """Read an institution's funds or codes as signed statements. Raises SetupError, RulesDocumentError."""
     act = _own_change(path, identity, number, merger)
-    parts: tuple[DeclareCodes | DeclareFunds, ...]
-    if isinstance(act, DeclareFunds):
-        last = act.model_copy(update={"number": number + FILE_MAX})  # the longest possible number
-        parts = split_act(merger.merge_funds(last), f"{path}: ")
-    else:
-        parts = (validate_act(DeclareCodes, merger.merge_codes(act).model_dump(), f"{path}: "),)
+    if isinstance(act, DeclareCodes):
+        merged = validate_act(DeclareCodes, merger.merge_codes(act).model_dump(), f"{path}: ")
+        return (add_signature(identity, network, merged),)
+    last = act.model_copy(update={"number": number + FILE_MAX})  # the longest possible number
+    parts = split_act(merger.merge_funds(last), f"{path}: ")
     numbered = (part.model_copy(update={"number": number + at}) for at, part in enumerate(parts))
     return tuple(add_signature(identity, network, part) for part in numbered)
 

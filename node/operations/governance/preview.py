@@ -61,7 +61,7 @@ def preview_change(view: StoreReader, acts: Sequence[GovernanceAct]) -> ChangePr
 
 
 def _touched_trade(trade: TradeSummary) -> TouchedTrade:
-    references = (*trade.broker_references, *trade.investor_references)
+    references = tuple(dict.fromkeys((*trade.broker_references, *trade.investor_references)))
     return TouchedTrade(
         trade=trade.id,
         status=trade.status,
