@@ -37,8 +37,7 @@ def send_request(folder: Path, question: bytes, seconds: float = PATIENCE_SECOND
             answer.unlink()
             return found
         time.sleep(LOOK_SECONDS)
-    is_begun = not asked.exists()
-    asked.unlink(missing_ok=True)
+    is_begun = not _claim(asked)
     done = "it may still be doing it: see `yakujo status`" if is_begun else "nothing was done: see its log"
     raise NoResponseError(f"the node has not answered within {seconds:.0f} seconds; {done}")
 
@@ -61,8 +60,9 @@ async def serve_requests(folder: Path, answer: Callable[[bytes], Awaitable[bytes
     place = folder / _FOLDER
     place.mkdir(mode=0o700, parents=True, exist_ok=True)
     for old in place.iterdir():
-        if time.time() - old.stat().st_mtime > PATIENCE_SECONDS_MAX:
-            old.unlink()
+        with suppress(FileNotFoundError):  # a command has renamed or withdrawn it meanwhile
+            if time.time() - old.stat().st_mtime > PATIENCE_SECONDS_MAX:
+                old.unlink()
     async with asyncio.TaskGroup() as group:
         while True:
             for path in sorted(place.iterdir()):
@@ -72,14 +72,24 @@ async def serve_requests(folder: Path, answer: Callable[[bytes], Awaitable[bytes
 
 
 def _take_request(path: Path) -> bytes | None:
-    """Read and delete a request file; None if it is unreadable, which must not stop the node."""
+    """Read and delete a request file; None if it is withdrawn or unreadable, which must not stop the node."""
+    request = None
     try:
-        return path.read_bytes()
+        request = path.read_bytes()
+    except FileNotFoundError:
+        return None
     except PermissionError:
         log.warning("a command of another user cannot be read: run it as the user of the node")
-        return None
-    finally:
+    return request if _claim(path) else None
+
+
+def _claim(path: Path) -> bool:
+    """Delete a request file. If the node and the command both try, this is true for only one of them."""
+    try:
         path.unlink()
+    except FileNotFoundError:
+        return False
+    return True
 
 
 async def _answer(path: Path, answer: Awaitable[bytes]) -> None:

@@ -57,7 +57,10 @@ def read_data_disk(settings: NodeSettings) -> DataDiskStatus:
     folder, usage = settings.data_folder, shutil.disk_usage(settings.data_folder)
     by_percent = (usage.used + usage.free) * (100 - settings.disk.full_percent) // 100
     reserve = max(settings.disk.low_bytes, min(by_percent, DiskThresholds().plenty_bytes))
-    size = sum(path.stat().st_size for path in folder.glob(f"{STORE_FILE}*"))
+    size = 0
+    for path in folder.glob(f"{STORE_FILE}*"):
+        with suppress(FileNotFoundError):  # SQLite removes its log when the last connection closes
+            size += path.stat().st_size
     return DataDiskStatus(**_read_disk(folder, folder, reserve).model_dump(), store_bytes=size)
 
 

@@ -51,6 +51,22 @@ async def test_a_request_that_cannot_be_read_does_not_stop_the_node(
     assert list((tmp_path / "requests").iterdir()) == []
 
 
+async def test_a_file_that_vanishes_after_the_listing_does_not_stop_the_node(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A command renames its temporary file, or withdraws its request, while the node looks."""
+    iterdir = Path.iterdir
+
+    async def answer(asked: bytes) -> bytes:
+        return asked.upper()
+
+    monkeypatch.setattr(Path, "iterdir", lambda folder: [folder / "0-gone.question", *iterdir(folder)])
+    async with asyncio.TaskGroup() as group:
+        node = group.create_task(serve_requests(tmp_path, answer))
+        assert await asyncio.to_thread(send_request, tmp_path, b"question") == b"QUESTION"
+        node.cancel()
+
+
 def test_what_root_asks_belongs_to_the_user_of_the_node(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
