@@ -51,14 +51,8 @@ CONTRACTS = {
     "matching/5": matching_v5.apply,
     "matching/6": matching_v6.apply,
 }
-NEWEST = "matching/5"
+NEWEST = "matching/6"
 """The matching version that new networks start with."""
-
-DRAFTS = frozenset({"matching/6"})
-"""Versions that may still change: a plan can name one for a trial, and no member can vote for it."""
-
-LATEST = "matching/6"
-"""The last version, even if it is a draft. The demo and the benchmarks run on it."""
 
 SPEAKING_FIRST = frozenset({"matching/4", "matching/5", "matching/6"})
 """Versions whose rules can withhold amounts until a side has stated its own (canonical.hearing)."""

@@ -12,7 +12,6 @@ import typer
 
 from adapters.file_errors import describe_os_error
 from adapters.secret_files import read_secret
-from canonical.contracts import DRAFTS
 from node.cli.change_review import Replace, Review, print_remark
 from node.cli.fund_grant import fund_management
 from node.cli.governance_submit import submit_all_and_exit, submit_and_exit
@@ -471,10 +470,7 @@ def _save_rules_to_sign(file: Path, admission: AdmitInstitution, state: NetworkS
 
 def _contract_id(name: str) -> str:
     """Resolve the name of a contract in this release to its id; an id passes through. Raises SetupError."""
-    known = {one.name: one.id for one in installed_contracts().values() if one.name not in DRAFTS}
-    if (draft := name.partition(":")[0]) in DRAFTS:
-        text = f"{draft} is a draft, which may still change: no network can change to it yet"
-        raise SetupError(f"{text}. Vote for {max(known)}, or wait for the release that closes {draft}")
+    known = {one.name: one.id for one in installed_contracts().values()}
     if name in known or _CONTRACT_ID.fullmatch(name):
         return known.get(name, name)
     if ":" in name:

@@ -4,14 +4,12 @@ import hashlib
 import os
 import subprocess
 import sys
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 from scenarios import FOLDER, actual, first_version_of, replica_of, steps
 
-from canonical.contracts import DRAFTS, NEWEST
 from canonical.encoding import canonical_bytes
 from canonical.message import NODE_KINDS
 from canonical.result import Receipt, Rejection
@@ -35,16 +33,6 @@ def test_scenario(path: Path):
         assert isinstance(outcomes[0], Receipt | Rejection) or is_by_node if outcomes else is_by_node
         assert len({outcome.id for outcome in outcomes}) == len(outcomes)
     assert replica.digest() == stored.digest()
-
-
-@pytest.mark.parametrize("draft", sorted(DRAFTS))
-def test_a_draft_gives_the_results_of_the_newest_version(draft: str):
-    for path in (one for one in PATHS if "\nuntil =" not in one.read_text()):
-        replica = replica_of(path, stored=True)
-        for number, step in enumerate(steps(path), start=1):
-            version = step.contract or replica.contract
-            outcomes = replace(step, contract=draft if version == NEWEST else version).apply(replica)
-            assert actual(outcomes) == step.expected, f"{path.stem}, step {number}"
 
 
 def test_there_are_scenarios():

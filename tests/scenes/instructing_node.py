@@ -12,6 +12,7 @@ from network_setup import BROKER, INVESTOR, RIVAL, client, founded
 from scene import Scene, in_folder
 from trades import message
 
+from canonical.contracts import NEWEST
 from node.pipeline.clients.staff import encode_staff_messages, staff_name
 from node.web.action_handlers.dispatcher import ActionDispatcher
 
@@ -39,7 +40,7 @@ def within(yen: int, holds: str = "investor") -> dict[str, Any]:
     return {"fund": dict.fromkeys(("commission", "consumption_tax", "net"), near)} if yen else {}
 
 
-def build_scene(folder: Path, funds: Iterable[str], contract: str = "matching/5", **rules: Any) -> Scene:
+def build_scene(folder: Path, funds: Iterable[str], contract: str = NEWEST, **rules: Any) -> Scene:
     """Build the scene, in which both sides send canonical messages."""
     scene = in_folder(folder, MemoryLedger(), {}, SERVED)
     node = scene.sp1

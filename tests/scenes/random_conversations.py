@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any, NamedTuple
 
+from canonical.contracts import NEWEST
+
 BROKER, MANAGER = "broker", "manager"
 OTHER = {BROKER: MANAGER, MANAGER: BROKER}
 TARIFF = {"tariffs": [{"bands": [{"rate": "0.001"}]}]}
@@ -69,7 +71,7 @@ class Conversation:
     number: int
     chance: Random
     tolerance: int = 0
-    contract: str = "matching/5"
+    contract: str = NEWEST
     steps: list[Step] = field(default_factory=list)
     story: list[str] = field(default_factory=list)
     request: Step | None = None

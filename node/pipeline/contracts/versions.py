@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import cache
 
 from canonical.base import Canonical
-from canonical.contracts import CONTRACTS, DRAFTS, FORGET, HALVES_OF, REMINDING, Reminding
+from canonical.contracts import CONTRACTS, FORGET, HALVES_OF, REMINDING, Reminding
 from canonical.contracts.state import Decision, Entry, View
 from canonical.rules.versions import RulesOn
 from canonical.submission import Submission
@@ -39,8 +39,8 @@ class VersionSelector:
 
     @property
     def ids(self) -> tuple[str, ...]:
-        """The sorted ids of the installed versions that members can vote for, which excludes drafts."""
-        return tuple(sorted(name for name, one in self._contracts.items() if one.name not in DRAFTS))
+        """The sorted ids of the installed versions."""
+        return tuple(sorted(self._contracts))
 
     def at(self, position: int) -> MatchingVersion | None:
         """Return the matching version for a position; None if matching is stopped or it is missing.

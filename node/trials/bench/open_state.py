@@ -13,7 +13,7 @@ from itertools import cycle
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
-from canonical.contracts import CONTRACTS, LATEST
+from canonical.contracts import CONTRACTS, NEWEST
 from canonical.contracts.state import Decision, Entry
 from canonical.encoding import canonical_bytes
 from canonical.message import Role
@@ -42,8 +42,8 @@ class BenchMatchingState:
         self._connection = connection
         self._records = MatchStateCache()
         self._view = partial(self._records.get, connection)
-        self._apply = CONTRACTS[LATEST]
-        self._contract = contract_id(LATEST)
+        self._apply = CONTRACTS[NEWEST]
+        self._contract = contract_id(NEWEST)
         self._position = 0
 
     def decide(self, submission: Submission, digests: tuple[str, ...] = ()) -> Decision:

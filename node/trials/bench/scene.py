@@ -18,7 +18,7 @@ from adapters.formats.fix.dictionary import get_installed_path, load
 from adapters.formats.fix.format import FixFormat
 from adapters.link import Arrival
 from adapters.links.fix.settings import FixLinkSettings
-from canonical.contracts import LATEST
+from canonical.contracts import NEWEST
 from node.consortium.network.network_file import Network
 from node.consortium.setup.cards import make_member
 from node.consortium.setup.genesis import create_signed_network
@@ -88,7 +88,7 @@ def _plan(members: int, funds: int, sides: Sequence[str]) -> dict[str, Any]:
     broker, *investors = (_LEIS[side] for side in sides)
     return {
         "name": "bench",
-        "contract": LATEST,
+        "contract": NEWEST,
         "replicas": members,
         "institutions": [
             {"lei": _LEIS[side], "name": side, "role": _role(side), "bic": _BICS[side]} for side in sides

@@ -12,7 +12,7 @@ from decimal import ROUND_DOWN, ROUND_HALF_UP, Decimal
 from typing import Any, Final
 
 from canonical.chain import ChainParty, ChainRole
-from canonical.contracts import LATEST
+from canonical.contracts import NEWEST
 from canonical.settlement.standing_details import StandingDetail
 from canonical.trade import SettlementSide
 from node.trials.demo import fix_messages
@@ -218,7 +218,7 @@ def add_to_plan(plan: Mapping[str, Any], traded: date) -> dict[str, Any]:
     london = {"name": "LONDON", "first": days[0].isoformat(), "last": days[-1].isoformat(), "closed": closed}
     return {
         **plan,
-        "contract": LATEST,
+        "contract": NEWEST,
         "relationships": relationships,
         "securities": securities,
         "calendars": [london],

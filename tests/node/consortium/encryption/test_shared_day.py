@@ -11,6 +11,7 @@ from forged_blocks import say, stated
 from memory_ledger import MemoryLedger
 from messages import block, file, report
 from network_setup import BROKER, INVESTOR, identity_of, keys_of
+from releases import with_contracts
 from scene import PACE, Node, Scene, in_folder, running, until
 from shredded_days import restarted, traded
 
@@ -34,8 +35,7 @@ STATE = "SELECT * FROM state ORDER BY key"
 
 
 @pytest.fixture
-def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scene:
-    monkeypatch.setattr(versions, "DRAFTS", frozenset())  # members announce all that this release has
+def scene(tmp_path: Path) -> Scene:
     made = in_folder(tmp_path, MemoryLedger())
     for node in made.nodes.values():
         node.today, node.pace = None, replace(PACE, announce=0.5)
@@ -107,8 +107,9 @@ async def test_a_chain_that_is_ahead_is_rewound(scene: Scene):
         assert len(scene.sp2.rows(AGREED)) == 1
 
 
-async def test_no_chain_is_rewound_beside_an_earlier_release(scene: Scene, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(versions, "DRAFTS", frozenset({"matching/6"}))
+async def test_no_chain_is_rewound_beside_an_earlier_release(scene: Scene):
+    earlier = [one for one in versions.installed_contracts().values() if one.name != "matching/6"]
+    scene.sp3.make_handlers = with_contracts(*earlier)
     async with running(scene):
         await report_a_year_ahead(scene)
         await until(lambda: "2027-11-20" in str(list_alarms(scene.sp2)))

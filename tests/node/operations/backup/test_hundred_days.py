@@ -29,9 +29,7 @@ def dated(client: str, raw: bytes, number: int) -> bytes:
 
 async def test_a_trade_of_day_1_is_corrected_alike_on_day_100(tmp_path: Path):
     served = dict.fromkeys(("sp1", "sp2"), (BROKER, INVESTOR, RIVAL))
-    scene = in_folder(
-        tmp_path, MemoryLedger(), {"sp1": ["broker", "investor"]}, served, contract="matching/5"
-    )
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker", "investor"]}, served)
     archiving, keeping, archiver = scene.sp1, scene.sp2, Archiver(scene.sp1)
     async with running(scene):
         await scene.settled()

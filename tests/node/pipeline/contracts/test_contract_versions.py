@@ -26,7 +26,6 @@ from versions import (
     waiting,
 )
 
-from canonical.contracts import DRAFTS
 from node.consortium.network.act import DestroyDay, InstalledContracts, StopContract
 from node.pipeline.contracts.versions import installed_contracts
 from node.pipeline.replica.assembly import build_handlers
@@ -182,7 +181,7 @@ async def test_each_node_says_once_what_it_has(scene: Scene):
             await restarted(scene.sp1)
             await scene.settled()
         await restarted(scene.sp1, make_handlers=ONLY_FIRST)
-        votable = tuple(one.id for one in installed_contracts().values() if one.name not in DRAFTS)
+        votable = tuple(one.id for one in installed_contracts().values())
         due = [act(InstalledContracts(contracts=ids)) for ids in (votable, (FIRST.id,))]
         await until(lambda: len(said_by(scene.sp3, "sp1")) >= len(due))
         await scene.settled()

@@ -3,7 +3,6 @@
 import json
 from pathlib import Path
 
-import pytest
 import released_members as trades
 from released_members import CANCEL, REPLACE, build_members, list_instructions, send
 from released_nodes import RELEASED, unpacked
@@ -12,7 +11,6 @@ from versions import BY_NAME, activate, vote
 
 from node.core.store.archived_days import FOLDER
 from node.core.store.store import STORE_FILE, close_store, open_store, save_setting
-from node.pipeline.contracts import versions
 
 AMENDED = (trades.OLD_TO_AMEND, trades.TO_AMEND, trades.RIVALS_TO_AMEND)
 CANCELLED = (trades.OLD_TO_CANCEL, trades.TO_CANCEL, trades.RIVALS_TO_CANCEL)
@@ -38,8 +36,7 @@ def list_new_statuses(node: Node) -> list[str]:
     return sorted(dict(node.rows(query)).values())
 
 
-async def test_all_trades_go_on_and_no_instruction_repeats(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(versions, "DRAFTS", frozenset())
+async def test_all_trades_go_on_and_no_instruction_repeats(tmp_path: Path):
     async with running(await unpack_members(tmp_path)) as scene:
         await scene.settled()
         await vote(scene, activate(BY_NAME["matching/6"]), "sp1", "sp3")

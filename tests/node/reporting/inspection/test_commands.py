@@ -11,6 +11,7 @@ import pytest
 from fix_peers import fix_text
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
+from canonical.contracts import NEWEST
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.settings import load_settings
 from node.daemon.preflight import check_processors
@@ -137,12 +138,12 @@ def test_trace_shows_the_whole_way_of_a_trade(node: Daemon):
         True,
         "sp1",
     )
-    assert broker["entry"]["contract"].startswith("matching/5:")
+    assert broker["entry"]["contract"].startswith(f"{NEWEST}:")
     assert {d["status"] for d in broker["deliveries"]} >= {"received", "matched", "confirmation"}
     assert all(d["delivered"] for m in found["messages"] for d in m["deliveries"])
     assert [r["status"] for r in found["results"]][-1] == "MAGR"
     shown = yakujo("trace", TRADE, node.folder, "--full").stdout
-    for part in ("|35=AS|", "取引参照番号", "at position ", "matching/5", "MAGR", "F2: 10,000"):
+    for part in ("|35=AS|", "取引参照番号", "at position ", NEWEST, "MAGR", "F2: 10,000"):
         assert part in shown
 
 
