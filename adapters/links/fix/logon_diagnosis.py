@@ -52,15 +52,15 @@ def diagnose_engine_rejection(
         )
     elif text:
         reason = f"the FIX engine refuses it: {sanitize_for_log(text, _TEXT_MAX)}"
-    elif is_double:
-        reason = (
-            "it is logged on already over another connection, which answers: find out which engine that is, "
-            "and have the client stop one of the two"
-        )
     elif _seconds_off(logon) > latency_seconds_max:
         reason = (
             f"its clock (tag 52) is more than {latency_seconds_max} seconds from ours: ask the client to set "
             "it, and check this machine's"
+        )
+    elif is_double:
+        reason = (
+            "it is logged on already over another connection, which answers: find out which engine that is, "
+            "and have the client stop one of the two"
         )
     else:
         reason = "it is outside the hours in its file: correct them there, or tell the client when to connect"
