@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "5c91509f0964813e5b9bb140e2e1e5b0fb523eb3f3df1a322701b320c16c2b9d"
+JUDGED = "cd09c467354bf955ec54819546541311ab92e18e6ddd960ed8fe940dc7b823b9"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

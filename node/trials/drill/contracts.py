@@ -27,8 +27,8 @@ _newest = CONTRACTS[NEWEST]
 
 
 def _lenient(view, entry, rules, contract):
-    unused = {"code": "NUFM"}
-    lenient = Rules.model_validate({"compare": {"fund": {"commission": unused, "net": unused}}})
+    wide = {"code": "PTOL", "percent": 100}
+    lenient = Rules.model_validate({"compare": {"fund": {"commission": wide, "net": wide}}})
     return _newest(view, entry, lenient, contract)
 
 

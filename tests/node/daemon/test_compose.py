@@ -1,6 +1,5 @@
 """What keeps a node from starting: another one on its folder, another network, keys that do not fit."""
 
-import asyncio
 from pathlib import Path
 from typing import Any
 
@@ -116,8 +115,7 @@ async def test_a_missing_password_is_told(settings: NodeSettings, monkeypatch: p
     """A password for somebody else's server is never made up."""
     monkeypatch.undo()
     with pytest.raises(SecretMissingError, match=r"there is no .*password: make it"):
-        async with asyncio.timeout(20):
-            await run_node(settings)
+        await run_node(settings)
     assert not (settings.keys_folder.parent / "password").exists()
 
 

@@ -23,7 +23,7 @@ from store_reader import seen
 from versions import read, restarted, traded, waiting
 
 from canonical import difference_words
-from canonical.contracts.matching.v5 import comparison
+from canonical.contracts.matching.v6 import comparison
 from node.core.base.requests import send_request
 from node.core.store import internal_errors
 from node.core.store.set_aside import list_failed

@@ -10,7 +10,7 @@ from access_grants import grants, secrets
 from forged_blocks import say, stated
 from memory_ledger import MemoryLedger
 from messages import block, file, report
-from network_setup import BROKER, INVESTOR, identity_of, keys_of
+from network_setup import BROKER, INVESTOR, SERVED, founded, identity_of, keys_of
 from releases import with_contracts
 from scene import PACE, Node, Scene, in_folder, running, until
 from shredded_days import restarted, traded
@@ -109,7 +109,8 @@ async def test_a_chain_that_is_ahead_is_rewound(scene: Scene):
 
 async def test_no_chain_is_rewound_beside_an_earlier_release(scene: Scene):
     earlier = [one for one in versions.installed_contracts().values() if one.name != "matching/6"]
-    scene.sp3.make_handlers = with_contracts(*earlier)
+    for node in scene.nodes.values():
+        node.make_handlers, node.network = with_contracts(*earlier), founded(SERVED, "matching/5")
     async with running(scene):
         await report_a_year_ahead(scene)
         await until(lambda: "2027-11-20" in str(list_alarms(scene.sp2)))

@@ -32,9 +32,9 @@ from node.reporting.audit.keys import AuditKeys, load_audit_keys
 
 LONG_AGO = 1_577_836_800_000_000  # the first of 2020: the day of the blocks in which they agree
 TRADE_DATE = date(2026, 11, 20)
-UNUSED = {"code": "NUFM"}
+NEAR = {"code": "PTOL", "percent": 1}
 RATE = "0.00123457"
-LENIENT = Rules.model_validate({"compare": {"fund": {"commission": UNUSED, "net": UNUSED}}})
+LENIENT = Rules.model_validate({"compare": {"fund": {"commission": NEAR, "net": NEAR}}})
 
 
 async def traded(scene: Scene, number: int) -> None:

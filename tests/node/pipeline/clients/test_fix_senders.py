@@ -216,10 +216,10 @@ def test_everything_that_is_missing_is_told_at_once():
     assert fields == {"54", "53", "6", "75", "71", "626", "453[452=1,447=B]/448", "48", "64"}
 
 
-@pytest.mark.parametrize(("name", "venue"), [("XTKS", "XTKS"), ("T", "XTKS"), ("TSE", None)])
-def test_a_market_is_read_by_its_code_or_passed_over(name: str, venue: str | None):
+@pytest.mark.parametrize(("name", "market"), [("XTKS", "XTKS"), ("T", "XTKS"), ("TSE", None)])
+def test_a_market_is_read_by_its_code_or_passed_over(name: str, market: str | None):
     """Systems name it as Reuters does, or in their own way."""
-    assert messages(item("J", f"207={name}|{SPLIT}"))[0]["terms"].get("venue") == venue
+    assert messages(item("J", f"207={name}|{SPLIT}"))[0]["terms"].get("listing_market") == market
 
 
 def test_a_security_of_a_scheme_that_nobody_knows_goes_by_its_symbol():

@@ -195,7 +195,7 @@ async def test_a_dispatched_instruction_is_cancelled_despite_a_leftover_hold(tmp
         assert received(scene.sp2, "first") == [NEW, CANCEL]
 
 
-@pytest.mark.parametrize(("failing", "left"), [("_write_down", [NEW]), ("_was_agreed_within", [])])
+@pytest.mark.parametrize(("failing", "left"), [("_write_down", [NEW]), ("was_agreed_within", [])])
 async def test_a_fund_or_trade_dismissed_before_its_instruction_is_not_sent_after_a_restore(
     tmp_path: Path, failing: str, left: list[str]
 ):

@@ -36,7 +36,8 @@ from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
 
 NEW = lei("TESTNEWBROKER")
-UNCOMPARED = {"fund": {"commission": "NUFM", "net": "NUFM"}}
+# From matching/6 on such a trade is a break, and never reaches the release check.
+UNCOMPARED = {"contract": "matching/5", "compare": {"fund": {"commission": "NUFM", "net": "NUFM"}}}
 HELD = (
     "Your custodian was not instructed. "
     "The net amount would be 57,005,691, but the asset manager has agreed only to 56,972,601."
@@ -46,7 +47,7 @@ HELD = (
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
     """Both sides instruct, under rules that match any commission."""
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, compare=UNCOMPARED)
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp1": ["broker"], "sp2": ["iso"]}, **UNCOMPARED)
     scene.sp1.clients += (custodian_settings("mt", {"MT548": "MT548"}, institution=BROKER),)
     scene.sp2.clients += (custodian("custodian", ()),)
     return scene
@@ -106,7 +107,7 @@ async def test_a_hold_outlasts_restart_and_restore_and_ends_with_an_amendment(sc
 
 async def test_a_firm_that_instructs_by_other_means_sees_its_counterpartys_hold(tmp_path: Path):
     served = {**SERVED, "sp2": (*SERVED["sp2"], BROKER)}
-    scene = in_folder(tmp_path, MemoryLedger(), {"sp2": ["broker", "iso"]}, served, compare=UNCOMPARED)
+    scene = in_folder(tmp_path, MemoryLedger(), {"sp2": ["broker", "iso"]}, served, **UNCOMPARED)
     scene.sp2.clients += (custodian("custodian", ()),)
     async with running(scene):
         await scene.sp2.arrives("broker", report("B-1", commission="90000"))
