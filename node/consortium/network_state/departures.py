@@ -8,7 +8,7 @@ import datetime
 
 from adapters.messages import CodedText
 from node.consortium.network.act_statements import EndRelationship
-from node.consortium.network.network_file import Network
+from node.consortium.network.network_file import Institution, Network
 from node.consortium.network_state.proposals import ActRejectedError
 
 
@@ -16,7 +16,7 @@ class Departures:
     """Part of the network state. endings: the statement in force, by broker and investor."""
 
     def __init__(self, genesis: Network) -> None:
-        self._genesis = genesis
+        self._present = set(genesis.by_lei)
         self.endings: dict[tuple[str, str], EndRelationship] = {}
 
     def end(self, network: Network, act: EndRelationship) -> None:
@@ -30,6 +30,13 @@ class Departures:
             raise ActRejectedError(f"{text}: to continue it, both sides start it again")
         self.endings[sides] = act
 
+    def record_providers(self, firm: Institution) -> None:
+        """Record whether a firm's own delegation or revocation leaves it with a provider."""
+        if firm.delegations:
+            self._present.add(firm.lei)
+        else:
+            self._present.discard(firm.lei)
+
     def find_obstacle(
         self, network: Network, sides: tuple[str, str], counterparty: str, trade_date: datetime.date
     ) -> CodedText | None:
@@ -38,9 +45,9 @@ class Departures:
         if ending is not None and trade_date > ending.last_trade_date:
             firm = network.by_lei[ending.institution].name_in("en")
             return CodedText("relationship_ended", firm=firm, day=ending.last_trade_date.isoformat())
-        other, founded = network.by_lei[counterparty], self._genesis.by_lei.get(counterparty)
+        other = network.by_lei[counterparty]
         if any(one.is_valid_on(trade_date) for one in other.delegations):
             return None
-        if founded is not None and not founded.delegations:  # as in the networks of the offline tools
+        if not other.delegations and counterparty in self._present:  # only its provider was voted out
             return None
         return CodedText("counterparty_left", firm=other.name_in("en"))

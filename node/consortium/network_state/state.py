@@ -43,6 +43,7 @@ from node.consortium.network.act import (
     MembersAct,
     RemoveMember,
     ReplaceMemberKey,
+    Revoke,
     SetCalendar,
     SetDeadlines,
     SetMarket,
@@ -378,9 +379,14 @@ class NetworkState:
                 return self._apply_joint(act, position)
             case _:
                 self._set_network(apply_statement(self.now, institution, act, self.is_member))
-                if isinstance(act, Delegate):
-                    self.beginnings.record_delegation(institution.lei, act.delegation)
+                self._record_providers(act)
         return True
+
+    def _record_providers(self, act: InstitutionAct) -> None:
+        if isinstance(act, Delegate | Revoke):
+            self.departures.record_providers(self.now.by_lei[act.institution])
+        if isinstance(act, Delegate):
+            self.beginnings.record_delegation(act.institution, act.delegation)
 
     def _check_correction(self, act: CorrectEntry, position: int) -> None:
         """Raise ActRejectedError where a correction is of nothing, or by somebody whom it does not bind."""

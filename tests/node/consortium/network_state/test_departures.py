@@ -11,7 +11,7 @@ from messages import block, file, report
 from network_setup import BROKER, INVESTOR, network
 from scene import Node, in_folder, running, two_nodes, until
 
-from node.consortium.network.act import EndRelationship, InstalledContracts, StartRelationship
+from node.consortium.network.act import EndRelationship, InstalledContracts, RemoveMember, StartRelationship
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 
 SIDES = {"broker": BROKER, "investor": INVESTOR}
@@ -57,6 +57,12 @@ def test_one_side_ends_a_relationship_and_only_both_continue_it():
     enact(state, signed(StartRelationship(institution=BROKER, number=2, **SIDES)))
     assert obstacle(state, NEXT_DAY) is None
     assert state.now.relationships == network().relationships
+
+
+def test_a_firm_has_not_left_when_its_provider_is_voted_out():
+    state = upgraded()
+    enact(state, RemoveMember(sp="sp2"))
+    assert obstacle(state, DAY) is None
 
 
 def test_a_firm_has_left_when_its_last_delegation_expires():
