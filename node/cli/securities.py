@@ -63,7 +63,8 @@ def show(
     `yakujo securities import` adds and changes them. The word `list` may be left out.
     """
     with open_reader(load_lenient_settings(folder)) as view:
-        found, known = list_securities(view, search), view.register.securities
+        found = list_securities(view, search)
+        known = view.register.securities
     if as_json:
         print_json(found)
         return

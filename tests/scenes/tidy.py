@@ -59,6 +59,7 @@ SPEAKERS = (
     "node/onboarding/fix_tools/*",  # what people need of FIX
     "node/web/uploads/*",  # reads uploaded spreadsheets
     "node/core/base/list_files.py",  # reads lists that operators keep
+    "node/operations/securities/list_reader.py",  # and those of exchanges and vendors
     "node/onboarding/shadow/*",  # serves the link that answers nobody, and writes sheets for people
 )
 
