@@ -2,7 +2,7 @@
 
 import re
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 from pathlib import Path
 from typing import Annotated
@@ -10,13 +10,21 @@ from typing import Annotated
 import typer
 from rich.table import Table
 
+from adapters.clock import epoch_microseconds
 from node.cli.host_role import refuse_on_standby
 from node.cli.options import HERE, AsJson, Folder, load_lenient_settings, make_console, print_json
 from node.consortium.setup.data_folder import is_running
 from node.consortium.setup.node_folder import NODE_FILE, write_toml_data
-from node.consortium.setup.settings import SettingsError, load_settings_file, load_without_clients
+from node.consortium.setup.settings import (
+    NodeSettings,
+    SettingsError,
+    load_settings_file,
+    load_without_clients,
+)
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import make_private_folder, write_private
+from node.operations.governance.act_submission import submit_entries
+from node.pipeline.clients.people_records import PeopleAction, PeopleProposal, PeopleStep, build_people_entry
 from node.pipeline.clients.permissions import PageRole
 from node.reporting.inspection.store_reader import open_reader
 from node.reporting.inspection.user_activity import UserActivity, list_user_activity
@@ -24,9 +32,11 @@ from node.web.page.export import csv_bytes, text
 from node.web.users.files import PersonSettings, load_user_settings, user_file
 from node.web.users.origins import list_origins
 from node.web.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, hash_password
+from node.web.users.roster import Roster
 from node.web.users.sessions import ADDRESS_SECONDS, SIGN_IN_PATH, PageSessions
 
 TRIAL = "trial"
+REMOVAL_SECONDS = 30.0
 DAY = ["%Y-%m-%d"]
 Name = Annotated[
     str,
@@ -42,7 +52,10 @@ page = typer.Typer(
 
 
 class UserListEntry(OutputModel):
-    """One user in `yakujo page people`. is_known: the running node has loaded the user."""
+    """One user in `yakujo page people`. is_known: the running node has loaded the user.
+
+    is_removed: the user has a file, but the firm or `yakujo page remove` has ended the sign-in.
+    """
 
     name: str
     full_name: str
@@ -50,6 +63,7 @@ class UserListEntry(OutputModel):
     roles: tuple[PageRole, ...]
     has_password: bool
     is_known: bool
+    is_removed: bool = False
 
 
 @page.command()
@@ -105,8 +119,8 @@ def add(
     role: Annotated[
         list[PageRole] | None,
         typer.Option(
-            help="The user's role: view trades, act on them, approve colleagues' actions, or operate this "
-            "node. Repeatable.",
+            help="The user's role: view trades, act on them, approve colleagues' actions, operate this "
+            "node, or administer the firm's users. Repeatable.",
             show_default="look",
         ),
     ] = None,
@@ -120,6 +134,7 @@ def add(
     file = user_file(folder, name)
     if file.exists():
         raise SettingsError(f"{file} exists and is not overwritten: edit it")
+    _check_unused(name, folder)
     given = {"institution": institution, "client": client, "roles": [str(one) for one in role or ()]}
     tree = {"full_name": full_name, **{key: value for key, value in given.items() if value}}
     make_private_folder(file.parent)
@@ -131,6 +146,16 @@ def add(
         raise
     steps = (_RELOAD if _serves_page(folder) else _SERVE) + _INVITE
     make_console().print(steps.format(file=file, folder=folder, name=name), soft_wrap=True)
+
+
+def _check_unused(name: str, folder: Path) -> None:
+    """Raise SettingsError if a firm's changes to this login would apply to a new file."""
+    try:
+        roster = Roster(load_without_clients(folder / NODE_FILE).data_folder)
+    except SettingsError:  # `reload` reports that
+        return
+    if roster.is_changed_by_firm(name):
+        raise SettingsError(f"a firm has managed the login {name} on the page: choose another name")
 
 
 def _serves_page(folder: Path) -> bool:
@@ -167,18 +192,7 @@ def password(name: Name, folder: Folder = HERE) -> None:
 def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """List the web page's users and what each can see."""
     settings = load_lenient_settings(folder)
-    entries = PageSessions(settings.data_folder).roster.entries
-    found = [
-        UserListEntry(
-            name=name,
-            full_name=one.full_name,
-            reads=one.client or one.institution or "",
-            roles=tuple(sorted(one.roles)),
-            has_password=one.password is not None,
-            is_known=name in entries,
-        )
-        for name, one in load_user_settings(settings)[0].items()
-    ]
+    found = list(_list_users(settings))
     if as_json:
         print_json(found)
         return
@@ -186,10 +200,66 @@ def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     for heading in ("name", "full name", "reads as", "roles", "password", ""):
         table.add_column(heading, overflow="fold")
     for one in found:
-        told = "" if one.is_known else "after `yakujo reload`"
+        told = "removed" if one.is_removed else "" if one.is_known else "after `yakujo reload`"
         has = "yes" if one.has_password else "no"
         table.add_row(one.name, one.full_name, one.reads, ", ".join(one.roles), has, told)
     make_console().print(table if found else "Nobody may open the page: `yakujo page add` lets people in.")
+
+
+def _list_users(settings: NodeSettings) -> Iterator[UserListEntry]:
+    """Yield the users as their files state them, unless their firm has added or changed them."""
+    roster = Roster(settings.data_folder)
+    changed = {name: one for name, one in roster.entries.items() if one.change is not None}
+    for name, one in load_user_settings(settings)[0].items():
+        if name not in changed:
+            yield UserListEntry(
+                name=name,
+                full_name=one.full_name,
+                reads=one.client or one.institution or "",
+                roles=tuple(sorted(one.roles)),
+                has_password=one.password is not None,
+                is_known=name in roster.entries,
+                is_removed=name not in roster.entries and roster.is_changed_by_firm(name),
+            )
+    for name, entry in changed.items():
+        yield UserListEntry(
+            name=name,
+            full_name=entry.person.full_name,
+            reads=entry.person.rights.client or entry.person.rights.institution,
+            roles=tuple(sorted(entry.person.roles)),
+            has_password=entry.password is not None,
+            is_known=True,
+        )
+
+
+@page.command()
+def remove(name: Name, folder: Folder = HERE) -> None:
+    """End the sign-in of a firm's user, also of one whom the firm has added on the page.
+
+    Use it when the firm has no second administrator to approve. The firm sees the removal in Audit.
+    """
+    refuse_on_standby(folder)
+    settings = load_lenient_settings(folder)
+    entry = Roster(settings.data_folder).entries.get(name)
+    if entry is None:
+        raise SettingsError(f"{name} cannot sign in: `yakujo page people` lists who can")
+    lei = entry.person.rights.institution
+    if not entry.is_managed_by(lei):
+        raise SettingsError(f"no firm manages {name}: delete {user_file(folder, name)}, and reload")
+    removal = PeopleProposal(
+        by=PeopleStep(person=f"operator {settings.sp}", full_name=settings.sp, at=epoch_microseconds()),
+        channel="operator",
+        action=PeopleAction.REMOVE,
+        name=name,
+        full_name=entry.person.full_name,
+        roles_before=tuple(sorted(entry.person.roles)),
+    )
+    with open_reader(settings) as view:
+        if lei not in view.register.now.served_by(settings.sp):
+            raise SettingsError(f"{settings.sp} does not act for {lei}: delete the user's file, and reload")
+        record = build_people_entry(view.register, settings.sp, lei, removal)
+    is_done = submit_entries(settings, [record], REMOVAL_SECONDS)
+    print(f"{name} is signed out." if is_done else f"{name} can sign in until the node reaches the ledger.")
 
 
 @page.command()
@@ -251,7 +321,12 @@ def _invite(name: str, folder: Path) -> None:
         raise SettingsError(f"the page is served by the running node: start it with `yakujo run {folder}`")
     secret = PageSessions(settings.data_folder).create_link(name)
     if secret is None:
-        raise SettingsError(_why_unknown(name, folder))
+        is_removed = Roster(settings.data_folder).is_changed_by_firm(name)
+        raise SettingsError(
+            f"{name} was removed: the firm can add the person again"
+            if is_removed
+            else _why_unknown(name, folder)
+        )
     print(f"{list_origins(settings.page)[0]}{SIGN_IN_PATH}/{secret}")
     minutes = ADDRESS_SECONDS / 60
     typer.echo(f"It signs {name} in once, within {minutes:.0f} minutes.", err=True)

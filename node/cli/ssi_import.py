@@ -10,7 +10,8 @@ from node.core.base.identity import is_same_person
 from node.core.base.list_files import read_list_rows
 from node.operations.governance.act_submission import submit_entries
 from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, build_ssi_entry, supports_chains
-from node.pipeline.settlement.ssi_input import FIELDS, SsiFieldsError, parse_ssi_rows
+from node.pipeline.settlement.ssi_input import COLUMNS, SsiFieldsError, parse_ssi_rows
+from node.pipeline.settlement.ssi_merge import SsiFunds
 from node.reporting.inspection.store_reader import open_reader
 from node.web.users.roster import Roster
 
@@ -23,7 +24,7 @@ def propose_details(
     Raises SetupError, ActSubmissionError.
     """
     try:
-        details = parse_ssi_rows(read_list_rows(file, FIELDS, ("since",), SetupError))
+        details = parse_ssi_rows(read_list_rows(file, COLUMNS, ("since",), SetupError))
     except SsiFieldsError as error:
         raise SetupError(f"{file}, {error}") from error
     with open_reader(settings) as view:
@@ -31,6 +32,10 @@ def propose_details(
             raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
         if any(one.has_chain for one in details) and not supports_chains(view.connection, view.register):
             raise SetupError(f"{file}: a chain needs matching/6: until then, state one agent and one account")
+        if unknown := SsiFunds(view.register, institution).list_unknown(details):
+            make_console(stderr=True).print(
+                f"warning: nobody can approve this until these are codes of funds: {', '.join(unknown)}"
+            )
         name, full_name = _identify(settings, institution, person)
         parts = [details[first : first + DETAILS_MAX] for first in range(0, len(details), DETAILS_MAX)]
         entries = [

@@ -92,6 +92,7 @@ from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import HandlerContext
 from node.web.api.service import ApiService, build_api
 from node.web.page.child import PageSupervisor
+from node.web.users.publisher import publish_people
 
 log = structlog.get_logger(__name__)
 
@@ -232,6 +233,7 @@ async def serve(
         *(*_both_ways(serving, api, replica.caught_up, lease), *_acts(desk, inbound, store, changed, state)),
         *_links(serving, decrypting, _copies(settings, network, serving, store), first),
         *_operators(settings, links, api, guarded, operating, first),
+        ("people", publish_people(settings, state, store, replica.caught_up, changed.add())),
     )
     await run_together((*tasks, *_routes(guarded, handlers, store, replica.caught_up)))
 

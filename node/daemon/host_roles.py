@@ -52,6 +52,7 @@ from node.pipeline.replica.replica import Replica
 from node.reporting.audit.nightly import scrub_nightly
 from node.reporting.inspection.heartbeat import collect_sessions, write_heartbeats
 from node.reporting.trade_index.background_update import purge_destroyed_days
+from node.web.users.roster import Roster
 
 Serve = Callable[[], Coroutine[Any, Any, None]]
 
@@ -122,6 +123,7 @@ class HostRoles:
         """Follow the ledger until this host is active."""
         folder = self.current().data_folder
         (folder / KNOWN_FILE).unlink(missing_ok=True)  # it describes the active role
+        Roster(folder).forget_records()
         commands = StandbyCommands(self.current, self.apply_settings, self.ring, self.store, self.ledger)
         async with asyncio.TaskGroup() as group:
             orders = group.create_task(serve_requests(folder, commands.answer), name="orders")

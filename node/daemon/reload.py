@@ -46,7 +46,8 @@ from node.pipeline.clients.settings_files import LoadedSettings, digest_settings
 from node.pipeline.inbound.client_changes import Clients, ClientServices
 from node.web.users.checks import find_page_problems
 from node.web.users.files import FOLDER, load_user_settings
-from node.web.users.roster import Entries, build_roster
+from node.web.users.roster import build_roster
+from node.web.users.roster_entry import Entries
 from node.web.users.sessions import PageSessions
 
 log = structlog.get_logger(__name__)
@@ -165,7 +166,7 @@ class SettingsReloader:
             return []
         names, before = (
             {file.stem for file in read_user_files(self._settings.file)},
-            self._sign_ins.roster.entries,
+            self._sign_ins.roster.file_entries,
         )
         return list(diff_users(before, {name: before[name] for name in before.keys() & names}))
 
@@ -190,7 +191,7 @@ class SettingsReloader:
         changed = {file for file, digest in read.files.items() if self._files.get(file, digest) != digest}
         return read, [
             *diff_clients(before, read.clients, waiting),
-            *diff_users(self._sign_ins.roster.entries if read.settings.page else {}, read.people),
+            *diff_users(self._sign_ins.roster.file_entries if read.settings.page else {}, read.people),
             *diff_mappings(before, read.clients),
             *diff_files(read.settings, changed),
             *diff_keys(read.clients, self._ring.keys.institutions, read.added_keys),

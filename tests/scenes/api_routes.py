@@ -20,8 +20,10 @@ from node.web.api.endpoints import build_routes
 from node.web.api.events import EventEndpoint
 from node.web.api.funds import FundEndpoints
 from node.web.api.mailbox import NodeMailbox
+from node.web.api.people import PeopleEndpoints
 from node.web.api.query_runner import QueryRunner
 from node.web.api.routes import QueryEndpoints
+from node.web.api.ssis import SsiEndpoints
 
 
 def registered(folder: Path) -> tuple[Route, ...]:
@@ -34,7 +36,10 @@ def registered(folder: Path) -> tuple[Route, ...]:
         )
         http = HttpSettings(ListenAddress("127.0.0.1", 1), TokenAuthenticator(()), HttpLimits(), 1)
         reading = QueryEndpoints(questions, {}.get, 1.0).endpoints()
-        desk, kinds = ActionDispatcher(settings, network()), (ActionEndpoints, BulkEndpoints, FundEndpoints)
+        desk, kinds = (
+            ActionDispatcher(settings, network()),
+            (ActionEndpoints, BulkEndpoints, FundEndpoints, SsiEndpoints, PeopleEndpoints),
+        )
         acting = [one for kind in kinds for one in kind(questions, desk, 1.0).endpoints()]
         read = build_routes((EventEndpoint(questions, mailbox, dict).endpoint(), *acting, *reading), dict)
         return HttpLink(http, mailbox, read).routes

@@ -7,7 +7,7 @@ from network_setup import BROKER, INVESTOR
 
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
-from node.web.users.roster import RosterEntry
+from node.web.users.roster_entry import RosterEntry
 from node.web.users.sessions import PageSessions, Way
 from node.web.users.user import User
 

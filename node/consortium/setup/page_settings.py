@@ -59,6 +59,7 @@ class Act(StrEnum):
     RETRACT = "retract"  # take back one's own dispute, or request to change an agreed trade
     PAIR = "pair"  # correct one's own trade so that it pairs with a likely partner
     RELEASE = "release"  # have the custodian settle the instructions that it has on hold
+    REINSTRUCT = "reinstruct"  # amend an agreed trade to the present SSIs, which replaces its instructions
 
 
 class ApprovalSettings(BaseModel):

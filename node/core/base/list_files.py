@@ -52,16 +52,15 @@ def read_list_rows(
     percentages: Sequence[str] = (),
     *,
     skipped: Callable[[list[str]], None] | None = None,
+    raw: bytes | None = None,
 ) -> list[ListRow]:
     """Read a CSV file or workbook. needed: required columns. Raises `refused` listing the errors.
 
     percentages: the columns in which a workbook's 0.008, formatted as a percentage, is read as "0.8%".
     skipped: is given the names of unknown columns, which are then no error unless they look misspelt.
+    raw: the content of an upload; `path` then only names it.
     """
-    try:
-        raw = path.read_bytes()
-    except OSError as error:
-        raise refused(describe_read_error(path, error)) from error
+    raw = _read_file(path, refused) if raw is None else raw
     spaced = {name: name.replace("_", " ") for name in columns}  # as people head a column
     layout = DelimitedLayout(
         name="list", columns=tuple(dict.fromkeys((*columns, *spaced.values()))), required=tuple(needed)
@@ -94,6 +93,13 @@ def read_list_rows(
         if (row.line, row.cells[name]) in formatted:
             row.cells[name] = f"{Decimal(row.cells[name]).scaleb(2):f}%"
     return rows
+
+
+def _read_file(path: Path, refused: type[YakujoError]) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError as error:
+        raise refused(describe_read_error(path, error)) from error
 
 
 def _is_misspelt(name: str, columns: Sequence[str]) -> bool:

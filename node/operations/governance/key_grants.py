@@ -38,6 +38,7 @@ from node.core.ledger.entry import (
     SealedEntry,
 )
 from node.core.store.store import fetch_all
+from node.pipeline.clients.people_records import is_people_document
 from node.pipeline.trade_notes.user_action import iter_user_actions
 from node.reporting.inspection.store_reader import StoreReader
 
@@ -137,7 +138,9 @@ def document_grants(
     return [
         encrypt_document(document, [grantee])
         for document in load_documents(view.connection, view.network.id, ring)
-        if lei in (document.broker, document.investor) and (is_sp or not is_internal_document(document))
+        if lei in (document.broker, document.investor)
+        and (is_sp or not is_internal_document(document))
+        and not is_people_document(document)
     ]
 
 

@@ -16,6 +16,7 @@ _DONE: Final = {
     "dispute": "rejected the other side's trade",
     "retract": "took back the own rejection or request",
     "pair": "corrected the own trade to pair it",
+    "reinstruct": "amended the trade to the present SSIs",
 }
 """By the name of an act."""
 

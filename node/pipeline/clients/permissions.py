@@ -29,6 +29,7 @@ class Permission(Enum):
     APPROVE = auto()  # approve a colleague's action
     NODE = auto()  # status of the node, its clients and links, without trade figures
     CASH = auto()  # its funds' cash flows; for a third party, only those of agreed trades
+    ADMINISTER = auto()  # propose and approve changes to the institution's users
 
 
 _READING = frozenset({Permission.OWN, Permission.TRADES, Permission.INSTITUTION, Permission.CASH})
@@ -36,12 +37,13 @@ _FIGURES = frozenset({Kind.CONFIRMATION, Kind.INVESTOR_CALCULATION})
 
 
 class PageRole(StrEnum):
-    """A user's role on the web page. The roles that act or approve may also view."""
+    """A user's role on the web page. All but `operate` may also view."""
 
     LOOK = "look"
     ACT = "act"
     APPROVE = "approve"
     OPERATE = "operate"
+    ADMINISTER = "administer"
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +110,11 @@ def _of_staff(person: StaffMember) -> AccessRights:
     return replace(whole, allowed=frozenset(allowed))
 
 
-_SPEAKING = {PageRole.ACT: Permission.ACT, PageRole.APPROVE: Permission.APPROVE}
+_SPEAKING = {
+    PageRole.ACT: Permission.ACT,
+    PageRole.APPROVE: Permission.APPROVE,
+    PageRole.ADMINISTER: Permission.ADMINISTER,
+}
 
 
 @lru_cache(maxsize=1024)  # called for every answer; constant for a client

@@ -4,6 +4,7 @@ import sqlite3
 
 from node.consortium.encryption.document import DocumentKind, PrivateDocument
 from node.consortium.network_state.state import NetworkState
+from node.pipeline.clients.people_records import is_people_document, store_people_document
 from node.pipeline.funds.shared_lists import FundSharer, apply_fund_list
 from node.pipeline.funds.table import refresh_rows
 from node.pipeline.settlement.instructor import SettlementInstructor
@@ -14,7 +15,7 @@ class OwnDocumentHandler:
     """Stores an institution's own documents, and acts on what they change. Writer thread only."""
 
     def __init__(self, sp: str, state: NetworkState, instructor: SettlementInstructor) -> None:
-        self._state, self._instructor = state, instructor
+        self._sp, self._state, self._instructor = sp, state, instructor
         self.funds = FundSharer(sp, state)
 
     def load_stored(self, connection: sqlite3.Connection) -> None:
@@ -31,6 +32,9 @@ class OwnDocumentHandler:
             self._instructor.take(connection, document)
         elif document.about is DocumentKind.FUNDS:
             apply_fund_list(connection, self._state, sp, position, document)
+        elif is_people_document(document):
+            if sp == self._sp:  # no other provider decides who signs in here
+                store_people_document(connection, position, document)
         else:
             update = apply_ssi_document(connection, position, document)
             self._instructor.retry_incomplete(connection, document.broker, update)

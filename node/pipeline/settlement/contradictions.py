@@ -1,12 +1,15 @@
 """Instructions that a later SSI or message contradicts. A person decides whether to replace them."""
 
 import sqlite3
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import Final
+from datetime import date
+from typing import Final, NamedTuple
 
 from canonical.base import Term
 from canonical.settlement.disputes import find_disputes
 from canonical.settlement.instruction import CounterpartyClaim, SettlementInstruction
+from canonical.settlement.next_step import Standing
 from canonical.settlement.standing_details import StandingDetail
 from node.core.store import decrypted_table, instruction_table
 from node.core.store.statements import declare
@@ -26,6 +29,13 @@ class Contradiction(Term):
 _PREFIX: Final = "contradicted/"
 IS_CONTRADICTED: Final = f"EXISTS (SELECT 1 FROM setting WHERE name = '{_PREFIX}' || instruction.reference)"  # noqa: S608 - a constant
 """SQL condition on a row of `instruction`."""
+OUTDATED_SSI: Final = "outdated_ssi"  # a finding of the release check
+_CONTRADICTED: Final = """
+    SELECT reference FROM instruction WHERE reference IN (
+        SELECT substr(name, length('contradicted/') + 1) FROM setting
+        WHERE name > 'contradicted/' AND name < 'contradicted0')
+    AND +institution = ? AND instruction ->> '$.terms.settlement_date' >= ?
+"""
 _YET_TO_SETTLE: Final = """
     SELECT reference FROM instruction WHERE institution = ? AND standing = 'instructed'
     AND instruction ->> '$.terms.settlement_date' >= (
@@ -46,7 +56,7 @@ def review_ssi_change(connection: sqlite3.Connection, lei: str, update: SsiUpdat
             unsent[record.trade] = None
         elif (ssi := choose_ssi(now, record.instruction)) != choose_ssi(before, record.instruction):
             mark_contradicted(
-                connection, reference, Contradiction.SSI, applies=_differs(record.instruction, ssi)
+                connection, reference, Contradiction.SSI, applies=differs_from_ssi(record.instruction, ssi)
             )
     return list(unsent)
 
@@ -55,14 +65,15 @@ def has_outdated_ssi(connection: sqlite3.Connection, instruction: SettlementInst
     """Return whether an instruction follows an SSI that has changed since the message `source` took it."""
     lei = instruction.owner.lei or ""
     book = find_ssis(connection, lei, instruction.account.code)
-    if not book or not _differs(instruction, choose_ssi(book, instruction)):
+    if not book or not differs_from_ssi(instruction, choose_ssi(book, instruction)):
         return False
     rows = decrypted_table.rows_for_message(connection, source)
     former = find_former_ssis(connection, lei, rows[0].position) if rows else ()
-    return not _differs(instruction, choose_ssi(former, instruction))
+    return not differs_from_ssi(instruction, choose_ssi(former, instruction))
 
 
-def _differs(instruction: SettlementInstruction, ssi: StandingDetail | None) -> bool:
+def differs_from_ssi(instruction: SettlementInstruction, ssi: StandingDetail | None) -> bool:
+    """Return whether an SSI states other details than an instruction."""
     if ssi is None:  # it has been ended
         return True
     return bool(find_disputes(replace(instruction, claim=CounterpartyClaim(place=ssi.place, side=ssi.own))))
@@ -93,3 +104,31 @@ def mark_contradicted(
 def list_contradictions(connection: sqlite3.Connection, reference: str) -> tuple[Contradiction, ...]:
     """List the sources that contradict an instruction."""
     return tuple(map(Contradiction, (read_setting(connection, f"{_PREFIX}{reference}") or "").split()))
+
+
+class OutdatedInstruction(NamedTuple):
+    """An instruction that follows a former SSI. ssi: the present one; None if it was removed."""
+
+    trade: str
+    instruction: SettlementInstruction
+    ssi: StandingDetail | None
+    is_sent: bool
+
+
+def list_contradicted(connection: sqlite3.Connection, lei: str, since: date) -> list[OutdatedInstruction]:
+    """List a firm's live instructions that its SSIs contradict. since: the first settlement date."""
+    rows = fetch_all(connection, declare(_CONTRADICTED, "instruction"), lei, since.isoformat())
+    records = (find_instruction(connection, reference) for (reference,) in rows)
+    return [one for one in select_outdated(connection, filter(None, records)) if one.is_sent]
+
+
+def select_outdated(
+    connection: sqlite3.Connection, records: Iterable[InstructionRecord]
+) -> Iterator[OutdatedInstruction]:
+    """Yield the instructions that are live although their SSI has changed, or held because of that."""
+    for record in (one for one in records if one.standing is Standing.INSTRUCTED):
+        one, findings = record.instruction, record.hold.list_findings() if record.hold else ()
+        is_held = any(finding.code == OUTDATED_SSI for finding in findings)
+        if is_held or Contradiction.SSI in list_contradictions(connection, one.reference):
+            book = find_ssis(connection, record.institution, one.account.code)
+            yield OutdatedInstruction(record.trade, one, choose_ssi(book, one), not is_held)

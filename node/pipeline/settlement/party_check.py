@@ -3,7 +3,6 @@
 import sqlite3
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Final
 
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import FundAccount
@@ -16,6 +15,7 @@ from canonical.settlement.next_step import Standing, list_changes
 from node.core.store import instruction_table
 from node.pipeline.clients.client import Client
 from node.pipeline.settlement.contradictions import (
+    OUTDATED_SSI,
     Contradiction,
     has_outdated_ssi,
     mark_contradicted,
@@ -26,8 +26,6 @@ from node.pipeline.settlement.inherited_instructions import find_inherited
 from node.pipeline.settlement.records import InstructionRecord
 from node.pipeline.settlement.ssi import has_ssis
 from node.pipeline.settlement.ssi_enrichment import enrich_instruction, may_be_settled_manually
-
-_OUTDATED_SSI: Final = "outdated_ssi"
 
 
 class PartyCheck:
@@ -60,7 +58,7 @@ class PartyCheck:
         findings = list(check_annotations(instruction, fund.annotations if fund else ()))
         source = fund.stated_in.get(instruction.role) if fund else None
         if source is not None and has_outdated_ssi(connection, instruction, source):
-            findings.append(build_finding(_OUTDATED_SSI, Supplier(instruction.role.value)))
+            findings.append(build_finding(OUTDATED_SSI, Supplier(instruction.role.value)))
         keeps_ssis = instruction.own is None and has_ssis(connection, instruction.owner.lei or "")
         for one in custodians:
             findings += check_receiver(instruction, one.recipient, has_ssis=keeps_ssis)
@@ -82,7 +80,7 @@ class PartyCheck:
         recorded, reference = last.instruction, last.instruction.reference
         if last.standing is not Standing.INSTRUCTED:
             return last
-        is_lacking = any(one.code != _OUTDATED_SSI for one in self.check(connection, result, recorded))
+        is_lacking = any(one.code != OUTDATED_SSI for one in self.check(connection, result, recorded))
         if was_sent(connection, last):
             mark_contradicted(connection, reference, Contradiction.MESSAGE, applies=is_lacking)
             return last

@@ -7,6 +7,7 @@ from pydantic import ValidationError
 
 from adapters.mapping.human_input import parse_typed_date
 from canonical.chain import ChainParty, ChainRole
+from canonical.chain_comparison import flatten_side
 from canonical.settlement.participants import build_side, is_bic
 from canonical.settlement.standing_details import StandingDetail
 from node.core.base.list_files import ListRow
@@ -32,7 +33,13 @@ CHAIN: Final = (
     "intermediary2_account",
 )
 """The further parties of a chain, as `flatten_side` names them."""
-FIELDS: Final = (*KEYS, "since", "place", *SIDE, *CHAIN)
+VALUES: Final = ("place", *SIDE, *CHAIN)
+FIELDS: Final = (*KEYS, "since", *VALUES)
+COLUMNS: Final = ("account", "fund_name", *FIELDS[1:], "remove")
+"""The columns of a spreadsheet. The fund's name is only for its readers."""
+CLEAR: Final = "-"
+_YES: Final = ("yes", "y", "true", "1", "はい", "削除")
+_NO: Final = ("", "no", "n", "false", "0", CLEAR, "いいえ")
 _AS_TYPED = frozenset({"account", "participant", "safekeeping", "account_name", "owner"})
 """The fields that keep their letter case, as do all accounts; all others are upper-cased."""
 
@@ -88,8 +95,29 @@ def _check_chain(chain: Mapping[str, str | None], *, has_agent: bool) -> Iterato
 
 
 def parse_ssi_rows(rows: Iterable[ListRow]) -> tuple[StandingDetail, ...]:
-    """Parse the rows of a file with the columns FIELDS into SSIs. Raises SsiFieldsError."""
-    return tuple(parse_ssi({**row.cells, "since": _day(row.cells["since"])}, row.line) for row in rows)
+    """Parse the rows of a file with COLUMNS into whole SSIs. Raises SsiFieldsError."""
+    return tuple(map(_parse_row, rows))
+
+
+def _parse_row(row: ListRow) -> StandingDetail:
+    names = () if is_removal(row) else (name for name in VALUES if row.cells.get(name) != CLEAR)
+    cells = {name: row.cells.get(name) for name in (*KEYS, *names)}
+    return parse_ssi({**cells, "since": _day(row.cells["since"])}, row.line)
+
+
+def is_removal(row: ListRow) -> bool:
+    """Return whether a row asks to end its SSI. Raises SsiFieldsError."""
+    text = row.cells.get("remove", "").lower()
+    if text not in (*_YES, *_NO):
+        raise SsiFieldsError({"remove": "write yes, or leave it empty"}, row.line)
+    return text in _YES
+
+
+def format_ssi(detail: StandingDetail) -> dict[str, str]:
+    """Return an SSI's FIELDS as `parse_ssi` reads them."""
+    side = flatten_side(detail.own) if detail.own is not None else {}
+    values = (*detail.keys, detail.since.isoformat(), detail.place, *map(side.get, (*SIDE.values(), *CHAIN)))
+    return {name: value or "" for name, value in zip(FIELDS, values, strict=True)}
 
 
 def _day(text: str) -> str:

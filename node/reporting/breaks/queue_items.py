@@ -16,6 +16,7 @@ from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.day_summary import build_viewer
 from node.reporting.breaks.delays import list_delays
 from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.fail_texts import describe_fail
 from node.reporting.breaks.models import Acts, FigurePair, OpenCause, OpenRow, Words
 from node.reporting.breaks.open_trade import BreakViewer, OpenTrade, RejectionSummary
 from node.reporting.breaks.open_trade_reader import OpenTradeReader
@@ -200,6 +201,8 @@ def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakVie
     """Yield one item with all of a trade's exceptions. Only an overdue or manual one can be dismissed."""
     found = find_settlement_issues(builder.view, trade, viewer, builder.institution, is_late=False)
     issues = [one for one in found if one.acts is not Acts.THEY or one.finding is not None]
+    ssi = describe_fail("fail_contradicted_ssi")
+    issues = [one for one in issues if one.said != ssi]  # ssi_items lists each of these instructions
     is_manual = all(one.finding is not None and one.finding.is_manual for one in issues)
     texts = list({one.said.identity: one.said for one in issues}.values())
     if texts:

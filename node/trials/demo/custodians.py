@@ -170,15 +170,21 @@ def _ssi_entries(
     )
     if all_markets:
         details += tuple(one for usual in details for one in list_market_ssis(firm, usual))
+    maker, checker = ("Hanako Tanaka", "Ken Sato") if firm is BROKER else ("Akira Mori", "Naomi Kato")
     proposed = build_ssi_entry(
         register,
         firm.lei,
-        SsiProposal(person="tanaka", full_name="Hanako Tanaka", at=PROPOSED_AT, details=details),
+        SsiProposal(person=maker.split()[1].lower(), full_name=maker, at=PROPOSED_AT, details=details),
     )
     yield proposed
     about = proposed.document_id.hex()
     answered = SsiDecision(
-        person="sato", full_name="Ken Sato", at=APPROVED_AT, about=about, approves=True, number=1
+        person=checker.split()[1].lower(),
+        full_name=checker,
+        at=APPROVED_AT,
+        about=about,
+        approves=True,
+        number=1,
     )
     yield build_ssi_entry(register, firm.lei, answered)
 

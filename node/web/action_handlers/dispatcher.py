@@ -21,6 +21,7 @@ from node.web.action_handlers import (
     dismissals,
     fund_changes,
     notes,
+    people_requests,
     rule_changes,
     ssi_changes,
     trade_requests,
@@ -39,16 +40,19 @@ from node.web.users.roster import Roster
 from node.web.users.user import User
 
 HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
+    "accept invitation": (people_requests.handle_invitation, LockScope.PEOPLE),
     "act": (trade_requests.handle_action, LockScope.TRADES),
     "act on many": (trade_requests.handle_bulk_action, LockScope.TRADES),
     "answer": (approvals.handle_approval, None),  # takes the lock itself, and waits for the ledger without it
     "answer details": (ssi_changes.handle_ssi_approval, LockScope.DETAILS),
     "assign": (assignments.handle_assignment, None),
+    "answer people": (people_requests.handle_decision, LockScope.PEOPLE),
     "correct": (trade_requests.handle_correction, LockScope.TRADES),
     "dismiss": (dismissals.handle_dismissal, None),
     "list": (uploads.handle_upload, LockScope.TRADES),
     "propose details": (ssi_changes.handle_ssi_proposal, LockScope.DETAILS),
     "propose fund": (fund_changes.handle_fund_proposal, LockScope.DETAILS),
+    "propose people": (people_requests.handle_proposal, LockScope.PEOPLE),
     "request rules": (rule_changes.handle_signing_request, None),
     "submit rules": (rule_changes.handle_signed_rules, None),
     "word": (notes.handle_note, LockScope.NOTES),

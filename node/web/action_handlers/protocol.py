@@ -70,6 +70,7 @@ class LockScope(StrEnum):
     TRADES = "trades"
     NOTES = "notes"
     DETAILS = "details"
+    PEOPLE = "people"
 
 
 class LockTimeoutError(Exception):

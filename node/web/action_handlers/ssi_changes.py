@@ -32,6 +32,7 @@ from node.pipeline.settlement.ssi import (
     next_decision_number,
     supports_chains,
 )
+from node.pipeline.settlement.ssi_merge import SsiFunds
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.users.user import User
@@ -58,9 +59,11 @@ async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping
 
     def is_supported() -> bool:
         with tools.view() as view:
-            return supports_chains(view.connection, view.register)
+            has_chain = any(one.has_chain for one in details)
+            unknown = SsiFunds(view.register, person.rights.institution).list_unknown(details)
+            return not unknown and (not has_chain or supports_chains(view.connection, view.register))
 
-    if any(one.has_chain for one in details) and not await asyncio.to_thread(is_supported):
+    if not await asyncio.to_thread(is_supported):
         return ActionResponse(ActionStatus.FORBIDDEN)
     return ActionResponse(await propose_change(tools, person, details))
 
@@ -103,6 +106,8 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
             return _status_for_user(change.answer, person, approves=approves)
         funds = change.proposed.funds or ()
         if approves and any(any(check_change(view.connection, view.register, lei, one)) for one in funds):
+            return ActionStatus.CHANGED
+        if approves and not funds and SsiFunds(view.register, lei).list_unknown(change.proposed.details):
             return ActionStatus.CHANGED
         number = next_decision_number(view.connection, lei)
         return SsiDecision(**_by(person), about=name, approves=approves, number=number)

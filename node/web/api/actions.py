@@ -41,7 +41,7 @@ BYTES_MAX: Final = 256 * 1024
 FIGURES_MAX: Final = 9_000  # enough for a trade with the maximum number of funds
 Text = Annotated[str, Field(max_length=128)]
 Reason = Annotated[str, Field(max_length=REASON_CHARACTERS_MAX)]
-FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR, Act.RELEASE)
+FURTHER: Final = (Act.WITHDRAW, Act.DISPUTE, Act.RETRACT, Act.PAIR, Act.RELEASE, Act.REINSTRUCT)
 """These are listed apart, so that a program that takes whatever is in `acts` never cancels a trade."""
 Found = TypeVar("Found")
 
@@ -92,7 +92,7 @@ class TradeActs(OutputModel):
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
     and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
-    request. further_acts: withdraw, dispute, retract, pair and release.
+    request. further_acts: withdraw, dispute, retract, pair, release and reinstruct.
     amendable: the figures of an agreed trade. Sent as `figures`, they ask the counterparty for its consent.
     """
 
@@ -286,7 +286,7 @@ def _further(standing: PartyTradeState, offer: TradeAction) -> FurtherAct:
         name=offer.name,
         act=offer.act,
         needs_reason=offer.act is Act.DISPUTE,
-        needs_consent=offer.act is Act.WITHDRAW and standing.is_agreed,
+        needs_consent=offer.act in (Act.WITHDRAW, Act.REINSTRUCT) and standing.is_agreed,
         partner=offer.partner.trade if offer.partner is not None else None,
         changes=tuple(ChangedFigure(**one._asdict()) for one in list_changes(standing, offer)),
     )

@@ -1,14 +1,11 @@
 """The API's OpenAPI document, generated from the handlers' models."""
 
 import json
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterator
 from functools import cache
 from inspect import cleandoc
 from pathlib import Path
 from typing import Any, Literal
-
-from pydantic import BaseModel
 
 from adapters.formats.canonical_json.format import Submitted
 from adapters.links.http.call import JSON, PROBLEM_JSON, ProblemDetails, status_phrase
@@ -23,15 +20,19 @@ from node.reporting.breaks.queue_models import WorkQueue
 from node.reporting.inspection.securities import ListedSecurities
 from node.reporting.stats.report import FiguresReport
 from node.web.action_handlers.fund_changes import FundRequest
+from node.web.action_handlers.people_requests import PersonWanted
 from node.web.api.actions import ActTaken, ActWanted, TradeActs
 from node.web.api.audit import AuditQuery
 from node.web.api.bulk_actions import BulkActsTaken, BulkActsWanted, BulkReview, BulkReviewWanted
 from node.web.api.events import ANSWER_EVENT, TRADE_EVENT
 from node.web.api.funds import FundEffect, FundPage, FundsQuery
 from node.web.api.notes import TradeNotes, WrittenNote
+from node.web.api.operation import ApiOperation
+from node.web.api.people import PEOPLE_OPERATIONS
 from node.web.api.rules import RelationshipRules, RulesQuery
 from node.web.api.schemas import REF, build_schemas, query_schema, schema_without
 from node.web.api.securities import SecuritiesQuery
+from node.web.api.ssis import SSI_OPERATIONS, SsisWanted
 from node.web.api.statistics import CSV, Scorecards, ScorecardsQuery, StatisticsQuery
 from node.web.api.submissions import SubmissionShown
 from node.web.api.today import OverviewQuery
@@ -71,29 +72,6 @@ class Health(OutputModel):
 
     status: Literal["up"] = "up"
     reading: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class ApiOperation:
-    """One method of one API path, as the OpenAPI document describes it.
-
-    name: the operation id, and its examples file. asked: the query model. named: describes the path
-    parameter. takes: the body. gives: the responses by status. refuses: error statuses beyond the common
-    ones. csv: it also returns CSV. events: its server-sent events by name.
-    """
-
-    name: str
-    method: str
-    path: str
-    summary: str
-    gives: Mapping[int, type[Model]]
-    asked: type[BaseModel] | None = None
-    named: str = ""
-    takes: type[Model] | None = None
-    refuses: tuple[int, ...] = ()
-    is_open: bool = False
-    csv: bool = False
-    events: Mapping[str, type[Model]] = field(default_factory=dict)
 
 
 OPERATIONS = (
@@ -240,6 +218,8 @@ OPERATIONS = (
         WorkQueueQuery,
         refuses=(404,),
     ),
+    *SSI_OPERATIONS,
+    *PEOPLE_OPERATIONS,
     ApiOperation(
         "get_statistics",
         "get",
@@ -438,6 +418,8 @@ def _own_parameters(operation: ApiOperation) -> Iterator[dict[str, Any]]:
         }
     if operation.takes not in (
         None,
+        SsisWanted,
+        PersonWanted,
         ActWanted,
         BulkActsWanted,
         BulkReviewWanted,

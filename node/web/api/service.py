@@ -36,8 +36,10 @@ from node.web.api.events import EventEndpoint
 from node.web.api.funds import FundEndpoints
 from node.web.api.mailbox import NodeMailbox
 from node.web.api.notes import NoteSubmitter
+from node.web.api.people import PeopleEndpoints
 from node.web.api.query_runner import QueryRunner
 from node.web.api.routes import QueryEndpoints
+from node.web.api.ssis import SsiEndpoints
 
 MAILBOX_QUESTIONS = 2  # concurrent queries per client
 MAILBOX_SECONDS = 10.0
@@ -84,7 +86,7 @@ def build_api(  # noqa: PLR0917 - the node passes in its components
     ) -> tuple[Endpoint | PublicEndpoint, ...]:
         write = partial(_write_note, speak, mailbox)
         read = QueryEndpoints(questions, register.agreed.document, api.answer_seconds, health, write)
-        kinds = (ActionEndpoints, BulkEndpoints, FundEndpoints)
+        kinds = (ActionEndpoints, BulkEndpoints, FundEndpoints, SsiEndpoints, PeopleEndpoints)
         acting = [
             one for kind in kinds if desk for one in kind(questions, desk, api.answer_seconds).endpoints()
         ]

@@ -28,17 +28,23 @@ from node.reporting.breaks.queue_models import (
     sort_items,
     sum_amounts,
 )
+from node.reporting.breaks.ssi_items import list_ssi_items
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.breaks.waiting_items import list_waiting_items
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.trades import IndexedTrade
 from node.web.action_handlers.notes import NoteThread, load_note_thread
+from node.web.api.people import list_people_items
 from node.web.api.queue_approvals import ApprovalItems
 from node.web.api.queue_uploads import UnsentUploadItems
 
 ITEMS_MAX: Final = 1_000  # in one response
-ITEM_SOURCES: Final[tuple[Callable[[QueueItemBuilder], Iterable[QueueItem]], ...]] = (list_waiting_items,)
+ITEM_SOURCES: Final[tuple[Callable[[QueueItemBuilder], Iterable[QueueItem]], ...]] = (
+    list_waiting_items,
+    list_people_items,
+    list_ssi_items,
+)
 """The listers of further kinds of item. Each runs whenever the store has changed, so it must be quick."""
 
 

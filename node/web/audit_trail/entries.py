@@ -55,6 +55,8 @@ def load_audit_page(view: StoreReader, index: TradeIndex, institution: str, sear
 
 def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> AuditEntry:
     position, record = found
+    if isinstance(record, AuditEntry):
+        return record
     if isinstance(record, SsiRecord):
         return _ssi_entry(view, record, position)
     if isinstance(record, TradeNoteRecord):

@@ -24,7 +24,8 @@ from node.reporting.trade_index.index import TradeIndex
 from node.reporting.trade_index.search_query import SearchLimitError, SearchQuery
 from node.reporting.trade_index.text_folding import fold_text
 from node.web.audit_trail.action_messages import find_authors, list_halves, list_proposed
-from node.web.audit_trail.models import AuditSearch
+from node.web.audit_trail.models import AuditEntry, AuditSearch
+from node.web.audit_trail.people import list_people_entries
 from node.web.uploads.approval import WHOLE_UPLOAD
 
 TRADES_MAX: Final = 20  # that a part of a reference may match
@@ -74,7 +75,7 @@ class AuditRecord(NamedTuple):
     """A stored record with its ledger position, which is None while it waits in the outbox."""
 
     position: int | None
-    record: UserAction | TradeNoteRecord | SsiRecord
+    record: UserAction | TradeNoteRecord | SsiRecord | AuditEntry
 
 
 @dataclass(slots=True)
@@ -126,7 +127,12 @@ def iter_records(
         if wanted.fits(name, "")
     )
     ssis = _ssi_changes(view, institution, wanted, before) if trades is None else []
-    yield from heapq.merge(actions, notes, ssis, key=lambda one: -(one.position or 0))
+    people = (
+        AuditRecord(position, entry)
+        for position, entry, steps in (list_people_entries(view, institution) if trades is None else ())
+        if position < before and any(wanted.fits(one.full_name, one.person, one.at) for one in steps)
+    )
+    yield from heapq.merge(actions, notes, ssis, people, key=lambda one: -(one.position or 0))
 
 
 def _midnight(day: date, zone: ZoneInfo, days: int = 0) -> int:

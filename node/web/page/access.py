@@ -212,6 +212,7 @@ _LACKS = {
     Permission.APPROVE: (
         "your role does not let you approve: ask your service provider for the role `approve`"
     ),
+    Permission.ADMINISTER: "this is for your firm's administrators, who have the role `administer`",
     Permission.NODE: "this is for the service provider's operators",
 }
 

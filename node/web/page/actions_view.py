@@ -15,6 +15,7 @@ from node.consortium.setup.page_settings import Act
 from node.pipeline.clients.permissions import AccessRights, Permission
 from node.reporting.breaks.break_texts import field_name
 from node.reporting.breaks.models import Words
+from node.reporting.breaks.ssi_items import build_keep_key
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionStatus
@@ -78,6 +79,7 @@ class ActionPanel:
     is_bound: bool = False
     wrong_amounts: tuple[tuple[Words, WrongAmount], ...] = ()
     reason_max: int = REASON_CHARACTERS_MAX
+    keep_keys: tuple[str, ...] = ()  # the queue items of the instructions that an SSI contradicts
 
     @property
     def names(self) -> Mapping[str, Words]:
@@ -107,6 +109,11 @@ def build_action_panel(
         own=own,
         falls_short=found.falls_short and not pairings,
         seen=found.standing.position,
+        keep_keys=tuple(
+            build_keep_key(one)
+            for one in found.standing.outdated
+            if one.is_sent and not (found.standing.requested or found.standing.asked)
+        ),
         foreseen=follows,
         is_agreed=found.standing.is_agreed,
         is_bound=found.standing.is_agreed and all(one.act not in _CHANGING for one in found.offers),

@@ -143,7 +143,7 @@ def _action(entry: AuditEntry, say: Translator) -> str:
 
 
 def _label(field: str, say: Translator) -> str:
-    if field in ("isin", "japan_code", "rules_version", "rules_since"):
+    if field in ("isin", "japan_code", "rules_version", "rules_since") or field.startswith("person"):
         return say(f"audit_{field}")
     if field.startswith("link_"):
         return say("audit_link", kind=field.removeprefix("link_").replace("_", " "))

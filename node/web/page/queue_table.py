@@ -27,6 +27,7 @@ from node.reporting.breaks.queue_models import QueueCause, QueueFilter, QueueIte
 from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.index import TradeIndex
+from node.web.api.people import PEOPLE_ACTION
 from node.web.api.queue_approvals import SSI_ACTION
 from node.web.api.work_queue import WorkQueueReader, select_page
 from node.web.page.day_fields import TypedDay
@@ -243,7 +244,7 @@ def _can_approve(person: User, item: QueueItem) -> bool:
     proposal = item.proposal
     return (
         proposal is not None
-        and person.may(Permission.APPROVE)
+        and person.may(Permission.ADMINISTER if proposal.act == PEOPLE_ACTION else Permission.APPROVE)
         and not is_same_person((person.name, person.full_name), (proposal.person, proposal.full_name))
     )
 

@@ -1,27 +1,33 @@
-"""Sign-in to the page by password, one-time link or proxy, and sign-out."""
+"""Sign-in to the page by password, one-time link, invitation or proxy, and sign-out."""
 
+import asyncio
 import secrets
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from http import HTTPStatus
 from typing import Any
 
 import structlog
 
+from adapters.clock import epoch_microseconds
 from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route
 from adapters.rejected_logons import LogonRejectedError, RejectedLogonLog
 from node.consortium.setup.page_settings import PageSettings
+from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import FORM_BYTES_MAX, Form, PageAccess, csrf_token, redirect_page, safe_local_path
+from node.web.page.node_client import ActionClient
 from node.web.page.renderer import render_page
 from node.web.page.views import Viewer
 from node.web.users.files import fold_name
 from node.web.users.login_throttle import LoginThrottledError, PasswordLogin, TotpNotEnrolledError
-from node.web.users.passwords import DEFAULT_COST, ScryptCost
+from node.web.users.passwords import CHARACTERS_MAX, CHARACTERS_MIN, DEFAULT_COST, ScryptCost, hash_password
 from node.web.users.proxy import AuthProxy
 from node.web.users.second_factor import TotpStore, build_provisioning_uri, new_secret, render_qr_code
 from node.web.users.sessions import BROWSER_SECONDS, SIGN_IN_PATH, PageSessions, Way
 
 SECOND_FACTOR_PATH = "/second-factor"
+JOIN_PATH = "/join"
 _TO_FIRST = HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": "/"})
 
 log = structlog.get_logger(__name__)
@@ -34,12 +40,12 @@ class SignInPages:
         self, settings: PageSettings, sign_ins: PageSessions, cost: ScryptCost = DEFAULT_COST
     ) -> None:
         self.guard = self._guard = PageAccess(settings, sign_ins)
-        self._sign_ins = sign_ins
+        self._sign_ins, self._cost = sign_ins, cost
         self._codes = TotpStore(sign_ins.data_folder)
         self._door = PasswordLogin(sign_ins, self._codes, cost=cost)
         self._refused = RejectedLogonLog("page_sign_in_refused", "person")
 
-    def routes(self) -> tuple[Route, ...]:
+    def routes(self, asking: ActionClient | None = None) -> tuple[Route, ...]:
         """Return the routes. Those for signing in need no session."""
         once = f"{SIGN_IN_PATH}/{{secret}}"
         return (
@@ -47,6 +53,10 @@ class SignInPages:
             Route("POST", SIGN_IN_PATH, self._by_password, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
             Route("GET", once, self._ask_once, is_open=True),
             Route("POST", once, self._by_address, FORM_BYTES_MAX, is_open=True, bodies=(FORM,)),
+            Route("GET", JOIN_PATH, self._ask_for_codes, is_open=True),
+            Route(
+                "POST", JOIN_PATH, partial(self._join, asking), FORM_BYTES_MAX, is_open=True, bodies=(FORM,)
+            ),
             self._guard.act("/sign-out", None, self._out),
             Route("GET", SECOND_FACTOR_PATH, self._ask_for_app),
             self._guard.act(SECOND_FACTOR_PATH, None, self._keep_app),
@@ -118,6 +128,36 @@ class SignInPages:
         needs_app = self._sign_ins.roster.entries[person.name].second_factor
         return self._welcomed(
             call, person.name, Way.ADDRESS, cookie, SECOND_FACTOR_PATH if needs_app else "/"
+        )
+
+    async def _ask_for_codes(self, call: HttpRequest) -> HttpResponse:
+        return self._shown(call, "join.html", cause="", typed={})
+
+    async def _join(self, asking: ActionClient | None, call: HttpRequest) -> HttpResponse:
+        """Set an invited user's password, and sign the user in."""
+        form = self._guard.parse_form(call)
+        refuse = partial(self._shown, call, "join.html", status=HTTPStatus.FORBIDDEN, typed=form or {})
+        if form is None:
+            return refuse(cause="form_too_old")
+        name, password = fold_name(form.get("name", "").strip()), form.get("password", "")
+        entry, codes = (
+            self._sign_ins.roster.entries.get(name),
+            [form.get("first", ""), form.get("second", "")],
+        )
+        if not (entry and entry.invitation and entry.invitation.accepts(codes, epoch_microseconds())):
+            self._note_refusal(
+                call, "the invitation's codes are wrong, used or too old", name if entry else None
+            )
+            return refuse(cause="join_wrong_codes")
+        if not CHARACTERS_MIN <= len(password) <= CHARACTERS_MAX or password != form.get("again"):
+            return refuse(cause="join_wrong_password")
+        what = {"codes": codes, "password": await asyncio.to_thread(hash_password, password, self._cost)}
+        status = (await asking.ask(name, "accept invitation", what)).told if asking else ActionStatus.LATER
+        cookie = self._sign_ins.begin(name, Way.ADDRESS) if status is ActionStatus.DONE else None
+        if cookie is None:
+            return refuse(cause="join_later" if status is ActionStatus.LATER else "join_wrong_codes")
+        return self._welcomed(
+            call, name, Way.ADDRESS, cookie, SECOND_FACTOR_PATH if entry.second_factor else "/"
         )
 
     @property

@@ -43,6 +43,7 @@ from node.web.page import (
 from node.web.page.access import safe_local_path
 from node.web.page.change_watcher import StoreChangeWatcher
 from node.web.page.node_client import ActionClient
+from node.web.page.people_view import PeoplePages
 from node.web.page.renderer import load_templates, render_page
 from node.web.page.sign_in_view import SignInPages
 from node.web.page.sources import PageData
@@ -73,6 +74,7 @@ class PageSite:
         self.check_request, self.authenticate = guard.check_request, guard.authenticate
         self.rate_limit_key, self.response_headers = guard.rate_limit_key, guard.response_headers
         self._sources, self._changes = sources, changes
+        self._people = PeoplePages(guard, sources, asking, self.render_in_frame)
         self.views: tuple[PageView, ...] = (
             *today_view.views(sources),
             *accept_view.views(sources),
@@ -89,6 +91,7 @@ class PageSite:
             *proposed_uploads_view.views(sources),
             *reports_view.views(sources),
             *audit_view.views(sources),
+            *self._people.views(),
             *operator_view.views(sources),
             PageView("/changes", None, self._follow),
         )
@@ -97,7 +100,8 @@ class PageSite:
         """Return all routes of the page."""
         return (
             *(Route("GET", one.path, self._served(one), seconds_max=one.seconds_max) for one in self.views),
-            *self._signing_in.routes(),
+            *self._signing_in.routes(self._asking),
+            *self._people.routes(),
             *actions_view.routes(self._guard, self._asking),
             *approvals_view.routes(self._guard, self._asking),
             *upload_view.routes(self._guard, self._sources, self._asking),

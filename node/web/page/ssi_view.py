@@ -1,175 +1,179 @@
-"""The SSI screen: current instructions, changes that await approval, and a form to propose one."""
+"""The SSI section of Settings: current SSIs, changes that await approval, a form, import and export."""
 
 import hashlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
 from functools import partial
 from http import HTTPStatus
-from itertools import chain
-from typing import Any
+from pathlib import Path
+from typing import Annotated, Any, Final
 from zoneinfo import ZoneInfo
 
-from adapters.links.http.call import HttpRequest, HttpResponse, Route
-from canonical.chain_comparison import flatten_side
+from pydantic import Field, TypeAdapter, ValidationError
+
+from adapters.errors import YakujoError
+from adapters.formats.delimited.cells import normalize_cell
+from adapters.links.http.call import FORM, HttpRequest, HttpResponse, Route, http_error
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import StandingDetail
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.base.list_files import FAULTS_MAX, ListRow, read_list_rows
 from node.pipeline.clients.permissions import Permission
-from node.pipeline.settlement.ssi import (
-    ApprovedSsi,
-    SsiChange,
-    list_approved_ssis,
-    list_ssi_changes,
-    supports_chains,
-)
+from node.pipeline.settlement.ssi import SsiChange, list_approved_ssis, list_ssi_changes
 from node.pipeline.settlement.ssi_input import (
     CHAIN,
+    CLEAR,
+    COLUMNS,
     FIELDS,
     KEYS,
-    SIDE,
-    SsiFieldsError,
+    VALUES,
+    format_ssi,
     normalize_ssi_fields,
-    parse_ssi,
 )
+from node.pipeline.settlement.ssi_merge import CHANGES_MAX, MergedSsis, select_current
 from node.reporting.inspection.store_reader import StoreReader
-from node.reporting.trade_index.index import TradeIndex
+from node.reporting.trade_index.text_folding import fold_text
 from node.web.action_handlers.protocol import ActionStatus
+from node.web.api.ssi_review import SsiReview, SsiReviewer
+from node.web.api.ssis import ROWS_MAX, build_requests
 from node.web.page.access import Form, PageAccess
 from node.web.page.day_fields import to_iso_day
+from node.web.page.export import table_response
+from node.web.page.multipart import MULTIPART, MultipartField, find_uploaded_file
 from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
+from node.web.page.workbook import Cell
 
-PATH = "/settlement"
-_ID_CHARACTERS = 64
-_WHERE = FIELDS.index("place")
-"""Index of the first settlement field. Earlier fields say which trades an SSI covers, and from when."""
+PATH: Final = "/settlement"
+FILE_BYTES_MAX: Final = 5 * 1024 * 1024
+LISTED_MAX: Final = 200
+FUNDS_MAX: Final = 1_000  # in the form's list; a search narrows it
+_ID_CHARACTERS: Final = 64
+_CHANGES: Final = TypeAdapter[list[StandingDetail]](
+    Annotated[list[StandingDetail], Field(min_length=1, max_length=CHANGES_MAX)]
+)
+_STATUSES: Final = (*ActionStatus, "unchanged")
 
 Framed = Callable[[ViewResult, HttpRequest, Viewer], HttpResponse]
 
 
+class SsiFileError(YakujoError):
+    """An uploaded file cannot be read as a table of SSIs."""
+
+
 @dataclass(frozen=True, slots=True)
 class SsiRow:
-    """An SSI as displayed, by form field. mark: the key that selects it for editing.
-
-    people: its proposer and approver.
-    """
+    """An SSI as displayed, by form field. mark: selects it for editing. people: proposer and approver."""
 
     fields: Mapping[str, str]
     mark: str
     is_end: bool
-    people: tuple[str, ...] = ()
+    is_fund_unknown: bool
+    people: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class PendingSsiChange:
-    """An SSI change that awaits approval. rows: pairs of new and current SSI. at: in market time."""
+    """An SSI change that awaits approval. at: in market time. unknown: the codes that name no fund."""
 
     id: str
     person: str
     at: datetime
-    rows: tuple[tuple[SsiRow, SsiRow | None], ...]
+    review: SsiReview
+    unknown: Sequence[str]
     can_answer: bool
 
 
 def views(sources: PageData) -> tuple[PageView, ...]:
-    """Return the view of the SSI screen."""
-    return (PageView(PATH, Permission.INSTITUTION, partial(_details, sources), section="details"),)
+    """Return the section's view and its exports."""
+    right, files = Permission.INSTITUTION, ("ssis.xlsx", "ssis.csv")
+    return (
+        PageView(PATH, right, partial(_show, sources), section="details"),
+        *(PageView(f"{PATH}/{file}", right, partial(_export, sources, file)) for file in files),
+    )
 
 
 def routes(
     guard: PageAccess, sources: PageData, asking: ActionClient | None, framed: Framed
 ) -> tuple[Route, ...]:
-    """Return the POST routes that propose and approve SSIs. asking: None if no node is connected."""
+    """Return the POST routes that review, propose and approve SSIs. asking: None if no node is connected."""
+    act = Permission.ACT
     return (
-        guard.act(PATH, Permission.ACT, partial(_propose, sources, asking, framed)),
+        guard.act(PATH, act, partial(_submit_form, sources, asking, framed)),
+        guard.act(
+            f"{PATH}/import", act, partial(_import, sources, framed), FILE_BYTES_MAX, (FORM, MULTIPART)
+        ),
+        guard.act(f"{PATH}/propose", act, partial(_submit_reviewed, asking), FILE_BYTES_MAX),
         guard.act(f"{PATH}/answer", Permission.APPROVE, partial(_answer, asking)),
     )
 
 
-async def _details(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
-    told = call.query.get("told", "")
-    return await _page(
-        sources, reader, told if told in set(ActionStatus) else "", like=call.query.get("like", "")
-    )
+def _today(sources: PageData) -> date:
+    return sources.now().astimezone(ZoneInfo(sources.time_zone)).date()
 
 
-async def _page(
-    sources: PageData,
-    reader: Viewer,
-    told: str,
-    *,
-    like: str = "",
-    typed: Mapping[str, str] | None = None,
-    wrong: Iterable[str] = (),
-) -> ViewResult:
-    """Build the SSI page. like: the mark of an SSI that pre-fills the form. wrong: invalid fields."""
-    today = sources.now().astimezone(ZoneInfo(sources.time_zone)).date()
+def _open(sources: PageData, reader: Viewer, store: StoreReader) -> SsiReviewer:
+    return SsiReviewer(store, reader.rights.institution, _today(sources))
 
-    def question(store: StoreReader, index: TradeIndex) -> dict[str, Any]:
-        del index
-        every = list_ssi_changes(store.connection, reader.rights.institution)
-        entries = list_approved_ssis(every)
-        rows = [_row(one.detail, one.change) for one in _standing(entries, today)]
-        first = next((row.fields for row in rows if row.mark == like), {})
-        waiting = [_waiting(one, entries, reader, sources) for one in every if one.answer is None]
-        return {
-            "rows": rows,
-            "chain": CHAIN if supports_chains(store.connection, store.register) else (),
-            "waiting": waiting,
-            "filled": _filled(chain(rows, *(chain(*one.rows) for one in waiting))),
-            "typed": {name: (typed or first).get(name, "") for name in FIELDS},
-        }
 
-    values = {
-        "told": told,
-        "wrong": frozenset(wrong),
+async def _show(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
+    status = call.query.get("told", "")
+    values = await sources.ask(lambda store, _: _list(sources, reader, store, call.query))
+    return ViewResult("details.html", {**values, "told": status if status in _STATUSES else ""})
+
+
+def _list(sources: PageData, reader: Viewer, store: StoreReader, query: Mapping[str, str]) -> dict[str, Any]:
+    """Build the section's values. query: `search`, and `like`, the mark of the SSI that fills the form."""
+    reviewer, search = _open(sources, reader, store), query.get("search", "").strip()[:_ID_CHARACTERS]
+    every = list_ssi_changes(store.connection, reader.rights.institution)
+    approved, funds = dict(list_approved_ssis(every)), reviewer.funds.search(search, FUNDS_MAX)
+    found, codes = select_current(approved, _today(sources)), {one.account.code for one in funds}
+    if text := fold_text(search):
+        found = [
+            one
+            for one in found
+            if one.account in codes or text in fold_text(" ".join(format_ssi(one).values()))
+        ]
+    rows = [_build_row(reviewer, one, approved[one]) for one in found[:LISTED_MAX]]
+    edited = next((row.fields for row in rows if row.mark == query.get("like")), None)
+    pending = [one for one in every if one.answer is None and not one.proposed.funds]
+    return {
+        "rows": rows,
+        "count": len(found),
+        "search": search,
+        "funds": funds,
         "keys": KEYS,
-        "fields": FIELDS[: -len(CHAIN)],
-        "today": today,
+        "parts": (KEYS, FIELDS[len(KEYS) : -len(CHAIN)], CHAIN if reviewer.has_chains else ()),
+        "waiting": [_build_pending(reviewer, one, reader, ZoneInfo(sources.time_zone)) for one in pending],
+        "is_still": bool(pending),  # a review must not change while it is read
+        "filled": [name for name in VALUES if any(row.fields[name] for row in rows)],
+        "typed": edited or dict.fromkeys(FIELDS, ""),
+        "is_edited": edited is not None,
+        "is_typed": False,
+        "wrong": {},
+        "can_propose": reader.person.may(Permission.ACT),
     }
-    values |= {"can_propose": reader.person.may(Permission.ACT), "is_typed": typed is not None}
-    return ViewResult("details.html", {**values, **await sources.ask(question)})
 
 
-def _filled(rows: Iterable[SsiRow | None]) -> tuple[str, ...]:
-    """Return the settlement fields that any row uses, so that empty columns can be hidden."""
-    said = {name for row in rows if row is not None for name, value in row.fields.items() if value}
-    return tuple(name for name in FIELDS[_WHERE:] if name in said)
-
-
-def _standing(entries: Iterable[ApprovedSsi], today: date) -> list[ApprovedSsi]:
-    """Return the SSIs that apply today or later, ordered by key and date."""
-    found: list[ApprovedSsi] = []
-    for one in sorted(entries, key=lambda one: ([key or "" for key in one.detail.keys], one.detail.since)):
-        if found and found[-1].detail.keys == one.detail.keys and one.detail.since <= today:
-            found.pop()
-        found.append(one)
-    return [one for one in found if not (one.detail.is_end and one.detail.since <= today)]
-
-
-def _row(detail: StandingDetail, change: SsiChange | None = None) -> SsiRow:
-    side = flatten_side(detail.own) if detail.own is not None else {}
-    parts = [side.get(name) for name in (*SIDE.values(), *CHAIN)]
-    values = (*detail.keys, detail.since.isoformat(), detail.place, *parts)
-    people = (change.proposed, change.answer) if change is not None else ()
+def _build_row(reviewer: SsiReviewer, detail: StandingDetail, change: SsiChange) -> SsiRow:
     return SsiRow(
-        {name: value or "" for name, value in zip(FIELDS, values, strict=True)},
+        format_ssi(detail),
         hashlib.sha256(canonical_bytes(detail)).hexdigest()[:16],
         detail.is_end,
-        tuple(one.full_name or one.person for one in people if one is not None),
+        bool(reviewer.funds.list_unknown([detail])),
+        tuple(one.full_name or one.person for one in (change.proposed, change.answer) if one is not None),
     )
 
 
-def _waiting(
-    one: SsiChange, entries: Iterable[ApprovedSsi], reader: Viewer, sources: PageData
-) -> PendingSsiChange:
+def _build_pending(reviewer: SsiReviewer, one: SsiChange, reader: Viewer, zone: ZoneInfo) -> PendingSsiChange:
     return PendingSsiChange(
         id=one.id,
         person=one.proposed.full_name or one.proposed.person,
-        at=from_microseconds(one.proposed.at).astimezone(ZoneInfo(sources.time_zone)),
-        rows=tuple((_row(detail), _before(detail, entries)) for detail in one.proposed.details),
+        at=from_microseconds(one.proposed.at).astimezone(zone),
+        review=reviewer.review(one.proposed.details),
+        unknown=reviewer.funds.list_unknown(one.proposed.details),
         can_answer=_can_answer(one, reader),
     )
 
@@ -179,21 +183,61 @@ def _can_answer(one: SsiChange, reader: Viewer) -> bool:
     return person.may(Permission.APPROVE) and not one.is_by(person.name, person.full_name)
 
 
-def count_ssi_approvals(store: StoreReader, reader: Viewer) -> int:
-    """Count the SSI changes that this user can approve."""
-    every = list_ssi_changes(store.connection, reader.rights.institution)
-    return sum(one.answer is None and _can_answer(one, reader) for one in every)
+async def _export(sources: PageData, file: str, _call: HttpRequest, reader: Viewer) -> HttpResponse:
+    """Export the current SSIs with the columns that the import reads, in any language."""
+
+    def tabulate(reviewer: SsiReviewer) -> list[list[Cell]]:
+        return [_build_cells(reviewer, one) for one in select_current(reviewer.current, _today(sources))]
+
+    async def batches() -> AsyncIterator[list[list[Cell]]]:
+        yield rows
+
+    rows = await sources.ask(lambda store, _: tabulate(_open(sources, reader, store)))
+    if len(rows) > ROWS_MAX and file.endswith(".xlsx"):
+        raise http_error(400, f"an Excel file takes at most {ROWS_MAX} SSIs: export them as CSV")
+    return await table_response(file, "SSI", COLUMNS, batches())
 
 
-def _before(detail: StandingDetail, entries: Iterable[ApprovedSsi]) -> SsiRow | None:
-    """Return the SSI that a proposed one would replace."""
-    found = [
-        one.detail for one in entries if one.detail.keys == detail.keys and one.detail.since <= detail.since
-    ]
-    return _row(max(found, key=lambda one: one.since)) if found else None
+def _build_cells(reviewer: SsiReviewer, detail: StandingDetail) -> list[Cell]:
+    fund = reviewer.funds.find(detail.account) if detail.account else None
+    cells: dict[str, Cell] = {**format_ssi(detail), "since": detail.since}
+    cells |= {"fund_name": fund.name if fund else None, "remove": "yes" if detail.is_end else None}
+    return [cells[name] for name in COLUMNS]
 
 
-async def _propose(
+async def _import(
+    sources: PageData, framed: Framed, call: HttpRequest, reader: Viewer, _form: Form
+) -> HttpResponse:
+    """Show what an uploaded file would change. Nothing is stored."""
+    file = find_uploaded_file(call) or MultipartField("", "-", b"")
+    return framed(
+        await sources.ask(lambda store, _: _review_file(_open(sources, reader, store), file)), call, reader
+    )
+
+
+def _review_file(reviewer: SsiReviewer, file: MultipartField) -> ViewResult:
+    try:
+        rows = read_list_rows(Path(file.file or ""), COLUMNS, ("since",), SsiFileError, raw=file.content)
+    except SsiFileError as error:
+        return _review(reviewer, MergedSsis(), str(error).splitlines())
+    if len(rows) > ROWS_MAX:
+        return _review(reviewer, MergedSsis(), [f"A file may have {ROWS_MAX:,} rows: split it."])
+    return _review(reviewer, reviewer.merge(rows, normalize_cell))
+
+
+def _review(reviewer: SsiReviewer, merged: MergedSsis, errors: Sequence[str] = ()) -> ViewResult:
+    values = {
+        "merged": merged,
+        "faults": merged.faults[:FAULTS_MAX],
+        "errors": errors,
+        "review": reviewer.review(merged.changes),
+        "changes": _CHANGES.dump_json(list(merged.changes), exclude_none=True).decode(),
+        "path": PATH,
+    }
+    return ViewResult("ssi_review.html", values)
+
+
+async def _submit_form(
     sources: PageData,
     asking: ActionClient | None,
     framed: Framed,
@@ -201,33 +245,65 @@ async def _propose(
     reader: Viewer,
     form: Form,
 ) -> HttpResponse:
-    """Propose an SSI change, or show the form again with its invalid fields."""
-    form = {**form, "since": to_iso_day(form.get("since", ""))}
-    typed = normalize_ssi_fields(form)
+    """Review or propose the form's SSI, or show the form again with its invalid fields.
+
+    The form states the whole SSI. A removal is always reviewed first.
+    """
+    typed = normalize_ssi_fields({**form, "since": to_iso_day(form.get("since", ""))})
+    is_removal = "remove" in form or not any(typed[name] for name in VALUES)
+    row = ListRow(0, typed | {name: typed[name] or CLEAR for name in VALUES} | {"remove": str(is_removal)})
+    merged, status = await sources.ask(lambda store, _: _open(sources, reader, store).merge([row])), "wrong"
+    if not merged.faults:
+        if is_removal or "review" in form:
+            return framed(
+                await sources.ask(lambda store, _: _review(_open(sources, reader, store), merged)),
+                call,
+                reader,
+            )
+        status = await _propose(asking, reader, merged.changes) if merged.changes else "unchanged"
+    if status in (ActionStatus.PROPOSED, "unchanged"):
+        return _redirect(status)
+    wrong = {one.field if one.field in typed else "since": one.cause for one in merged.faults}
+    values = await sources.ask(lambda store, _: _list(sources, reader, store, {}))
+    values |= {"told": status, "typed": typed, "wrong": wrong, "is_typed": True, "is_edited": is_removal}
+    return framed(ViewResult("details.html", values), call, reader)
+
+
+async def _submit_reviewed(
+    asking: ActionClient | None, _call: HttpRequest, reader: Viewer, form: Form
+) -> HttpResponse:
+    """Propose exactly the SSIs that a review has shown."""
     try:
-        detail = parse_ssi(form)
-    except SsiFieldsError as error:
-        return framed(await _page(sources, reader, "wrong", typed=typed, wrong=error.wrong), call, reader)
-    told = ActionStatus.LATER
-    if asking is not None:
-        what = {"details": [detail.model_dump(mode="json")]}
-        told, _ = await asking.ask(reader.person.name, "propose details", what)
-    if told is ActionStatus.PROPOSED:
-        return _to(told)
-    return framed(await _page(sources, reader, told, typed=typed), call, reader)
+        changes = _CHANGES.validate_json(form.get("changes", ""))
+    except ValidationError:
+        raise http_error(400, "this form has no valid SSIs: import the file again") from None
+    return _redirect(await _propose(asking, reader, changes))
 
 
-async def _answer(asking: ActionClient | None, call: HttpRequest, reader: Viewer, form: Form) -> HttpResponse:
+async def _propose(
+    asking: ActionClient | None, reader: Viewer, changes: Sequence[StandingDetail]
+) -> ActionStatus:
+    if asking is None:
+        return ActionStatus.LATER
+    for request in build_requests(changes):
+        status, _ = await asking.ask(reader.person.name, "propose details", request)
+        if status is not ActionStatus.PROPOSED:
+            return status
+    return ActionStatus.PROPOSED
+
+
+async def _answer(
+    asking: ActionClient | None, _call: HttpRequest, reader: Viewer, form: Form
+) -> HttpResponse:
     """Approve or reject an SSI change."""
-    del call
-    change, told = form.get("change", ""), ActionStatus.LATER
+    change, status = form.get("change", ""), ActionStatus.LATER
     if len(change) > _ID_CHARACTERS:
-        told = ActionStatus.CHANGED
+        status = ActionStatus.CHANGED
     elif asking is not None:
         what = {"change": change, "approves": form.get("approves", "")}
-        told, _ = await asking.ask(reader.person.name, "answer details", what)
-    return _to(told)
+        status, _ = await asking.ask(reader.person.name, "answer details", what)
+    return _redirect(status)
 
 
-def _to(told: ActionStatus) -> HttpResponse:
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}?told={told}"})
+def _redirect(status: str) -> HttpResponse:
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": f"{PATH}?told={status}"})

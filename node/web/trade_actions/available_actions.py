@@ -13,6 +13,7 @@ from node.web.trade_actions.cancellations import build_cancellations
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, build_actions
 from node.web.trade_actions.pairing import build_pairings
 from node.web.trade_actions.party_state import load_party_state
+from node.web.trade_actions.reinstruction import build_reinstructions, keeps_agreed_figures
 from node.web.trade_actions.simulation import MatchSimulation, PredictedResult, simulate
 
 _WITHOUT_DRY_RUN = (Act.CONSENT, Act.CANCEL, Act.REFUSE, Act.RELEASE)
@@ -78,7 +79,9 @@ def find_available_actions(
         return AvailableActions(standing=standing, is_under_way=True)
     found, failing, wrong = list[TradeAction](), set[Act](), dict[WrongAmount, None]()
     for one in filter(is_wanted, build_all_actions(standing)):
-        if amounts := dict.fromkeys(list_wrong_amounts(standing, one)):
+        if one.act is Act.REINSTRUCT:
+            found += [one] if keeps_agreed_figures(view, rights.institution, standing, one) else []
+        elif amounts := dict.fromkeys(list_wrong_amounts(standing, one)):
             wrong |= amounts
         elif one.act in _WITHOUT_DRY_RUN or _does_its_job(
             standing, one, simulate(view, rights.institution, one.said)
@@ -94,7 +97,13 @@ def find_available_actions(
 def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build every action that a trade's state allows, except corrections, which need typed figures."""
     release = [TradeAction(Act.RELEASE, (), releases=standing.on_hold)] if standing.on_hold else []
-    return (*build_pairings(standing), *build_actions(standing), *release, *build_cancellations(standing))
+    return (
+        *build_pairings(standing),
+        *build_actions(standing),
+        *release,
+        *build_reinstructions(standing),
+        *build_cancellations(standing),
+    )
 
 
 def _does_its_job(standing: PartyTradeState, offer: TradeAction, result: MatchSimulation) -> bool:

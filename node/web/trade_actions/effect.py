@@ -30,6 +30,7 @@ from canonical.message import (
     Message,
     Role,
 )
+from canonical.settlement.annotations import list_settlements
 from canonical.submission import Submission
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
@@ -281,6 +282,9 @@ def _classify_endings(trade: _Trade, messages: Group, *, is_refusal: bool) -> It
         yield Act.RETRACT if stated.isdisjoint(cancelled) or trade.has_asked else Act.WITHDRAW
     if trade.gets_paired:
         yield Act.PAIR
+    known = [None, *(one for message in chain.from_iterable(trade.own) for one in list_settlements(message))]
+    if trade.is_agreed and any(one not in known for message in messages for one in list_settlements(message)):
+        yield Act.REINSTRUCT
 
 
 def _takes_their_figures(trade: _Trade, messages: Group, foreseen: PredictedResult | None) -> bool:

@@ -34,6 +34,7 @@ from canonical.settlement.instruction import SettlementInstruction
 from canonical.submission import MESSAGES_MAX
 from canonical.trade import BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
+from node.pipeline.settlement.contradictions import OutdatedInstruction
 from node.web.trade_actions.restatement import (
     UNNAMED,
     Group,
@@ -113,6 +114,7 @@ class PartyTradeState:
     has_trust_bank: bool = False
     superseded: tuple[Group, ...] = ()  # own statements in whose place a consent to an amendment stands
     on_hold: tuple[SettlementInstruction, ...] = ()
+    outdated: tuple[OutdatedInstruction, ...] = ()
 
     @property
     def has_sent(self) -> bool:
@@ -149,6 +151,7 @@ class TradeAction:
     reason: str = ""
     partner: LikelyPartner | None = None
     releases: tuple[SettlementInstruction, ...] = ()
+    outdated: tuple[OutdatedInstruction, ...] = ()  # those that it replaces
 
     @property
     def name(self) -> str:

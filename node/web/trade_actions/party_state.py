@@ -18,6 +18,7 @@ from node.pipeline.history.cancelled_trades import load_statements
 from node.pipeline.history.sides import has_history, list_messages_in_force
 from node.pipeline.history.trade_results import iter_results
 from node.pipeline.settlement.on_hold import list_releasable
+from node.reporting.breaks.ssi_items import list_unkept
 from node.reporting.inspection.own_terms import find_record
 from node.reporting.inspection.released_state import read_released_state
 from node.reporting.inspection.store_reader import StoreReader
@@ -75,6 +76,7 @@ def load_party_state(view: StoreReader, institution: str, trade: str) -> PartyTr
         requested=change.messages if change is not None and change.by is role else (),
         partners=_list_partners(view, role, half, meant),
         agreed=find_record(view.connection, stored.summary),
+        outdated=list_unkept(view.connection, institution, trade) if half.agreed else (),
         on_hold=list_releasable(view.connection, institution, trade),
         has_trust_bank=any(map(_has_trust_bank, filter(None, (half, paired)))),
     )

@@ -14,7 +14,7 @@ from canonical.currencies import MINOR_UNITS
 from canonical.message import AllocationInstruction, Cancellation, Message
 from canonical.rules.rounding import Mode
 from canonical.settlement.conditions import adopt_conditions, flatten_settlement
-from canonical.trade import Allocation, FundFigures, Side
+from canonical.trade import Allocation, FundFigures, Settlement, Side
 from node.consortium.setup.page_settings import Act
 from node.web.trade_actions.amendments import restate_as_agreed
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction
@@ -55,6 +55,8 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
     elif offer.act in _CORRECTING:
         own = tuple(chain.from_iterable(restate_as_agreed(standing))) or own
         before, after = (_snapshot(one, with_links=True) for one in (own, _after(standing, offer)))
+    elif offer.act is Act.REINSTRUCT:
+        before, after = (_snapshot_of_details(offer, is_new=one) for one in (False, True))
     elif offer.act is Act.ACCEPT:
         before = _snapshot(own)
         after = _snapshot(_applied(own, tuple(chain.from_iterable(offer.said))))
@@ -66,6 +68,16 @@ def list_changes(standing: PartyTradeState, offer: TradeAction) -> tuple[FigureC
     else:
         return ()
     return tuple(_differences(before, after))
+
+
+def _snapshot_of_details(offer: TradeAction, *, is_new: bool) -> _Snapshot:
+    """Return the firm's settlement details as they are instructed, or as its SSIs have them."""
+    found: _Snapshot = {}
+    for _, old, ssi, _ in offer.outdated:
+        source = ssi if is_new and ssi is not None else old
+        details = {"place": source.place or old.place, old.role.value: source.own or old.own}
+        found[account_key(old.account), 0] = dict(flatten_settlement(Settlement.model_validate(details)))
+    return found
 
 
 def list_amounts(standing: PartyTradeState, offer: TradeAction) -> tuple[TradeAmount, ...]:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
+from canonical.agreed.record import AgreedTrade
 from canonical.base import Canonical
 from canonical.contracts.facade import Change, Half, half_key
 from canonical.contracts.state import Entry
@@ -38,6 +39,7 @@ class MatchSimulation(NamedTuple):
     halves: tuple[Half, ...] = ()
     agrees: bool = False
     change: Change | None = None
+    agreed: AgreedTrade | None = None
 
 
 def predict_result(
@@ -47,8 +49,13 @@ def predict_result(
     return simulate(view, institution, said).foreseen if view.record(half_key(trade), Half) else None
 
 
-def simulate(view: StoreReader, institution: str, said: Sequence[tuple[Message, ...]]) -> MatchSimulation:
-    """Run matching on one relationship's submissions, in order, without storing anything."""
+def simulate(
+    view: StoreReader, institution: str, said: Sequence[tuple[Message, ...]], *, reply: Message | None = None
+) -> MatchSimulation:
+    """Run matching on one relationship's submissions, in order, without storing anything.
+
+    reply: the counterparty's message after them.
+    """
     first, position = said[0][0], count_entries(view.connection)
     sides = (first.broker.lei or "", first.investor.lei or "")
     contract = VersionSelector(view.register.contracts, installed_contracts()).at(position)
@@ -61,8 +68,11 @@ def simulate(view: StoreReader, institution: str, said: Sequence[tuple[Message, 
     def state(key: str) -> Canonical | None:
         return changed[key] if key in changed else view.state(key)
 
-    for place, messages in enumerate(said, position):
-        submission = Submission(sender=institution, source=_NOWHERE, messages=messages)
+    agreed: AgreedTrade | None = None
+    turns = [(institution, messages) for messages in said]
+    turns += [(lei, (reply,)) for lei in sides if reply is not None and lei != institution]
+    for place, (sender, messages) in enumerate(turns, position):
+        submission = Submission(sender=sender, source=_NOWHERE, messages=messages)
         now = view.register.now
         entry = Entry(
             place, submission, time, now.calendars, markets=now.markets, securities=now.security_terms
@@ -72,12 +82,14 @@ def simulate(view: StoreReader, institution: str, said: Sequence[tuple[Message, 
             if isinstance(outcome, Rejection):
                 return MatchSimulation(PredictedResult.REFUSED)
             if isinstance(outcome, Result):
-                last = _classify_result(outcome)
+                last, agreed = _classify_result(outcome), outcome.agreed
                 agrees |= last is PredictedResult.AGREES
         changed |= decision.changes
     halves = (one for one in changed.values() if isinstance(one, Half))
     change = next((one for one in changed.values() if isinstance(one, Change)), None)
-    return MatchSimulation(last, tuple(half for half in halves if _holds_simulated(half)), agrees, change)
+    return MatchSimulation(
+        last, tuple(half for half in halves if _holds_simulated(half)), agrees, change, agreed
+    )
 
 
 def _holds_simulated(half: Half) -> bool:

@@ -6,7 +6,7 @@ from adapters.errors import YakujoError
 from adapters.links.http.server import ListenAddress
 from node.consortium.setup.page_settings import PageSettings
 from node.web.users.proxy import AuthProxy
-from node.web.users.roster import Entries
+from node.web.users.roster_entry import Entries
 
 
 def find_page_problems(page: PageSettings) -> Iterator[str]:

@@ -24,8 +24,8 @@ class PersonSettings(SettingsModel):
     institution: the LEI of the employer, whose trades the person sees. client: instead of it, the name of a
     client, as which the person reads: so a trust bank's staff sees what the trust bank hears. Operators need
     neither.
-    roles: "look", "act", "approve", and "operate" for the SP's operators. language: of the page, until the
-    person chooses another one; the browser's if not given.
+    roles: "look", "act", "approve", "administer", and "operate" for the SP's operators.
+    language: of the page, until the person chooses another one; the browser's if not given.
     password: its hash, from `yakujo page password`; without one the person signs in by a one-time address or
     through a proxy. second_factor: with the password, the page asks for a code from an app.
     """

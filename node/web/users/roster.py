@@ -1,46 +1,32 @@
-"""The users who may sign in, as of the node's start or the last `yakujo reload`.
+"""The users who may sign in: those of `people/` at the last start or reload, with their firms' changes.
 
-The node writes the roster to a file in the data folder, and the page's process reads it.
+The node writes each of the two to a file in the data folder, and the page's process reads them.
 """
 
-import hashlib
-import json
-from collections.abc import Mapping
-from functools import cached_property
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple, TypeVar
 
 from pydantic import TypeAdapter, ValidationError
 
 from adapters.errors import YakujoError
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import ClientSettings, NodeSettings, SettingsError
-from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
 from node.pipeline.clients.canonical_client import build_client
-from node.pipeline.clients.permissions import StaffMember, get_access_rights
+from node.pipeline.clients.people_records import PeopleRecord
+from node.pipeline.clients.permissions import PageRole, StaffMember, get_access_rights
 from node.web.users.files import PersonSettings, load_user_settings
+from node.web.users.people_changes import ChangeState, PeopleChange, list_people_changes
+from node.web.users.roster_entry import Entries, RosterEntry, apply_changes
 from node.web.users.user import User
 
 SIGN_INS = "sign-ins"
 ROSTER_FILE = "people.json"
+RECORDS_FILE = "changes.json"
 
-
-class RosterEntry(OutputModel):
-    """A user who may sign in. password: its hash. second_factor: whether a TOTP code is needed."""
-
-    person: User
-    password: str | None = None
-    second_factor: bool = False
-
-    @cached_property
-    def mark(self) -> str:
-        """A digest of the user's rights and credentials. A session ends when this changes."""
-        counts = self.model_dump(mode="json", exclude={"person": {"name", "full_name", "language"}})
-        return hashlib.sha256(json.dumps(_sort_lists(counts), sort_keys=True).encode()).hexdigest()[:16]
-
-
-Entries = Mapping[str, RosterEntry]
+_Content = TypeVar("_Content")
+_RECORDS = TypeAdapter(list[PeopleRecord])
 _WRITTEN = TypeAdapter(dict[str, RosterEntry])
 
 
@@ -87,32 +73,100 @@ def _person(
 
 
 class Roster:
-    """The users who may sign in to the node's page, read from a file in its data folder."""
+    """The users who may sign in to the node's page, read from files in its data folder."""
 
     def __init__(self, data_folder: Path) -> None:
-        self._file = data_folder / SIGN_INS / ROSTER_FILE
-        self._read: tuple[tuple[int, int], Entries] = ((0, 0), {})
+        self._file, self._records = (data_folder / SIGN_INS / name for name in (ROSTER_FILE, RECORDS_FILE))
+        self._snapshot = _Snapshot((None, None), {}, None, (), {})
 
     @property
     def entries(self) -> Entries:
         """The current entries by user name; empty until the node has written the roster."""
-        try:
-            status = self._file.stat()
-            version = status.st_ino, status.st_mtime_ns
-            if self._read[0] != version:
-                self._read = version, _WRITTEN.validate_json(self._file.read_bytes())
-        except (FileNotFoundError, ValidationError):  # ValidationError: written by another release
-            self._read = (0, 0), {}
-        return self._read[1]
+        return self._load().entries
+
+    @property
+    def file_entries(self) -> Entries:
+        """The entries as `people/` states them."""
+        return self._load().files
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether the firms' changes are known. Until then, nobody of a firm with administrators signs in."""
+        return self._load().records is not None
+
+    def list_staff(self, lei: str) -> list[RosterEntry]:
+        """List the users who see a firm's data, by name."""
+        return [one for _, one in sorted(self.entries.items()) if one.person.rights.institution == lei]
+
+    def list_changes(self, lei: str) -> list[PeopleChange]:
+        """List all changes that a firm has proposed."""
+        return [one for one in self._load().changes if one.institution == lei]
+
+    def is_changed_by_firm(self, name: str) -> bool:
+        """Return whether a firm has ever added, changed or removed a login."""
+        return any(
+            one.proposal.name == name and one.state is ChangeState.DONE for one in self._load().changes
+        )
+
+    def has_record(self, name: str) -> bool:
+        """Return whether the ledger's record with this id is in effect."""
+        return name in (self._load().records or ())
 
     def replace_entries(self, entries: Entries) -> None:
-        """Replace the roster: only these users may sign in from now on."""
+        """Replace the users of `people/`."""
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         write_private(self._file, _WRITTEN.dump_json(dict(entries)))
 
+    def replace_records(self, records: list[PeopleRecord]) -> None:
+        """Replace the firms' changes."""
+        if {one.id for one in records} != self._load().records:
+            self._records.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            write_private(self._records, _RECORDS.dump_json(records))
 
-def _sort_lists(tree: Any) -> Any:
-    """Sort all lists in a JSON tree, because they came from sets."""
-    if isinstance(tree, dict):
-        return {name: _sort_lists(value) for name, value in tree.items()}
-    return sorted(map(str, tree)) if isinstance(tree, list) else tree
+    def forget_records(self) -> None:
+        """Forget the firms' changes, on a host that no longer keeps them current."""
+        self._records.unlink(missing_ok=True)
+
+    def _load(self) -> "_Snapshot":
+        version = _find_version(self._file), _find_version(self._records)
+        if self._snapshot.version != version:
+            files, records = _parse(self._file, _WRITTEN) or {}, _parse(self._records, _RECORDS)
+            if records is None:
+                self._snapshot = _Snapshot(version, files, None, (), _without_administered(files))
+            else:
+                names, changes = {one.id for one in records}, list_people_changes(records)
+                self._snapshot = _Snapshot(version, files, names, changes, apply_changes(files, changes))
+        return self._snapshot
+
+
+class _Snapshot(NamedTuple):
+    """The roster's files as last read. records: their ids; None if they are not known yet."""
+
+    version: tuple[object, object]
+    files: Entries
+    records: set[str] | None
+    changes: Sequence[PeopleChange]
+    entries: Entries
+
+
+def _find_version(file: Path) -> tuple[int, int, int] | None:
+    try:
+        status = file.stat()
+    except FileNotFoundError:
+        return None
+    return status.st_ino, status.st_mtime_ns, status.st_size
+
+
+def _parse(file: Path, adapter: TypeAdapter[_Content]) -> _Content | None:
+    try:
+        return adapter.validate_json(file.read_bytes())
+    except (FileNotFoundError, ValidationError):  # ValidationError: written by another release
+        return None
+
+
+def _without_administered(files: Entries) -> Entries:
+    """Leave out the users whom their firm may have removed."""
+    firms = {
+        one.person.rights.institution for one in files.values() if PageRole.ADMINISTER in one.person.roles
+    }
+    return {name: one for name, one in files.items() if not any(map(one.is_managed_by, firms))}

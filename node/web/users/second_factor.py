@@ -15,7 +15,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from adapters.clock import epoch_seconds
 from node.core.base.private_file import write_private
-from node.web.users.roster import SIGN_INS, Entries
+from node.web.users.roster import SIGN_INS
+from node.web.users.roster_entry import Entries
 from node.web.users.user import User
 
 DIGITS, SECONDS = 6, 30  # supported by all authenticator apps, with SHA-1
@@ -71,6 +72,10 @@ class TotpStore:
         """Check a user's current TOTP code. Each code is accepted only once."""
         kept = self._read(name)
         return kept is not None and self._take(name, kept, code)
+
+    def delete(self, name: str) -> None:
+        """Delete a user's TOTP secret."""
+        self._file(name).unlink(missing_ok=True)
 
     def delete_except(self, names: Collection[str]) -> None:
         """Delete the TOTP secrets of all users except these."""

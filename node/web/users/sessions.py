@@ -19,7 +19,8 @@ from adapters.clock import epoch_seconds
 from node.consortium.setup.page_settings import PageSettings
 from node.core.base.output_model import OutputModel
 from node.core.base.private_file import write_private
-from node.web.users.roster import SIGN_INS, Entries, Roster, RosterEntry
+from node.web.users.roster import SIGN_INS, Roster
+from node.web.users.roster_entry import Entries, RosterEntry
 from node.web.users.second_factor import TotpStore
 from node.web.users.user import User
 
@@ -89,14 +90,15 @@ class PageSessions:
                     file.unlink(missing_ok=True)
 
     def remove_except(self, names: Collection[str]) -> None:
-        """Permanently sign out all users except these, and delete their second factor.
+        """Permanently sign out the users of `people/` except these, and delete their second factor.
 
         names: every user who has a file, even an invalid one, so that a typo deletes no second factor.
         """
-        entries = self.roster.entries
+        entries = self.roster.file_entries
         if any(name not in names for name in entries):
             self.update_roster({name: entry for name, entry in entries.items() if name in names})
-        TotpStore(self.data_folder).delete_except(names)
+        if self.roster.is_complete or self.roster.entries == self.roster.file_entries:
+            TotpStore(self.data_folder).delete_except({*names, *self.roster.entries})
 
     def find_user(self, cookie: str, *, is_there: bool = True) -> User | None:
         """Return the user of a session cookie; None if there is no such session or it has ended.

@@ -18,6 +18,11 @@ class User(OutputModel):
     roles: frozenset[PageRole]
     language: Language | None = None
 
+    @property
+    def is_client(self) -> bool:
+        """Whether this stands for a system that uses the API. No login has a space."""
+        return self.name.startswith("client ")
+
     def may(self, right: Permission) -> bool:
         """Return whether the user has a right."""
         return right in self.rights.allowed

@@ -12,7 +12,7 @@ from messages import block, file, report
 from network_setup import BROKER, INVESTOR, RIVAL, founded
 from page_browser import Page, served_page
 from page_forms import asking_of, pressed, previewed, signed_in
-from page_users import let_in
+from page_users import let_in, person
 from page_views import sources_of
 from scene import in_folder, until
 from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts
@@ -20,6 +20,7 @@ from standby_hosts import Host, TwoHosts, enabled, take_over, two_hosts
 from node.pipeline.replica.assembly import business_date
 from node.web.uploads import storage
 from node.web.uploads.saved_layouts import LayoutFolder
+from node.web.users.roster import Roster
 
 SERVED = {"sp1": (INVESTOR, RIVAL), "sp2": (BROKER,), "sp3": ()}
 STAFF_MESSAGES = "SELECT 1 FROM raw WHERE client LIKE 'staff of %'"
@@ -107,3 +108,16 @@ async def test_an_upload_and_its_confirmed_layout_are_there(tmp_path: Path):
             await pressed(browser, (await browser.get(place)).text)
         await hosts.scene.sp2.arrives("broker", report("B1", order="T1"))
         await until(lambda: "MAGR" in statuses(hosts))
+
+
+async def test_a_leaver_stays_removed_although_the_file_remains(tmp_path: Path):
+    ann, bob, leaver = (person(name, INVESTOR, "administer") for name in ("ann", "bob", "leaver"))
+    async with investor_on_two_hosts(tmp_path) as hosts:
+        let_in(hosts.a.folder, ann, bob, leaver)
+        await until(lambda: Roster(hosts.a.folder).is_complete)
+        _, more = await hosts.a.desk.handle_as(ann, "propose people", {"action": "remove", "name": "leaver"})
+        await hosts.a.desk.handle_as(bob, "answer people", {"change": more["change"], "approves": "Y"})
+        await take_over(hosts, hosts.a, hosts.b)
+        roster = let_in(hosts.b.folder, ann, bob, leaver).roster
+        await until(lambda: roster.entries)
+        assert set(roster.entries) == {"ann", "bob"}

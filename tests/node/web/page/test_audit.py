@@ -119,7 +119,7 @@ async def note_and_change_ssis(scene: Scene, firm: Firm, trade: str) -> None:
     theirs = {"trade": trade, "saying": "note", "text": "From the broker"}
     await scene.sp1.desk.handle_as(person("sato", BROKER, "act"), "word", theirs)
     for account in ("0012345", "0099999"):
-        detail = {"account": "F9", "since": "2030-12-01", "place": "JJSDJPJT", "own": {"account": account}}
+        detail = {"account": "F2", "since": "2030-12-01", "place": "JJSDJPJT", "own": {"account": account}}
         await firm.desk.handle_as(PEOPLE[0], "propose details", {"details": [detail]})
         [change] = re.findall(r'name="change" value="(\w+)"', (await firm.browser.get("/settlement")).text)
         await firm.desk.handle_as(PEOPLE[1], "answer details", {"change": change, "approves": "Y"})
@@ -194,7 +194,7 @@ async def test_figures_that_are_taken_or_cancelled_are_listed(day: Day):
 
 async def test_ssi_changes_notes_and_assignments_of_the_own_firm_alone(day: Day):
     second, first, note, taken = audit(day.scene.sp2, limit=4)["entries"]
-    assert changes(second) == [("F9", "ssi_account", "0012345", "0099999")]
+    assert changes(second) == [("F2", "ssi_account", "0012345", "0099999")]
     assert (first["by"]["name"], first["approved"]["name"]) == ("Tanaka", "Suzuki")
     assert (note["by"]["comment"], taken["action"]) == (NOTE, "taken")
     assert [one["by"]["name"] for one in audit(day.scene.sp1, BROKER)["entries"]] == ["Sato"]

@@ -10,7 +10,8 @@ from node.consortium.network.loader import load_network
 from node.consortium.setup.data_folder import lock_data_folder
 from node.consortium.setup.settings import load_settings
 from node.web.users.passwords import ScryptCost, verify_password
-from node.web.users.roster import RosterEntry, build_roster
+from node.web.users.roster import build_roster
+from node.web.users.roster_entry import RosterEntry
 from node.web.users.sessions import SIGN_IN_PATH, PageSessions
 
 MANAGER = "YAKUJOTRIALFUNDS0017"

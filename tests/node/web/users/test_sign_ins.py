@@ -8,7 +8,8 @@ from network_setup import BROKER, INVESTOR
 from page_users import cookie_of, let_in, person
 
 from node.daemon.settings_diff import diff_users
-from node.web.users.roster import Roster, RosterEntry
+from node.web.users.roster import Roster
+from node.web.users.roster_entry import RosterEntry
 from node.web.users.sessions import ADDRESS_SECONDS, PageSessions, SessionLifetime, Way
 
 

@@ -1,0 +1,216 @@
+"""Merge the rows of a spreadsheet or an API request into a firm's SSIs, which lose nothing by omission."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+from typing import Final, NamedTuple
+
+from canonical.identifiers import AccountScheme, FundAccount
+from canonical.settlement.standing_details import Keys, StandingDetail
+from node.consortium.network_state.state import NetworkState
+from node.core.base.list_files import ListRow
+from node.pipeline.funds.directory import FundDirectory, list_investors
+from node.pipeline.funds.records import Fund
+from node.pipeline.settlement.ssi_input import (
+    CLEAR,
+    KEYS,
+    VALUES,
+    SsiFieldsError,
+    format_ssi,
+    is_removal,
+    parse_ssi,
+    parse_ssi_rows,
+)
+
+CHANGES_MAX: Final = 2_000
+_BANKS: Final = {
+    "place": VALUES,
+    "agent": VALUES[1:],
+    "participant": VALUES[1:],
+    "custodian": VALUES[1:],
+    "cash_agent": ("cash_account",),
+    "intermediary": ("intermediary_account",),
+    "intermediary2": ("intermediary2_account",),
+}
+"""The fields that name a bank, each with those that may be wrong at another bank."""
+
+
+class SsiFault(NamedTuple):
+    """An invalid field of a row. cause: the code of its text."""
+
+    line: int
+    field: str
+    value: str
+    cause: str
+
+
+class MergedSsis(NamedTuple):
+    """The SSIs to propose. kept: counts the values that stay because their cells are empty."""
+
+    changes: Sequence[StandingDetail] = ()
+    unchanged: int = 0
+    kept: int = 0
+    faults: Sequence[SsiFault] = ()
+
+
+class SsiBook:
+    """A firm's SSIs by fund, keys and effective date."""
+
+    def __init__(self, details: Iterable[StandingDetail]) -> None:
+        self._funds = defaultdict[str | None, dict[Keys, dict[date, StandingDetail]]](dict)
+        for one in details:
+            self.add(one)
+
+    def add(self, detail: StandingDetail) -> None:
+        """Add an SSI, in place of one with the same keys and date."""
+        self._funds[detail.account].setdefault(detail.keys, {})[detail.since] = detail
+
+    def find_in_force(self, like: StandingDetail) -> StandingDetail | None:
+        """Return the SSI that has the keys of another, on the other's effective date."""
+        versions = self._funds[like.account].get(like.keys, {})
+        day = max((one for one in versions if one <= like.since), default=None)
+        return versions[day] if day is not None and not versions[day].is_end else None
+
+    def find_next_date(self, like: StandingDetail) -> date | None:
+        """Return the date on which a later SSI with the same keys takes over."""
+        return min(
+            (one for one in self._funds[like.account].get(like.keys, {}) if one > like.since), default=None
+        )
+
+    def list_for(self, account: str) -> list[StandingDetail]:
+        """List the SSIs that may apply to a fund."""
+        return [
+            one for code in (None, account) for dated in self._funds[code].values() for one in dated.values()
+        ]
+
+
+class SsiFunds:
+    """The funds for which a firm can have an SSI: its own, or those of a broker's clients."""
+
+    def __init__(self, state: NetworkState, lei: str) -> None:
+        self._directory, self._investors, self._lei = FundDirectory(state), list_investors(state, lei), lei
+
+    def find(self, code: str) -> Fund | None:
+        """Return the fund with a code, or else with that alias; None if it is unknown or ambiguous."""
+        stated = FundAccount(scheme=AccountScheme.PROPRIETARY, code=code)
+        found = [one for lei in self._investors for one in self._directory.match(lei, stated, self._lei)]
+        exact = [one for one in found if one.account.code == code]
+        return exact[0] if exact else found[0] if len(found) == 1 else None
+
+    def find_code(self, code: str) -> str | None:
+        """Return the code that a fund's trades carry, and so its SSIs."""
+        fund = self.find(code)
+        return fund.account.code if fund is not None else None
+
+    def list_unknown(self, details: Iterable[StandingDetail]) -> list[str]:
+        """List the codes in SSIs that no trade carries. Such an SSI can only be removed."""
+        codes = dict.fromkeys(one.account for one in details if not one.is_end)
+        return [code for code in codes if code is not None and self.find_code(code) != code]
+
+    def search(self, text: str, limit: int) -> list[Fund]:
+        """List the first funds with a text in their name or a code."""
+        return [
+            one for lei in self._investors for one in self._directory.search(lei, text, self._lei, limit)
+        ][:limit]
+
+
+def merge_ssi_rows(
+    rows: Iterable[ListRow],
+    current: Sequence[StandingDetail],
+    find_code: Callable[[str], str | None],
+    *,
+    has_chains: bool,
+    normalize: Callable[[str], str] = str,
+) -> MergedSsis:
+    """Work out the changes that rows make. An empty cell keeps its value, and CLEAR deletes it.
+
+    normalize: what the file's reader does to a text, which alone is no change.
+    """
+    book, faults, kept = SsiBook(current), list[SsiFault](), 0
+    wanted = dict[tuple[Keys, date], StandingDetail]()
+    for row in rows:
+        try:
+            detail = _merge_row(row, book, find_code, normalize)
+            if detail.has_chain and not has_chains:
+                faults.append(_build_fault(row, "agent", "details_fault_no_chains"))
+            if wanted.setdefault((detail.keys, detail.since), detail) != detail:
+                faults.append(_build_fault(row, "since", "details_fault_twice"))
+            kept += sum(bool(text) and not row.cells.get(name) for name, text in format_ssi(detail).items())
+        except SsiFieldsError as error:
+            faults += (_build_fault(row, name, f"details_wrong_{name}") for name in error.wrong)
+        except _RowError as error:
+            faults += (_build_fault(row, name, f"details_fault_{error.args[0]}") for name in error.args[1:])
+    changes = list(_select_changes(wanted.values(), book))
+    if len(changes) > CHANGES_MAX:
+        faults.append(SsiFault(0, "", "", "details_fault_too_many"))
+    return MergedSsis(faults=faults) if faults else MergedSsis(changes, len(wanted) - len(changes), kept)
+
+
+class _RowError(ValueError):
+    """A row cannot be merged. Its arguments are the cause, then the fields."""
+
+
+def _build_fault(row: ListRow, name: str, cause: str) -> SsiFault:
+    return SsiFault(row.line, name, row.cells.get(name, ""), cause)
+
+
+def _merge_row(
+    row: ListRow, book: SsiBook, find_code: Callable[[str], str | None], normalize: Callable[[str], str]
+) -> StandingDetail:
+    (end,) = parse_ssi_rows([ListRow(row.line, {name: row.cells.get(name, "") for name in (*KEYS, "since")})])
+    code = find_code(end.account) if end.account is not None else None
+    if code is not None and book.find_in_force(end) is None:
+        end = replace(end, account=code)
+    before = book.find_in_force(end)
+    if is_removal(row):
+        if before is None and end not in book.list_for(end.account or ""):
+            raise _RowError("nothing_to_remove", "remove")
+        return end
+    old = format_ssi(before or end)
+    values = {name: _merge_cell(row.cells.get(name, ""), old[name], normalize) for name in VALUES}
+    if before is not None and all(old[name] == text for name, text in values.items()):
+        return replace(before, since=end.since)
+    if code != end.account:
+        raise _RowError("unknown_fund", "account")
+    detail = parse_ssi(format_ssi(end) | values)
+    if detail.is_end:
+        raise _RowError("empty", "remove")
+    if doubtful := _list_doubtful(old, format_ssi(detail), row.cells):
+        raise _RowError("other_bank", *doubtful)
+    return detail
+
+
+def _merge_cell(cell: str, old: str, normalize: Callable[[str], str]) -> str:
+    return old if cell in ("", old, normalize(old)) else "" if cell == CLEAR else cell
+
+
+def _list_doubtful(old: Mapping[str, str], new: Mapping[str, str], cells: Mapping[str, str]) -> list[str]:
+    """List the values that an empty cell would carry over to another bank."""
+    changed = (bank for bank in _BANKS if old[bank] != new[bank] and (old[bank] or bank == "custodian"))
+    dependent = {name for bank in changed for name in _BANKS[bank]}
+    return [name for name in VALUES if name in dependent and old[name] and not cells.get(name)]
+
+
+def _select_changes(wanted: Iterable[StandingDetail], book: SsiBook) -> Iterator[StandingDetail]:
+    """Yield the SSIs that differ from what would apply on their dates, and add them to the book."""
+    for one in sorted(wanted, key=order_ssi):
+        before = book.find_in_force(one)
+        if (one.place, one.own) != ((before.place, before.own) if before else (None, None)):
+            book.add(one)
+            yield one
+
+
+def order_ssi(detail: StandingDetail) -> tuple[list[str], date]:
+    """Return the sort key of an SSI: its keys, then its effective date."""
+    return [key or "" for key in detail.keys], detail.since
+
+
+def select_current(details: Iterable[StandingDetail], today: date) -> list[StandingDetail]:
+    """Return the SSIs and removals that apply today or later, in order."""
+    found = list[StandingDetail]()
+    for one in sorted(details, key=order_ssi):
+        if found and found[-1].keys == one.keys and one.since <= today:
+            found.pop()
+        found.append(one)
+    return [one for one in found if not (one.is_end and one.since <= today)]

@@ -1,0 +1,51 @@
+"""The work queue's items for live instructions that a change of SSIs contradicts: one for each."""
+
+import sqlite3
+from collections.abc import Iterator
+from datetime import timedelta
+
+from canonical.encoding import digest
+from canonical.result import TradeStatus
+from node.pipeline.settlement.contradictions import OutdatedInstruction, list_contradicted, select_outdated
+from node.pipeline.settlement.records import load_instructions
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.dismissals import build_item_key, filter_dismissed
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_models import QueueCause, QueueItem
+from node.reporting.trade_index.row_conversion import read_indexed_trade
+
+
+def list_ssi_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
+    """Yield the items, except while a change of their trade awaits consent. To dismiss one is to keep it."""
+    connection, lei = builder.view.connection, builder.institution
+    for one in list_contradicted(connection, lei, builder.at.date() - timedelta(days=1)):
+        trade = read_indexed_trade(connection, one.trade, lei)
+        if trade is not None and trade.status is TradeStatus.MATCH_AGREED:
+            key, instruction = build_keep_key(one), one.instruction
+            yield builder.for_trade(
+                trade,
+                QueueCause.SETTLEMENT,
+                key=key,
+                dismissible=key,
+                group="settlement-ssi",
+                title=words("fail_contradicted_ssi"),
+                step=words("fail_contradicted_ssi_step"),
+                summary=words(
+                    "ssi_contradicts", fund=instruction.account.code, reference=instruction.reference
+                ),
+                amount=f"{instruction.net.amount:f}",
+                currency=instruction.net.currency,
+            )
+
+
+def list_unkept(connection: sqlite3.Connection, lei: str, trade: str) -> tuple[OutdatedInstruction, ...]:
+    """List a trade's outdated instructions, except those that a user has decided to keep."""
+    latest = (records[-1] for records in load_instructions(connection, lei, trade).values())
+    found = {build_keep_key(one): one for one in select_outdated(connection, latest)}
+    kept = filter_dismissed(connection, lei, found)
+    return tuple(one for key, one in found.items() if key not in kept)
+
+
+def build_keep_key(one: OutdatedInstruction) -> str:
+    """Return the key by which a user keeps an instruction. A further change of its SSI asks again."""
+    return build_item_key("ssi", one.instruction.reference, digest(one.ssi) if one.ssi else "")

@@ -1,0 +1,171 @@
+"""A firm's users and the pending changes to them: for the API, the page and the work queue."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from http import HTTPStatus
+from typing import Final, Literal
+
+from adapters.clock import epoch_microseconds
+from adapters.links.http.call import (
+    HttpRequest,
+    HttpResponse,
+    http_error,
+    json_response,
+    parse_body,
+    parse_query,
+)
+from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
+from node.core.base.output_model import OutputModel
+from node.pipeline.clients.people_records import PeopleAction, list_people_records
+from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
+from node.reporting.breaks.bilingual_text import words
+from node.reporting.breaks.queue_item_builder import QueueItemBuilder
+from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.action_handlers.people_requests import PersonWanted
+from node.web.api.actions import dispatch
+from node.web.api.endpoints import Endpoint
+from node.web.api.operation import ApiOperation
+from node.web.api.parameters import NoParameters
+from node.web.api.query_runner import QueryRunner
+from node.web.users.people_changes import PeopleChange, list_people_changes
+from node.web.users.roster import Roster
+from node.web.users.roster_entry import RosterEntry
+
+PATH: Final = "/v1/people"
+PAGE_PATH: Final = "/settings/people"
+PEOPLE_ACTION: Final = "people"
+BYTES_MAX: Final = 4 * 1024
+
+
+class ListedPerson(OutputModel):
+    """A user of the page. name: the login. managed: false if only the service provider can change them."""
+
+    name: str
+    full_name: str
+    roles: tuple[PageRole, ...]
+    status: Literal["active", "invited", "invitation_expired"]
+    managed: bool
+
+
+class PendingPersonChange(OutputModel):
+    """A change to the user `name` that awaits approval. approved_by: the administrators so far, of two."""
+
+    id: str
+    action: PeopleAction
+    name: str
+    full_name: str
+    roles_before: tuple[PageRole, ...]
+    roles: tuple[PageRole, ...]
+    proposed_by: str
+    at: datetime
+    approved_by: tuple[str, ...]
+
+
+class FirmPeople(OutputModel):
+    """Your users of this service provider's page, and the changes that await approval."""
+
+    people: tuple[ListedPerson, ...]
+    pending: tuple[PendingPersonChange, ...]
+
+
+PEOPLE_OPERATIONS: Final = (
+    ApiOperation("list_people", "get", PATH, "Your users of the page.", {200: FirmPeople}, refuses=(404,)),
+    ApiOperation(
+        "propose_person",
+        "post",
+        PATH,
+        "Propose to add, change, reset or remove a user. Two administrators approve it on the page.",
+        {202: FirmPeople},
+        takes=PersonWanted,
+        refuses=(404, 408, 409, 413, 415),
+    ),
+)
+
+
+class PeopleEndpoints:
+    """The handlers of /v1/people. A token can propose a change, but never approve one."""
+
+    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
+        self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
+
+    def endpoints(self) -> tuple[Endpoint, ...]:
+        """Return the GET and POST endpoints."""
+        seconds = 2 * self._seconds_max + 1
+        return (
+            Endpoint(PATH, Permission.INSTITUTION, self._list, seconds),
+            Endpoint(PATH, Permission.INSTITUTION, self._propose, seconds, BYTES_MAX),
+        )
+
+    async def _list(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        parse_query(call, NoParameters)
+        return json_response(await self._load(rights.institution))
+
+    async def _propose(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+        wanted = parse_body(call, PersonWanted)
+        response = await dispatch(self._desk, rights, "propose people", wanted.model_dump(mode="json"))
+        if cause := response.more.get("cause"):
+            raise http_error(409, words(cause).en)
+        return json_response(await self._load(rights.institution), HTTPStatus.ACCEPTED)
+
+    async def _load(self, lei: str) -> FirmPeople:
+        return await self._questions.ask(lambda view: list_people(Roster(view.settings.data_folder), lei))
+
+
+def list_people(roster: Roster, lei: str) -> FirmPeople:
+    """List a firm's users and its pending changes."""
+    now = epoch_microseconds()
+    return FirmPeople(
+        people=tuple(_describe_person(one, lei, now) for one in roster.list_staff(lei)),
+        pending=tuple(_describe_change(one) for one in roster.list_changes(lei) if one.is_open(now)),
+    )
+
+
+def _describe_person(entry: RosterEntry, lei: str, now: int) -> ListedPerson:
+    person, invitation = entry.person, entry.invitation
+    return ListedPerson(
+        name=person.name,
+        full_name=person.full_name,
+        roles=tuple(role for role in PageRole if role in person.roles),
+        status="active"
+        if not invitation
+        else "invited"
+        if now < invitation.expires
+        else "invitation_expired",
+        managed=entry.is_managed_by(lei),
+    )
+
+
+def _describe_change(change: PeopleChange) -> PendingPersonChange:
+    proposal = change.proposal
+    return PendingPersonChange(
+        id=change.id,
+        action=proposal.action,
+        name=proposal.name,
+        full_name=proposal.full_name,
+        roles_before=proposal.roles_before,
+        roles=proposal.roles,
+        proposed_by=proposal.by.full_name,
+        at=from_microseconds(proposal.by.at),
+        approved_by=tuple(one.full_name for one in change.approvals),
+    )
+
+
+def list_people_items(builder: QueueItemBuilder) -> Iterator[QueueItem]:
+    """Yield a queue item for each change that awaits an administrator."""
+    for change in list_people_changes(list_people_records(builder.view.connection, builder.institution)):
+        if change.is_open(to_microseconds(builder.at)):
+            proposal, last = change.proposal, (change.proposal.by, *change.approvals)[-1]
+            what = words(f"people_change_{proposal.action}", person=proposal.full_name)
+            yield builder.without_trade(
+                from_microseconds(proposal.by.at),
+                QueueCause.APPROVAL,
+                key=f"proposal-{change.id}",
+                reference=proposal.name,
+                title=words("queue_proposed", person=proposal.by.full_name, act=what),
+                step=words("people_waits"),
+                link=PAGE_PATH,
+                proposal=QueuedProposal(
+                    id=change.id, act=PEOPLE_ACTION, person=last.person, full_name=last.full_name
+                ),
+            )

@@ -1,0 +1,153 @@
+"""Describe a change of SSIs in advance: the difference, and the trades and instructions touched."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from datetime import date, timedelta
+from functools import cached_property
+from typing import Final, Literal
+
+from canonical.settlement.next_step import Standing
+from canonical.settlement.standing_details import StandingDetail, Traded, TwoFitError, chosen
+from node.core.base.list_files import ListRow
+from node.core.base.output_model import OutputModel
+from node.pipeline.settlement.contradictions import differs_from_ssi, was_sent
+from node.pipeline.settlement.ssi import list_ssis, supports_chains
+from node.pipeline.settlement.ssi_enrichment import choose_ssi
+from node.pipeline.settlement.ssi_input import KEYS, VALUES, format_ssi
+from node.pipeline.settlement.ssi_merge import MergedSsis, SsiBook, SsiFunds, merge_ssi_rows
+from node.reporting.inspection.store_reader import StoreReader
+from node.reporting.inspection.trade_summary import TradeSummary, read_trade
+from node.reporting.trade_index.cash_flows import read_funds
+from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
+
+AFFECTED_MAX: Final = 200
+
+
+class SsiValue(OutputModel):
+    """One field of an SSI, before and after a change. Empty means not stated."""
+
+    field: str
+    before: str
+    after: str
+
+
+class SsiDifference(OutputModel):
+    """The change to one SSI. scope: its keys. superseded: the date on which a later SSI takes over."""
+
+    kind: Literal["new", "changed", "removed"]
+    scope: dict[str, str]
+    since: date
+    superseded: date | None = None
+    fields: tuple[SsiValue, ...]
+
+
+class AffectedTrade(OutputModel):
+    """A trade's fund that gets another SSI. reference: of the instruction, if there is one.
+
+    state: the trade is open, its instruction is held, or the change contradicts a live instruction.
+    """
+
+    state: Literal["open", "held", "live"]
+    trade: str
+    reference: str
+    fund: str
+    settlement_date: date
+
+
+class SsiReview(OutputModel):
+    """The effect of a change of SSIs. affected: the first 200 of affected_count, live instructions first."""
+
+    differences: tuple[SsiDifference, ...]
+    affected: tuple[AffectedTrade, ...]
+    affected_count: int
+
+
+class SsiReviewer:
+    """Merges and reviews changes to one firm's SSIs, on one snapshot of the store."""
+
+    def __init__(self, view: StoreReader, lei: str, today: date) -> None:
+        self._view, self._lei, self._today = view, lei, today
+        self.current = list_ssis(view.connection, lei)
+        self.funds = SsiFunds(view.register, lei)
+        self.has_chains = supports_chains(view.connection, view.register)
+        self._before = SsiBook(self.current)
+
+    def merge(self, rows: Iterable[ListRow], normalize: Callable[[str], str] = str) -> MergedSsis:
+        """Work out the changes that rows make."""
+        return merge_ssi_rows(
+            rows, self.current, self.funds.find_code, has_chains=self.has_chains, normalize=normalize
+        )
+
+    def review(self, changes: Sequence[StandingDetail]) -> SsiReview:
+        """Describe what changes would do if they were approved now."""
+        after, affected = SsiBook((*self.current, *changes)), list[AffectedTrade]()
+        if changes:
+            affected += sorted(self._list_instructions(after), key=lambda one: one.state != "live")
+            affected += self._list_trades(after)
+        return SsiReview(
+            differences=tuple(self._compare(one, after) for one in changes),
+            affected=tuple(affected[:AFFECTED_MAX]),
+            affected_count=len(affected),
+        )
+
+    def _compare(self, detail: StandingDetail, after: SsiBook) -> SsiDifference:
+        before = self._before.find_in_force(detail)
+        old, new = format_ssi(before) if before else dict.fromkeys(VALUES, ""), format_ssi(detail)
+        stated = (name for name in VALUES if old[name] or new[name])
+        return SsiDifference(
+            kind="removed" if detail.is_end else "changed" if before else "new",
+            scope={name: new[name] for name in KEYS if new[name]},
+            since=detail.since,
+            superseded=after.find_next_date(detail),
+            fields=tuple(SsiValue(field=name, before=old[name], after=new[name]) for name in stated),
+        )
+
+    @cached_property
+    def _live(self) -> ChangeImpact:
+        return find_impact(self._view, ChangeScope(parties={self._lei}), self._lei)
+
+    def _list_instructions(self, after: SsiBook) -> Iterator[AffectedTrade]:
+        for record in self._live.instructions:
+            one = record.instruction
+            fund, day = one.account.code, one.terms.settlement_date
+            old, new = (choose_ssi(book.list_for(fund), one) for book in (self._before, after))
+            if old == new or record.standing not in (Standing.INCOMPLETE, Standing.INSTRUCTED):
+                continue
+            is_sent = was_sent(self._view.connection, record)
+            if not is_sent or (differs_from_ssi(one, new) and day >= self._today - timedelta(days=1)):
+                yield AffectedTrade(
+                    state="live" if is_sent else "held",
+                    trade=record.trade,
+                    reference=one.reference,
+                    fund=fund,
+                    settlement_date=day,
+                )
+
+    def _list_trades(self, after: SsiBook) -> Iterator[AffectedTrade]:
+        for trade, funds in self._open_funds:
+            sides = (trade.broker_references, trade.investor_references)
+            own, theirs = sides if trade.broker == self._lei else sides[::-1]
+            reference, day = (*own, *theirs, trade.id)[0], trade.settlement_date
+            for fund in funds:
+                traded = Traded(fund, trade.currency or "", trade.isin, None, day)
+                if _choose(self._before, traded) != _choose(after, traded):
+                    yield AffectedTrade(
+                        state="open", trade=trade.id, reference=reference, fund=fund, settlement_date=day
+                    )
+
+    @cached_property
+    def _open_funds(self) -> list[tuple[TradeSummary, list[str]]]:
+        found = list[tuple[TradeSummary, list[str]]]()
+        for trade in self._live.trades:
+            stored = read_trade(self._view.connection, trade.id)
+            sides = read_funds(self._view.connection, stored.halves if stored else ()).values()
+            found.append(
+                (trade, sorted({key.partition(":")[2] for one in sides for key in one.nets}) or [""])
+            )
+        return found
+
+
+def _choose(book: SsiBook, traded: Traded) -> object:
+    try:
+        return chosen(book.list_for(traded.account), traded)
+    except TwoFitError as error:
+        return error.both

@@ -1,0 +1,167 @@
+"""Two administrators manage their firm's users, and neither can do anything alone."""
+
+import json
+import re
+import shutil
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+from memory_ledger import MemoryLedger
+from network_setup import INVESTOR, RIVAL
+from page_browser import Browser, Page, served_page
+from page_forms import asking_of
+from page_users import let_in, person
+from page_views import sources_of
+from scene import Scene, in_folder, running, until
+
+from adapters.links.http.call import HttpError, HttpRequest
+from node.operations.recovery.restore import restore_store
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.people import PeopleEndpoints
+from node.web.api.query_runner import QueryRunner
+from node.web.users.invitations import Invitation, digest_code
+from node.web.users.roster import Roster
+
+PATH, PASSWORD = "/settings/people", "a long enough password"
+CAROL = {"action": "add", "name": "carol", "full_name": "Carol King", "approve": "Y"}
+PEOPLE = (
+    *(person(name, INVESTOR, "administer") for name in ("ann", "bob", "cy")),
+    person("clerk", INVESTOR, "act", "approve"),
+    person("operator", INVESTOR, "look", "operate"),
+    person("rival", RIVAL, "administer"),
+)
+
+
+@dataclass
+class Firm:
+    """The investor's page, with a browser for each user."""
+
+    scene: Scene
+    page: Page
+    users: dict[str, Browser]
+
+    @property
+    def roster(self) -> Roster:
+        """Who may sign in."""
+        return self.page.sign_ins.roster
+
+    async def propose(self, by: str, **form: str) -> str:
+        """Propose a change; return the page."""
+        return (await self.users[by].post(PATH, **form)).text
+
+    async def approve(self, by: str, number: int = -1) -> str:
+        """Approve a change, by default the latest; return the page."""
+        change = self.roster.list_changes(INVESTOR)[number].id
+        return (await self.users[by].post(f"{PATH}/answer", change=change, approves="Y")).text
+
+    async def enter(self, path: str, name: str, *pages: str) -> int:
+        """Join with the codes on two pages, or sign in by password; return the status."""
+        codes = [re.findall('class="invitation">([^<]+)', one)[0] for one in pages]
+        await (browser := self.page.browser()).get(path)
+        form = dict(zip(("first", "second"), codes, strict=False))
+        return (await browser.post(path, name=name, password=PASSWORD, again=PASSWORD, **form)).status
+
+    async def api(self, lei: str, **body: object) -> dict:
+        """List people as a firm's system, or propose a change."""
+        node = self.scene.sp2
+        with QueryRunner(node.settings, node.network, 1, 30.0) as questions:
+            endpoint = PeopleEndpoints(questions, node.desk, 30.0).endpoints()[bool(body)]
+            call = HttpRequest("system", body=json.dumps(body).encode())
+            return json.loads((await endpoint.handler(call, person("system", lei).rights)).body)
+
+
+@asynccontextmanager
+async def opened(scene: Scene) -> AsyncIterator[Firm]:
+    node = scene.sp2
+    node.desk = ActionDispatcher(node.settings, node.network)
+    async with running(scene):
+        await scene.settled()
+        roster = let_in(node.folder, *PEOPLE).roster
+        await until(lambda: roster.is_complete)
+        async with (
+            sources_of(node) as (sources, changes),
+            served_page(node.folder, sources, changes, asking_of(node.desk)) as page,
+        ):
+            users = {name: page.browser() for name in roster.entries}
+            for name, browser in users.items():
+                await browser.sign_in(page.sign_ins, name)
+                await browser.get(PATH)
+            yield Firm(scene, page, users)
+
+
+async def test_joiners_and_leavers_outlast_the_loss_of_the_store(tmp_path: Path):
+    async with opened(scene := in_folder(tmp_path, MemoryLedger())) as firm:
+        first = await firm.propose("ann", **CAROL)
+        assert "Add Carol King" in (await firm.users["bob"].get("/")).text
+        assert "already proposed" in await firm.approve("ann")
+        assert "no longer awaits" in await firm.approve("rival")
+        assert "administer" in await firm.approve("clerk")
+        assert "carol" not in firm.roster.entries
+        second = await firm.approve("bob")
+        tries = ((first, first), (second,), (second, first), (second, first))
+        assert [await firm.enter("/join", "carol", *one) for one in tries] == [403, 403, 303, 403]
+
+        again = await firm.propose("ann", action="reset", name="carol")
+        assert await firm.enter("/sign-in", "carol") == 303
+        other = await firm.approve("bob")
+        assert await firm.enter("/sign-in", "carol") == 403
+        assert [await firm.enter("/join", "carol", again, one) for one in (second, other)] == [403, 303]
+
+        await firm.propose("ann", action="remove", name="clerk")
+        assert (await firm.users["clerk"].get(f"{PATH}?name=clerk")).status == 200
+        await firm.approve("bob")
+        assert (await firm.users["clerk"].post(PATH)).status == 401
+        for path in (PATH, "/audit"):
+            assert "Carol" not in (await firm.users["rival"].get(path)).text
+    firm.roster.forget_records()
+    assert set(firm.roster.entries) == {"operator"}, "a leaver must not sign in during the replay"
+    shutil.rmtree(scene.sp2.folder)
+    restore_store(scene.sp2.folder)
+    async with opened(scene) as firm:
+        assert "clerk" not in firm.roster.entries
+        assert await firm.enter("/sign-in", "carol") == 303
+        audit = (await firm.users["ann"].get("/audit?person=bob")).text
+        assert re.findall("<h3>([^<]+)", audit) == ["Removal of a user", "Reset of a sign-in", "New user"]
+
+
+async def test_one_administrator_gains_nothing_by_a_token_or_a_removal(tmp_path: Path):
+    async with opened(in_folder(tmp_path, MemoryLedger())) as firm:
+        for form, cause in (
+            (CAROL | {"full_name": "ＡＮＮ"}, "two logins"),
+            (CAROL | {"name": "rival"}, "not available"),
+            (CAROL | {"name": "../carol"}, "small letters"),
+            (CAROL | {"operate": "Y"}, "appoints operators"),
+            ({"action": "reset", "name": "operator"}, "manages nobody"),
+            ({"action": "remove", "name": "rival"}, "manages nobody"),
+            ({"action": "roles", "name": "ann", "full_name": "Other", "act": "Y"}, "cannot be changed"),
+        ):
+            assert cause in await firm.propose("ann", **form)
+        assert (await firm.users["clerk"].post(PATH, **CAROL)).status == 403
+        wanted = {"action": "roles", "name": "clerk", "roles": ["look"]}
+        with pytest.raises(HttpError):
+            await firm.api(RIVAL, **wanted)
+        for _ in range(2):
+            assert len((await firm.api(INVESTOR, **wanted))["pending"]) == 1
+            await firm.approve("ann")
+        assert [one["name"] for one in (await firm.api(RIVAL))["people"]] == ["rival"]
+        assert firm.roster.entries["clerk"].person.roles == {"act", "approve"}
+        await firm.approve("bob")
+        assert firm.roster.entries["clerk"].person.roles == {"look"}
+        assert (await firm.users["clerk"].post("/settlement")).status == 401
+
+        await firm.propose("cy", **CAROL)
+        for name in ("cy", "bob"):
+            await firm.propose("ann", action="remove", name=name)
+            await firm.approve("bob")
+        assert "no longer awaits" in await firm.approve("ann", 1)
+        await firm.propose("ann", **CAROL)
+        assert "need two administrators" in await firm.approve("ann")
+        assert set(firm.roster.entries) == {"ann", "clerk", "operator", "rival"}
+
+
+def test_an_invitation_expires():
+    invitation = Invitation(change="1", digests=(digest_code("AB-CD"), digest_code("EF-GO")), expires=10)
+    assert [invitation.accepts(("efg0", "ab cd"), at) for at in (9, 10)] == [True, False]

@@ -1,0 +1,148 @@
+"""SSIs go out and come back as a spreadsheet, and contradicted instructions are replaced or kept."""
+
+import json
+import re
+from collections.abc import AsyncIterator
+from html import unescape
+
+import pytest
+import pytest_asyncio
+from acting_firms import Desk, firms
+from custodians import custodian_settings
+from instructed_custodians import status, told
+from memory_ledger import MemoryLedger
+from messages import fix
+from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
+from one_fund_trade import allocation, report
+from page_users import person
+from scene import Scene, in_folder, running
+
+from adapters.links.http.call import HttpError, HttpRequest
+from node.core.base.list_files import ListRow
+from node.pipeline.replica.assembly import business_date
+from node.pipeline.settlement.ssi_input import parse_ssi
+from node.pipeline.settlement.ssi_merge import merge_ssi_rows
+from node.web.action_handlers.dispatcher import ActionDispatcher
+from node.web.api.query_runner import QueryRunner
+from node.web.api.ssis import SsiEndpoints
+
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+__all__ = ["firms"]
+KEY = {"account": "F1", "since": "2020-01-01"}
+SSI = {**KEY, "place": "JJSDJPJT", "agent": "CUSTJPJT", "safekeeping": "007"}
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def scene(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Scene]:
+    found = in_folder(
+        tmp_path_factory.mktemp("ssis"), MemoryLedger(), {"sp1": ["broker"], "sp2": ["fix"], "sp3": []}
+    )
+    for node, lei in ((found.sp1, BROKER), (found.sp2, INVESTOR)):
+        node.clients = (*node.clients, custodian_settings("mt", {"MT548": "MT548"}, institution=lei))
+    for node in found.nodes.values():
+        node.network = founded(SERVED, "matching/6")
+        node.desk = ActionDispatcher(node.settings, node.network)
+        node.today = business_date(node.network)
+    async with running(found):
+        await found.settled()
+        yield found
+
+
+async def change(firm: Desk, row: dict[str, str]) -> str:
+    """Import a row and have it approved; return the review."""
+    file = f"{','.join(row)}\n{','.join(row.values())}\n".encode()
+    review = (await firm.clerk.drop("/settlement/import", "a.csv", file)).text
+    changes = unescape(re.findall('name="changes" value="([^"]+)', review)[0])
+    assert (await firm.approver.post("/settlement/propose", changes=changes)).status == 403
+    await firm.clerk.post("/settlement/propose", changes=changes)
+    name = re.findall(r'name="change" value="(\w+)', (await firm.approver.get("/settlement")).text)[-1]
+    assert (await firm.approver.post("/settlement/answer", change=name, approves="Y")).to.endswith("done")
+    await firm.scene.settled()
+    return review
+
+
+async def count_items(firm: Desk) -> int:
+    await firm.page.look()
+    return len(set(re.findall(r"ssi-[0-9a-f]{24}", (await firm.clerk.get("/")).text)))
+
+
+async def api(firm: Desk, lei: str, **body: object) -> dict:
+    with QueryRunner(firm.node.settings, firm.node.network, 1, 30.0) as questions:
+        endpoint = SsiEndpoints(questions, firm.node.desk, 30.0).endpoints()[bool(body)]
+        call = HttpRequest("system", body=json.dumps(body).encode())
+        return json.loads((await endpoint.handler(call, person("system", lei).rights)).body)
+
+
+async def test_an_export_imports_unchanged_and_stays_with_its_firm(firms: dict[str, Desk]):
+    firm = firms[INVESTOR]
+    row = SSI | {"account": "F2", "custodian": "GLOBGB2L", "custodian_account": "1-2", "account_name": "=A1"}
+    await change(firm, row)
+    cookie = {"Cookie": "; ".join(map("=".join, firm.clerk.cookies.items()))}
+    for name in ("ssis.csv", "ssis.xlsx"):
+        async with firm.page.session.get(f"{firm.clerk.at}/settlement/{name}", headers=cookie) as reply:
+            text = (await firm.clerk.drop("/settlement/import", name, await reply.read())).text
+        assert "This changes no SSI" in text
+        assert "cells are empty" not in text
+    assert "No fund has this code" in (await firm.clerk.post("/settlement", **SSI | {"account": "F9"})).text
+    assert "Nothing was imported" in (await firm.clerk.drop("/settlement/import", "a.csv", b"a,b\n1,2")).text
+    await (rival := firm.page.browser()).sign_in(firm.page.sign_ins, "rival")
+    assert "GLOB" not in (await rival.get("/settlement/ssis.csv")).text + str(await api(firm, RIVAL))
+    assert row in (await api(firm, INVESTOR))["ssis"]
+    removal = KEY | {"account": "F2", "remove": True}
+    with pytest.raises(HttpError):
+        await api(firm, RIVAL, ssis=[removal])
+    for preview, pending in ((True, []), (False, [removal]), (False, [removal])):
+        review = await api(firm, INVESTOR, ssis=[removal], preview=preview)
+        assert [one["kind"] for one in review["differences"]] == ["removed"]
+        assert (await api(firm, INVESTOR))["pending"] == pending
+
+
+async def test_a_contradicted_instruction_is_kept_or_replaced(scene: Scene, firms: dict[str, Desk]):
+    firm = firms[INVESTOR]
+    for node, client, write in ((scene.sp1, "broker", report), (scene.sp2, "fix", allocation)):
+        fields = (one.split("=") for one in write("6=2", "154=2000000").decode().split("\x01")[2:-2])
+        await node.arrives(client, fix(*((tag, "20991125" if tag == "64" else one) for tag, one in fields)))
+        await scene.settled()
+        review = await change(firm, SSI | {"safekeeping": client})
+        assert ("Not agreed yet" if client == "broker" else "Already instructed") in review
+    assert await count_items(firm) == 1
+    [key] = re.findall('name="item" value="([^"]+)', (await firm.open("A1"))[0])
+    await firm.clerk.post("/dismiss", item=key, reason="The old account is still open")
+    await scene.settled()
+    assert (await count_items(firm), told(scene.sp2, "custodian")) == (0, ["NEWM"])
+
+    for own, other, account in ((firm, firms[BROKER], "NEW-I"), (firms[BROKER], firm, "NEW-B")):
+        await change(own, SSI | {"safekeeping": account, "agent": "CUSTJPJT" if own is firm else "BAGTJPJT"})
+        assert await count_items(own) == 1
+        assert await own.press("A1", "Cancel and instruct again") == "done"
+        [consent] = (one["name"] for one in (await other.api("GET", "A1"))["acts"] if one["act"] == "consent")
+        await other.api("POST", "A1", {"act": consent})
+        await scene.settled()
+        for node in (scene.sp1, scene.sp2):
+            assert told(node, "custodian")[-1] == "CANC"
+            await node.arrives("custodian", status(told(node, "custodian", r"SEME//(\w+)")[-1], "CPRC//CAND"))
+            await scene.settled()
+            assert told(node, "custodian")[-1] == "NEWM"
+            assert account in told(node, "custodian", r"SAFE//(\S+)")[-2:]
+            assert set(told(node, "custodian", r"SETT//JPY(\d+)")) == {"2000000"}
+        assert await count_items(own) == 0
+
+
+@pytest.mark.parametrize(
+    ("cells", "expected"),
+    [
+        ({"cash_account": "C1"}, SSI | {"cash_account": "C1"}),
+        ({"account": "ALIAS", "safekeeping": "-"}, SSI | {"safekeeping": ""}),
+        ({"remove": "Yes", "since": "2021/03/04"}, KEY | {"since": "2021-03-04"}),
+        ({"agent": "OTHRJPJT"}, "details_fault_other_bank"),
+        ({"account": "F9", "agent": "OTHRJPJT"}, "details_fault_unknown_fund"),
+        ({"market": "US"}, "details_fault_empty"),
+        ({"market": "US", "remove": "yes"}, "details_fault_nothing_to_remove"),
+        ({"remove": "perhaps"}, "details_wrong_remove"),
+    ],
+)
+async def test_a_row_merges_or_names_its_fault(cells: dict[str, str], expected: dict[str, str] | str):
+    codes = {"F1": "F1", "ALIAS": "F1"}
+    merged = merge_ssi_rows([ListRow(2, KEY | cells)], [parse_ssi(SSI)], codes.get, has_chains=True)
+    found = [*merged.changes, *(one.cause for one in merged.faults)]
+    assert found == [expected if isinstance(expected, str) else parse_ssi(expected)]
