@@ -315,6 +315,7 @@ QueueCause = Literal[
     "settlement",
     "reminder",
     "rules",
+    "waiting",
 ]
 Remainder = Literal["largest_fund", "larger_fraction", "larger_order", "receipt"]
 Resolution = Literal["tell", "propose"]
@@ -2407,7 +2408,7 @@ class StepOut(TypedDict):
 
 
 class SubmissionShown(TypedDict):
-    """A submission. state: stored, ordered (on its way to the ledger) or answered (rejected).
+    """A submission. state: stored, held (pending), ordered (on its way to the ledger) or answered (rejected).
 
     received: when it arrived, or first arrived if the same bytes were sent several times.
     """

@@ -69,7 +69,7 @@ from node.pipeline.inbound.client_changes import ClientServices, links_by_client
 from node.pipeline.inbound.decrypting_intake import DecryptingIntake
 from node.pipeline.inbound.intake import MessageIntake
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
-from node.pipeline.inbound.waiting.journal import PURPOSE, WaitingJournal
+from node.pipeline.inbound.unknown_codes.journal import PURPOSE, WaitingJournal
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.sender import DeliverySender
 from node.pipeline.publishing.block_builder import make_block_builder

@@ -5,7 +5,7 @@ processor        stores parsed messages; failed_messages sets aside those that r
 parse_worker     parses in a separate process; parse_worker_proxy calls it; plain is its fast path
 large_files      files with very many rows, a section at a time
 part_assembly    assembles trades that arrive as several messages; multipart tracks their parts
-waiting          messages that wait for an unknown fund or security
+unknown_codes    messages that wait for an unknown fund or security
 steps            rewrites that interpret a message in the light of earlier ones
 client_changes   adds, changes and removes clients while the node runs
 """

@@ -46,7 +46,7 @@ from node.pipeline.inbound.large_files import LargeFileLoader
 from node.pipeline.inbound.parse_worker import ParsedItems, ReceivedBytes
 from node.pipeline.inbound.parse_worker_proxy import ParseWorkerProxy
 from node.pipeline.inbound.processor import MessageProcessor, ReadItem, record_item
-from node.pipeline.inbound.waiting.journal import WaitingJournal, list_unpublished
+from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, list_unpublished
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.outbox import OwnSubmissionCache
 from node.pipeline.publishing.replication import Replication

@@ -55,8 +55,8 @@ from node.pipeline.inbound.steps.counterparty import (
     find_counterparty,
 )
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
-from node.pipeline.inbound.waiting.gate import WaitingGate
-from node.pipeline.inbound.waiting.inspection import TradeItem
+from node.pipeline.inbound.unknown_codes.gate import WaitingGate
+from node.pipeline.inbound.unknown_codes.inspection import TradeItem
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
 from node.pipeline.publishing.outbox import OwnSubmissionCache, queue_submission

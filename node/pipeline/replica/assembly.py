@@ -34,7 +34,7 @@ from node.pipeline.contracts.records import MatchStateCache
 from node.pipeline.contracts.submissions import SubmissionProcessor
 from node.pipeline.contracts.versions import MatchingVersion, VersionSelector, installed_contracts
 from node.pipeline.inbound.client_changes import separate_client_data
-from node.pipeline.inbound.waiting.journal import PURPOSE, restore_waiting
+from node.pipeline.inbound.unknown_codes.journal import PURPOSE, restore_waiting
 from node.pipeline.match_workers.pool import MatchWorkerPool
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.publishing.block_builder import BlockKey

@@ -5,13 +5,14 @@ import shutil
 from pathlib import Path
 
 import pytest
+from archiving import Archiver
 from iso_messages import fund, head
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, fragment, report
 from native_messages import amended, broker_cancellation, cancellation, taken
 from network_setup import BROKER, INVESTOR, RIVAL, client
 from new_codes import declare_fund
-from scene import Node, Scene, in_folder, running, two_nodes, until
+from scene import DAY, Node, Scene, in_folder, running, two_nodes, until
 from standby_hosts import enabled, take_over, two_hosts
 from store_reader import seen
 
@@ -19,7 +20,8 @@ from adapters.clock import current_time, epoch_microseconds
 from node.core.store.store import StoreError
 from node.operations.recovery.downgrade import downgrade
 from node.operations.recovery.restore import restore_store
-from node.pipeline.inbound.waiting import gate
+from node.operations.securities.importer import ImportOptions, import_securities
+from node.pipeline.inbound.unknown_codes import gate
 from node.reporting.inspection.status import read_node_status
 from node.reporting.trade_index.index import TradeIndex
 from node.web.api.work_queue import WorkQueueReader
@@ -29,7 +31,7 @@ WAITS = {"unknown_code_wait_seconds": 3600}
 
 @pytest.fixture
 def scene(tmp_path: Path) -> Scene:
-    made = two_nodes(tmp_path, MemoryLedger())
+    made = two_nodes(tmp_path, MemoryLedger(), contract="matching/6")
     made.sp1.clients = (client("broker", reads={"AS": "AS", "8": "8"}, **WAITS),)
     made.sp2.clients = (*(client(name, **WAITS) for name in ("investor", "iso", "fix")), client("rival"))
     return made
@@ -219,20 +221,38 @@ async def test_a_block_in_parts_waits_for_one_fund_and_is_cancelled_whole(scene:
         assert node.rows("SELECT 1 FROM part") == []
 
 
-async def test_an_unknown_security_is_shown_to_the_operator(scene: Scene):
-    fields = (
-        "35=8|49=B|56=Y|34=1|52=20261120-06:31:00|37=O1|11=C1|17=E1|150=F|39=2|54=1|55=9984|38=100|14=100|151=0"
-        "|6=900|15=JPY|75=20261120|453=1|448=ASMGJPJT|447=B|452=9"
-    )
+async def test_a_file_is_not_archived_while_one_of_its_trades_waits(scene: Scene):
+    archiver = Archiver(scene.sp2)
     async with running(scene):
-        await scene.sp1.arrives("broker", fix(*(tuple(one.split("=")) for one in fields.split("|"))))
-        await scene.sp2.arrives("investor", file(block("A-1", security="9984")))
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1"), block("A-2", fund="F9")))
+        await scene.sp2.arrives("investor", file(block("A-3", security="6758")))
+        await until_waiting(scene, scene.sp2, 1)
+        assert await archiver.archive()
+        await add_fund(scene, scene.sp2)
+        assert (submitted(scene.sp2)[-2:], rejected(scene.sp2)) == (["A-3", "A-2"], [])
+
+
+async def test_unknown_securities_are_shown_to_the_operator_and_go_on_after_an_import(scene: Scene):
+    node, codes = scene.sp1, ("55=9433|15=JPY", "55=AAPL|207=XNAS|15=USD", "55=0700|207=XHKG|15=HKD")
+    async with running(scene):
+        for number, code in enumerate(codes):
+            fields = (
+                f"35=8|49=B|56=Y|34=1|52=20261120-06:31:00|37=O{number}|17=E{number}|150=F|39=2|54=1|{code}"
+                "|38=100|14=100|151=0|6=900|75=20261120|64=20261125|453=1|448=ASMGJPJT|447=B|452=9"
+            )
+            await node.arrives("broker", fix(*(tuple(one.split("=")) for one in fields.split("|"))))
         await scene.settled()
-        for node in (scene.sp1, scene.sp2):
-            assert node.rows("SELECT text FROM refused") == []
-            await until_waiting(scene, node, 1)
-            with seen(node) as view:
-                status = read_node_status(view)
-            assert [(one.kind, one.code) for one in status.unknown_codes] == [("security", "9984")]
-            assert any("9984" in one and "yakujo securities import" in one for one in status.findings)
-        assert re.search(rb"35=Q.*127=A.*58=pending: 9984", scene.sp1.link.to("broker")[0].raw)
+        assert node.rows("SELECT text FROM refused") == []
+        await until_waiting(scene, node, 3)
+        assert re.search(rb"35=Q.*127=A.*58=pending: 9433", node.link.to("broker")[0].raw)
+        (path := node.folder / "list.csv").write_text(
+            "ISIN,Ticker,MIC\nJP3496400007,9433,XTKS\nUS0378331005,AAPL,XNAS\nKYG875721634,0700,XHKG\n"
+        )
+        with seen(node) as view:
+            status = read_node_status(view)
+            import_securities(path, node.folder, view.register.securities, ImportOptions(since=DAY))
+        assert [one.code for one in status.unknown_codes] == ["9433", "AAPL", "0700"]
+        assert any("9433" in one and "yakujo securities import" in one for one in status.findings)
+        await until_waiting(scene, node, 0)
+        assert (len(submitted(node)), rejected(node)) == (3, [])

@@ -31,9 +31,9 @@ from node.pipeline.history.waiting_messages import WaitingMessage
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.correction import is_reference_known
-from node.pipeline.inbound.waiting.inspection import Inspection, MessageInspector, TradeItem
-from node.pipeline.inbound.waiting.journal import WaitingJournal, drop_parts
-from node.pipeline.inbound.waiting.relations import (
+from node.pipeline.inbound.unknown_codes.inspection import Inspection, MessageInspector, TradeItem
+from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, drop_parts
+from node.pipeline.inbound.unknown_codes.relations import (
     is_resend,
     is_withdrawn_by,
     may_share_counterparty,
