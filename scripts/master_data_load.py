@@ -16,6 +16,7 @@ import psutil
 from stdnum import isin
 
 from node.consortium.setup.settings import load_settings
+from node.core.base.garbage_collection import rare_collections
 from node.onboarding.fix_tools.trial_parser import TrialParser
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import ParsedSubmission
@@ -83,6 +84,7 @@ def _running(node: Path) -> Iterator[float]:
             process.terminate()
 
 
+@rare_collections()  # as in a node
 def _read_messages(node: Path) -> float:
     settings = load_settings(node / "node.toml")
     state, own = load_current_state(settings), next(c for c in settings.clients if c.name == "broker-files")
