@@ -26,7 +26,7 @@ from node.reporting.breaks.models import Acts, Words
 from node.reporting.breaks.net_remainder import NetRemainder, add_remainders
 from node.reporting.breaks.open_trade import OTHER, OpenTrade
 from node.reporting.breaks.problem_texts import describe_problem
-from node.reporting.breaks.reasons import Finding, Kind, classify_cause, is_wrong
+from node.reporting.breaks.reasons import CauseFinding, Kind, classify_cause, is_wrong
 from node.reporting.breaks.rejected_funds import list_rejected_funds
 from node.reporting.breaks.values import format_price
 
@@ -160,12 +160,12 @@ def _mismatch_title(group: BreakGroup) -> Words:
 def _explain(cause: Cause, group: BreakGroup) -> Words:
     """Say how the two sides come to their figures."""
     finding = classify_cause(cause)
-    if finding in (Finding.EXCHANGED, Finding.TRANSPOSED):
+    if finding in (CauseFinding.EXCHANGED, CauseFinding.TRANSPOSED):
         return words(f"mismatch_{finding}")
-    if finding is Finding.INPUTS:
+    if finding is CauseFinding.INPUTS:
         inputs = english.inputs_to_check(cause), japanese.inputs_to_check(cause)
         return words("mismatch_inputs", figures=_both_figures(group), inputs=inputs)
-    if finding is Finding.FOLLOWS:
+    if finding is CauseFinding.FOLLOWS:
         fields = join_words("join_fields", map(field_name, cause.follows))
         return words("mismatch_follows", figures=_both_figures(group), fields=fields)
     if cause.field == "account":
@@ -176,11 +176,11 @@ def _explain(cause: Cause, group: BreakGroup) -> Words:
     sides = ((Role.BROKER, cause.broker), (Role.INVESTOR, cause.investor))
     known = {role: view for role, view in sides if view.conventions}
     wrong = [role for role, view in known.items() if is_wrong(cause, view)]
-    if finding in (Finding.OFF_RULES, Finding.FEE_MISSING, Finding.FEE_EXTRA):
+    if finding in (CauseFinding.OFF_RULES, CauseFinding.FEE_MISSING, CauseFinding.FEE_EXTRA):
         return _about_side(f"mismatch_{finding}", group, OTHER[next(iter(known))])
-    if finding is Finding.NOT_COMPUTED:
+    if finding is CauseFinding.NOT_COMPUTED:
         return words("mismatch_no_rule", figures=_both_figures(group))
-    if finding is Finding.STATED:
+    if finding is CauseFinding.STATED:
         return _both_figures(group)
     ordered = sorted(known, key=lambda role: (role not in wrong, role is group.reader.role))
     methods = join_words("join_comma", (_method(cause, group, role, known[role]) for role in ordered))

@@ -266,7 +266,7 @@ def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> BreakReason:
     return BreakReason(Kind.UNAFFIRMED, BOTH, by=Role.BROKER)
 
 
-class Finding(StrEnum):
+class CauseFinding(StrEnum):
     """What a diagnosis says about a differing figure. The queue and the reports both name it."""
 
     EXCHANGED = "exchanged"
@@ -281,19 +281,19 @@ class Finding(StrEnum):
     EXPLAINED = "explained"  # each side's method is known
 
 
-def classify_cause(cause: Cause) -> Finding:
+def classify_cause(cause: Cause) -> CauseFinding:
     """Return the finding for one cause of a diagnosis."""
     if has_uncompared_inputs(cause):
-        return Finding.INPUTS
+        return CauseFinding.INPUTS
     if cause.kind in (CauseKind.EXCHANGED, CauseKind.FOLLOWS):
-        return Finding(cause.kind.value)
+        return CauseFinding(cause.kind.value)
     known, other = (
         (cause.broker, cause.investor) if cause.broker.conventions else (cause.investor, cause.broker)
     )
     if not other.conventions and not is_wrong(cause, known):
         if cause.fee is None or "0" not in (known.figure, other.figure):
-            return Finding.OFF_RULES
-        return Finding.FEE_MISSING if other.figure == "0" else Finding.FEE_EXTRA
+            return CauseFinding.OFF_RULES
+        return CauseFinding.FEE_MISSING if other.figure == "0" else CauseFinding.FEE_EXTRA
     if cause.kind is CauseKind.EXPLAINED:
-        return Finding.TRANSPOSED if cause.parts_at is None else Finding.EXPLAINED
-    return Finding.NOT_COMPUTED if cause.kind is CauseKind.NOT_COMPUTED else Finding.STATED
+        return CauseFinding.TRANSPOSED if cause.parts_at is None else CauseFinding.EXPLAINED
+    return CauseFinding.NOT_COMPUTED if cause.kind is CauseKind.NOT_COMPUTED else CauseFinding.STATED
