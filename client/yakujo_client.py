@@ -199,6 +199,7 @@ Act = Literal[
     "retract",
     "pair",
     "release",
+    "reinstruct",
 ]
 Acts = Literal["you", "they", "both"]
 AnswerStatus = Literal[
@@ -298,6 +299,8 @@ MatchingModel = Literal[
 ]
 Mode = Literal["down", "up", "half_up", "half_even", "floor", "ceiling"]
 OrderFormat = Literal["basic", "discretionary", "algorithmic", "principal"]
+PageRole = Literal["look", "act", "approve", "operate", "administer"]
+PeopleAction = Literal["add", "roles", "reset", "remove"]
 QueueCause = Literal[
     "quantity",
     "price",
@@ -376,6 +379,19 @@ class ActWanted(TypedDict):
     reason: NotRequired[str]
     seen: NotRequired[int | None]
     figures: NotRequired[dict[str, str]]
+
+
+class AffectedTrade(TypedDict):
+    """A trade's fund that gets another SSI. reference: of the instruction, if there is one.
+
+    state: the trade is open, its instruction is held, or the change contradicts a live instruction.
+    """
+
+    state: Literal["open", "held", "live"]
+    trade: str
+    reference: str
+    fund: str
+    settlement_date: str
 
 
 class Affirmation(TypedDict):
@@ -1206,6 +1222,20 @@ class FiguresReport(TypedDict):
     verification: NotRequired[Verification]
 
 
+class FirmPeople(TypedDict):
+    """Your users of this service provider's page, and the changes that await approval."""
+
+    people: list[ListedPerson]
+    pending: list[PendingPersonChange]
+
+
+class FirmSsis(TypedDict):
+    """Your SSIs that apply today or later, and those that await approval."""
+
+    ssis: list[Ssi]
+    pending: list[Ssi]
+
+
 class Fund(TypedDict):
     """An investor's fund. account: its code on the ledger. aliases: other codes that messages may use.
 
@@ -1421,6 +1451,16 @@ class Link(TypedDict):
     value: str
 
 
+class ListedPerson(TypedDict):
+    """A user of the page. name: the login. managed: false if only the service provider can change them."""
+
+    name: str
+    full_name: str
+    roles: list[PageRole]
+    status: Literal["active", "invited", "invitation_expired"]
+    managed: bool
+
+
 class ListedSecurities(TypedDict):
     """The voted securities and up to 1,000 imported ones, by ISIN. has_more: more are imported."""
 
@@ -1581,6 +1621,29 @@ class PendingFund(TypedDict):
     id: str
     person: str
     fund: Fund
+
+
+class PendingPersonChange(TypedDict):
+    """A change to the user `name` that awaits approval. approved_by: the administrators so far, of two."""
+
+    id: str
+    action: PeopleAction
+    name: str
+    full_name: str
+    roles_before: list[PageRole]
+    roles: list[PageRole]
+    proposed_by: str
+    at: str
+    approved_by: list[str]
+
+
+class PersonWanted(TypedDict):
+    """A change to one user. name: the login. full_name: only to add. roles: to add, or to change roles."""
+
+    action: PeopleAction
+    name: str
+    full_name: NotRequired[str]
+    roles: NotRequired[list[PageRole]]
 
 
 class Price(TypedDict):
@@ -2253,6 +2316,36 @@ class SentSettlementSide(TypedDict):
     participant: NotRequired[str | None]
 
 
+class SentSsi(TypedDict):
+    """An SSI, with the columns of the spreadsheet. account, market, currency, security: its keys.
+
+    since: the first settlement date. remove: no SSI from then on. In a change, an omitted value stays as it
+    is, and "-" deletes it.
+    """
+
+    account: NotRequired[str | None]
+    market: NotRequired[str | None]
+    currency: NotRequired[str | None]
+    security: NotRequired[str | None]
+    since: str
+    place: NotRequired[str | None]
+    agent: NotRequired[str | None]
+    participant: NotRequired[str | None]
+    safekeeping: NotRequired[str | None]
+    account_name: NotRequired[str | None]
+    cash_agent: NotRequired[str | None]
+    cash_account: NotRequired[str | None]
+    custodian: NotRequired[str | None]
+    custodian_account: NotRequired[str | None]
+    agent_account: NotRequired[str | None]
+    owner: NotRequired[str | None]
+    intermediary: NotRequired[str | None]
+    intermediary_account: NotRequired[str | None]
+    intermediary2: NotRequired[str | None]
+    intermediary2_account: NotRequired[str | None]
+    remove: NotRequired[bool | None]
+
+
 class SentStepOut(TypedDict):
     """Marks an allocation that another broker confirms and settles. broker: its code, if it is stated."""
 
@@ -2364,6 +2457,69 @@ class Spread(TypedDict):
 
     by: By
     remainder: NotRequired[Remainder]
+
+
+class Ssi(TypedDict):
+    """An SSI, with the columns of the spreadsheet. account, market, currency, security: its keys.
+
+    since: the first settlement date. remove: no SSI from then on. In a change, an omitted value stays as it
+    is, and "-" deletes it.
+    """
+
+    account: NotRequired[str]
+    market: NotRequired[str]
+    currency: NotRequired[str]
+    security: NotRequired[str]
+    since: str
+    place: NotRequired[str]
+    agent: NotRequired[str]
+    participant: NotRequired[str]
+    safekeeping: NotRequired[str]
+    account_name: NotRequired[str]
+    cash_agent: NotRequired[str]
+    cash_account: NotRequired[str]
+    custodian: NotRequired[str]
+    custodian_account: NotRequired[str]
+    agent_account: NotRequired[str]
+    owner: NotRequired[str]
+    intermediary: NotRequired[str]
+    intermediary_account: NotRequired[str]
+    intermediary2: NotRequired[str]
+    intermediary2_account: NotRequired[str]
+    remove: NotRequired[bool]
+
+
+class SsiDifference(TypedDict):
+    """The change to one SSI. scope: its keys. superseded: the date on which a later SSI takes over."""
+
+    kind: Literal["new", "changed", "removed"]
+    scope: dict[str, str]
+    since: str
+    superseded: NotRequired[str]
+    fields: list[SsiValue]
+
+
+class SsiReview(TypedDict):
+    """The effect of a change of SSIs. affected: the first 200 of affected_count, live instructions first."""
+
+    differences: list[SsiDifference]
+    affected: list[AffectedTrade]
+    affected_count: int
+
+
+class SsiValue(TypedDict):
+    """One field of an SSI, before and after a change. Empty means not stated."""
+
+    field: str
+    before: str
+    after: str
+
+
+class SsisWanted(TypedDict):
+    """SSIs to add, change or remove; all others stay. preview: only show the effect."""
+
+    ssis: list[SentSsi]
+    preview: NotRequired[bool]
 
 
 class StandingDetail(TypedDict):
@@ -2596,7 +2752,7 @@ class TradeActs(TypedDict):
 
     seen: the ledger position of this state; send it with corrected figures. under_way: an action is pending,
     and the next one has to wait for it. acts: those that agree to the other side's figures or answer its
-    request. further_acts: withdraw, dispute, retract, pair and release.
+    request. further_acts: withdraw, dispute, retract, pair, release and reinstruct.
     amendable: the figures of an agreed trade. Sent as `figures`, they ask the counterparty for its consent.
     """
 
@@ -3114,6 +3270,26 @@ class Client(Caller):
                 },
             )
         )
+        return found
+
+    def list_ssis(self) -> FirmSsis:
+        """Your SSIs, and those that await approval."""
+        found: FirmSsis = json.loads(self._call("GET", "/v1/ssis"))
+        return found
+
+    def propose_ssis(self, body: SsisWanted) -> SsiReview:
+        """Preview or propose changes to your SSIs. A person approves them on the page."""
+        found: SsiReview = json.loads(self._call("POST", "/v1/ssis", body=body))
+        return found
+
+    def list_people(self) -> FirmPeople:
+        """Your users of the page."""
+        found: FirmPeople = json.loads(self._call("GET", "/v1/people"))
+        return found
+
+    def propose_person(self, body: PersonWanted) -> FirmPeople:
+        """Propose to add, change, reset or remove a user. Two administrators approve it on the page."""
+        found: FirmPeople = json.loads(self._call("POST", "/v1/people", body=body))
         return found
 
     def get_statistics_csv(
