@@ -233,9 +233,8 @@ async def serve(
         *(*_both_ways(serving, api, replica.caught_up, lease), *_acts(desk, inbound, store, changed, state)),
         *_links(serving, decrypting, _copies(settings, network, serving, store), first),
         *_operators(settings, links, api, guarded, operating, first),
-        ("people", publish_people(settings, state, store, replica.caught_up, changed.add())),
     )
-    await run_together((*tasks, *_routes(guarded, handlers, store, replica.caught_up)))
+    await run_together((*tasks, *_access(settings, guarded, state, store, replica.caught_up, changed.add())))
 
 
 def _applying(replica: Replica, workers: NodeWorkers) -> Iterator[NamedTask]:
@@ -462,12 +461,19 @@ def _operators(
     yield "heartbeat", write_heartbeats(settings.data_folder, connected, guard, operating, first.now)
 
 
-def _routes(
-    guarded: LedgerAttachment | None, handlers: EntryHandlers, store: Store, caught_up: asyncio.Event
+def _access(
+    settings: NodeSettings,
+    guarded: LedgerAttachment | None,
+    state: NetworkState,
+    store: Store,
+    caught_up: asyncio.Event,
+    changed: asyncio.Event,
 ) -> Iterator[NamedTask]:
-    """Yield the task that keeps the routes between the members' nats-servers encrypted."""
+    """Yield the tasks that keep the page's users, and the encrypted routes to other members, current."""
+    if settings.page is not None:
+        yield "people", publish_people(settings, state, store, caught_up, changed)
     if guarded is not None and guarded.routes is not None:
-        yield "routes", guarded.routes.run(handlers.register, store, caught_up)
+        yield "routes", guarded.routes.run(state, store, caught_up)
 
 
 class EventFanout(asyncio.Event):

@@ -32,8 +32,6 @@ async def publish_people(
     changed: asyncio.Event,
 ) -> None:
     """Keep the roster current, but only after the replay: a part of the ledger may lack a removal."""
-    if settings.page is None:  # adding one needs a restart
-        await asyncio.Event().wait()
     await caught_up.wait()
     roster, published = Roster(settings.data_folder), None
     while True:
