@@ -68,8 +68,8 @@ class SecurityRecord(NamedTuple):
 
 
 def fold_code(code: str) -> str:
-    """Return the form in which codes are compared: 0700 is 700, and "VOD LN Equity" is "VOD LN"."""
-    return code.lstrip("0") if code.isdecimal() else code.upper().removesuffix(" EQUITY")
+    """Return the form in which codes are compared: 0700 is 700, "BP." is BP, "VOD LN Equity" is "VOD LN"."""
+    return code.lstrip("0") if code.isdecimal() else code.upper().removesuffix(" EQUITY").rstrip("./")
 
 
 def shorten_japan_code(code: str) -> str:

@@ -38,7 +38,7 @@ HEADINGS: Final = {
 
 _TYPES: Final = {
     SecurityKind.SHARE: "shares?|equity|equities|stock|cs|common|(common|ordinary|preferred)(stock|shares?)"
-    "|adr|gdr|(普通|優先)?株式|.*[内外]国株式|promarket|(prime|standard|growth)market.*",
+    "|ord|ordinary|adr|gdr|(普通|優先)?株式|.*[内外]国株式|promarket|(prime|standard|growth)market.*",
     SecurityKind.FUND: "funds?|mutualfund|etfs?|etfs?etns?|reit|reit(ベンチャー|venture).*|投資信託|投資証券",
     SecurityKind.GOVERNMENT_BOND: "(government|govt|treasury)(bond|note)s?|govt|jgb|gilt|(利付)?国債",
     SecurityKind.CORPORATE_BOND: "corporatebonds?|corp|corpbond|(普通)?社債",

@@ -120,6 +120,16 @@ def test_a_message_names_its_security(vendor, fields, expected):
     assert identify(vendor, fields) == expected
 
 
+def test_a_london_ticker_is_found_with_or_without_its_dot(tmp_path):
+    load(tmp_path, "ISIN,Security Type,TIDM,MIC\nGB0007980591,ORD,BP.,XLON\n")
+    state = state_of(tmp_path)
+    assert {identify(state, f"55={code}|207=XLON|15=GBP") for code in ("BP.", "BP", "BP/")} == {
+        "GB0007980591"
+    }
+    assert not state.securities.find_by_code("ticker", ".", "XLON")
+    assert state.securities.find_terms("GB0007980591").kind == "share"
+
+
 def test_an_earlier_matching_version_still_needs_the_vote(tmp_path):
     load(tmp_path, VENDOR)
     assert identify(state_of(tmp_path, "matching/5"), f"48={KDDI}|22=4|15=JPY") == "unknown_instrument"
