@@ -9,11 +9,12 @@ import typer
 from node.cli.options import print_json
 from node.cli.prose import print_prose
 from node.consortium.encryption.document import PrivateDocument
-from node.consortium.network.act import GovernanceAct
+from node.consortium.network.act import DeclareFunds, GovernanceAct
 from node.consortium.setup.settings import NodeSettings
 from node.operations.governance.act_submission import ActSubmissionError, build_act_entries
 from node.operations.governance.merger import join_briefly
-from node.operations.governance.preview import format_preview, preview_change
+from node.operations.governance.preview import LINES_MAX, format_preview, preview_change
+from node.pipeline.funds.checks import check_public_funds
 from node.reporting.inspection.store_reader import open_reader
 
 Replace = Annotated[
@@ -44,6 +45,9 @@ def review_change(
 ) -> None:
     """Print the preview, and return if the acts are to be submitted. Raises ActSubmissionError."""
     with open_reader(settings) as view:
+        funds = (fund for act in acts if isinstance(act, DeclareFunds) for fund in act.funds)
+        if taken := list(check_public_funds(view.register, funds)):
+            raise ActSubmissionError("\n".join(taken[:LINES_MAX]))
         preview = preview_change(view, acts)
         if not (preview.differences or review.dry_run or review.asks):
             return

@@ -35,6 +35,7 @@ class TouchedInstruction(OutputModel):
     account: str
     settlement_date: date
     standing: Standing
+    is_held: bool
 
 
 class ChangePreview(OutputModel):
@@ -78,6 +79,7 @@ def _touched_instruction(record: InstructionRecord) -> TouchedInstruction:
         account=record.instruction.account.code,
         settlement_date=record.instruction.terms.settlement_date,
         standing=record.standing,
+        is_held=record.hold is not None,
     )
 
 
@@ -91,7 +93,8 @@ def format_preview(preview: ChangePreview) -> Iterator[str]:
         for one in preview.trades
     ]
     instructions = [
-        f"{one.reference}  {one.standing.value}  settles {one.settlement_date}  fund {one.account}"
+        f"{one.reference}  {'held' if one.is_held else one.standing.value}  "
+        f"settles {one.settlement_date}  fund {one.account}"
         for one in preview.instructions
     ]
     for title, lines in (("Open trades", trades), ("Held or live instructions", instructions)):

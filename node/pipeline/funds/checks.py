@@ -1,10 +1,11 @@
 """Validate a change of a fund against the current records."""
 
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from adapters.messages import CodedText
 from canonical.identifiers import FundAccount
+from node.consortium.network.network_file import FundEntry
 from node.consortium.network_state.state import NetworkState
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange, build_key
@@ -52,8 +53,30 @@ def _check_codes(directory: FundDirectory, firm: str, change: FundChange) -> Ite
     """Refuse a new code that any spelling could confuse with another fund's."""
     fund, earlier = change.fund, change.before.codes if change.before else ()
     for code in (one for one in fund.codes if one not in earlier):
-        for other in directory.list_similar(fund.investor, code.code, firm):
-            keys = {build_key(one.code) for one in other.codes}
-            if other.account != fund.account and build_key(code.code) in keys:
-                text = CodedText("funds_code_taken", value=code.code, fund=other.account.code)
-                yield "code" if code == fund.account else "aliases", text
+        for other in _list_holders(directory, fund, code, firm):
+            text = CodedText("funds_code_taken", value=code.code, fund=other.account.code)
+            yield "code" if code == fund.account else "aliases", text
+
+
+def check_public_funds(state: NetworkState, funds: Iterable[FundEntry]) -> Iterator[CodedText]:
+    """Yield each new public code that a private record gives to another fund. The ledger cannot see those."""
+    directory = FundDirectory(state)
+    for fund in funds:
+        known = directory.get_public(fund.investor, fund.account)
+        for code in (one for one in (fund.account, *fund.aliases) if not known or one not in known.codes):
+            for other in _list_holders(directory, fund, code, fund.investor):
+                public = directory.get_public(fund.investor, other.account)
+                if public is None or not _has_similar_code(public, code):
+                    yield CodedText("funds_code_taken", value=code.code, fund=other.account.code)
+
+
+def _list_holders(
+    directory: FundDirectory, fund: Fund | FundEntry, code: FundAccount, firm: str
+) -> list[Fund]:
+    """Return the other funds that have a code in any spelling."""
+    similar = directory.list_similar(fund.investor, code.code, firm)
+    return [one for one in similar if one.account != fund.account and _has_similar_code(one, code)]
+
+
+def _has_similar_code(fund: Fund, code: FundAccount) -> bool:
+    return build_key(code.code) in {build_key(one.code) for one in fund.codes}
