@@ -32,12 +32,15 @@ def queue_ssis(node, firms) -> None:
             if has_ssis(connection, firm):
                 continue
             detail = StandingDetail(since=date(2020, 1, 1), place=PLACE, own=OWN_SIDES[firm])
-            proposal = SsiProposal(person="maker", full_name="Maker", at=0, details=(detail,))
-            document = new_document(
-                state.id, firm, firm, DocumentKind.STANDING_DETAILS, canonical_bytes(proposal)
-            )
-            approval = SsiDecision(
-                person="checker", full_name="Checker", at=0, about=document.id.hex(), approves=True, number=1
-            )
-            queue_public(connection, encrypt_document(document, long_lived_readers(state, firm, firm)))
-            queue_public(connection, build_ssi_entry(state, firm, approval))
+            queue_approved(connection, state, firm, 1, details=(detail,))
+
+
+def queue_approved(connection, state, firm: str, number: int, **changes) -> None:
+    """Queue a proposal of SSIs or funds, and its approval."""
+    proposal = SsiProposal(person="maker", full_name="Maker", at=0, **changes)
+    document = new_document(state.id, firm, firm, DocumentKind.STANDING_DETAILS, canonical_bytes(proposal))
+    approval = SsiDecision(
+        person="checker", full_name="Checker", at=0, about=document.id.hex(), approves=True, number=number
+    )
+    queue_public(connection, encrypt_document(document, long_lived_readers(state, firm, firm)))
+    queue_public(connection, build_ssi_entry(state, firm, approval))

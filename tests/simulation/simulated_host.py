@@ -198,7 +198,6 @@ class SimulatedHost(Node):
             vault = Vault(backup, decrypt_vault_key(read_vault_header(backup), BACKUP_KEY.private))
             with use_clock(replace(SYSTEM_CLOCK, microseconds=lambda: now)):
                 findings = restore_node_folder(vault, None, self.home).findings
-                (self.home / "old-days").mkdir(exist_ok=True)
                 self.write_clients(clients)
                 if self.settings.standby is not None:
                     make_standby(self.home, self.settings.standby)

@@ -6,7 +6,7 @@ import json
 import trades
 from instructing_node import FIRMS
 from network_setup import BROKER, INVESTOR
-from new_codes import declare_fund
+from new_codes import approve_private_fund, declare_fund, import_sedol
 from random_conversations import USUAL_DAY, Conversation, Part, Step
 from simulated_network import JSON_CLIENTS, NEW_FUND, ClientMessage, SimulatedNetwork, wait_for
 from simulated_trades import AgreedFund, SimulatedTrade
@@ -15,7 +15,9 @@ from node.pipeline.clients.staff import encode_staff_messages
 
 PART = Part(NEW_FUND, 1800, 1000, 1800, USUAL_DAY)
 NUMBER = 40  # gives that price
-_IS_DECLARED = "SELECT 1 FROM act WHERE in_effect AND act LIKE '%state_funds%'"
+ISIN, SEDOL = "JP3633400001", "6900643"
+_BY_SEDOL = f'"codes":[{{"scheme":"sedol","code":"{SEDOL}"}}]'.encode()
+_IS_DECLARED = "SELECT 1 FROM act WHERE in_effect AND act LIKE '%state_funds%' UNION SELECT 1 FROM fund"
 
 
 class WaitingTrade(SimulatedTrade):
@@ -50,6 +52,8 @@ class WaitingTrade(SimulatedTrade):
             common = {"broker": BROKER, "investor": INVESTOR, "trade_date": str(self.trade_date)}
             raw = encode_staff_messages(tuple(trades.message(one | common) for one in self._talk.write(step)))
             raw, label = raw.replace(b'"jasdec"', b'"proprietary"'), f"{step.kind} {step.reference}"
+            if self.network.plan.private_codes and party == "broker":
+                raw = raw.replace(f'"isin":"{ISIN}"'.encode(), _BY_SEDOL)
             self._superseded += [self._last[party]] if party in self._last else []
             sent = ClientMessage(sp, JSON_CLIENTS[FIRMS[party]], raw, self.name, label, may_wait=True)
             self._last[party], self.reference = sent, step.reference
@@ -61,14 +65,27 @@ class WaitingTrade(SimulatedTrade):
     async def add_fund(self) -> None:
         """Declare the fund, again if a fault loses that, and wait until no message is pending."""
         network = self.network
+        add = approve_private_fund if network.plan.private_codes else declare_fund
         while not self._is_added:
-            declare_fund(await network.await_active("sp2"), NEW_FUND)
+            add(await network.await_active("sp2"), NEW_FUND)
             network.story.add(f"the investor declares {NEW_FUND}", self.name)
             self._is_added = await wait_for(
                 lambda: any(host.is_up and host.rows(_IS_DECLARED) for host in network.hosts), 40
             )
+        if network.plan.private_codes:
+            await self._import_security()
         if not await wait_for(lambda: all(_list_statuses(one) - {"pending"} for one in self._last.values())):
             network.story.fail("pending for ever", NEW_FUND, self.name)
+
+    async def _import_security(self) -> None:
+        """Import the SEDOL while the broker's message is pending: a restore or takeover may lose it."""
+        sent = self._last["broker"]
+        for _ in range(5):
+            if await wait_for(lambda: _list_statuses(sent) - {"pending"}, 10):
+                return
+            import_sedol(await self.network.await_active(sent.sp), ISIN, SEDOL)
+            self.network.story.add(f"{sent.sp} imports {SEDOL}", self.name)
+            self.network.story.traffic["imports"] += 1
 
     def list_agreed(self) -> dict[str, AgreedFund]:
         """See SimulatedTrade. It also checks the answers."""

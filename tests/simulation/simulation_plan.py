@@ -23,7 +23,8 @@ class SimulationPlan:
 
     standby: the member with two hosts, if any. takeover_after: its setting. wrong_clock: the one member whose
     clocks may step. wait: the seconds until a result is provisional. backup: the clients' setting.
-    unmarked: the custodian whose format has no duplicate mark, if any.
+    unmarked: the custodian whose format has no duplicate mark, if any. private_codes: the waiting trade's
+    fund is added by staff, and the broker names its security by a SEDOL that is imported later.
     """
 
     seed: int
@@ -37,6 +38,7 @@ class SimulationPlan:
     wait: int | None = None
     backup: bool = False
     unmarked: str | None = None
+    private_codes: bool = False
 
     @property
     def served(self) -> Mapping[str, tuple[str, ...]]:
@@ -75,4 +77,5 @@ def draw_plan(seed: int, faults: Sequence[str], matching: str = NEWEST) -> Simul
         wait=chance.choice([None, 2, 20]),
         backup=chance.random() < 0.3,
         unmarked=chance.choice([None, "agent", "bank-a", "bank-b"]),
+        private_codes=chance.random() < 0.5,
     )

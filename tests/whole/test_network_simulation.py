@@ -39,6 +39,12 @@ def test_every_fault_in_one_run():
     assert story.traffic["doubts left to a person"]
 
 
+def test_a_private_fund_and_an_import_release_messages_after_restore_and_takeover():
+    story = simulate(SimulationPlan(1, (("restore", "takeover"),), standby="sp1", private_codes=True))
+    assert story.finding is None, story.format()
+    assert story.traffic["imports"]
+
+
 @pytest.mark.parametrize("topology", range(3))
 def test_crashes_on_a_faulty_ledger_lose_no_row(topology: int):
     rounds, ledger = ((*KEEPING_ROWS, "crash", "crash"),), Faults(0.1, 0.1, 0.1, delay=0.2, late=0.1)

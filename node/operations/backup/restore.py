@@ -65,6 +65,8 @@ def restore_node_folder(
     made = restore_backup(vault, name, folder, progress)
     changed = use_own_folders(folder)
     settings = load_settings(folder / NODE_FILE)
+    if settings.old_days and settings.old_days.folder.resolve().is_relative_to(folder.resolve()):
+        settings.old_days.folder.mkdir(mode=0o700, parents=True, exist_ok=True)  # elsewhere it may be a mount
     days = restore_missing_days(settings, vault)
     findings = check_backup_store(settings, load_network(folder / NETWORK_FILE), made, days.faults)
     return BackupRestoreReport(
