@@ -59,8 +59,10 @@ def extract_amounts(text: bytes) -> Iterator[bytes]:
         yield found.replace(b",", b".").rstrip(b"0").rstrip(b".")
 
 
-def is_resubmission(deal: TradeFingerprint, words: Collection[bytes], problems: Iterable[Problem]) -> bool:
+def is_resubmission(deal: TradeFingerprint, words: Collection[bytes], problems: Collection[Problem]) -> bool:
     """Return whether an accepted trade resubmits a rejected message with these tokens and problems."""
+    if any("cancels" in (one.field, *one.path.split(".")) for one in problems):
+        return False  # no trade makes up for a cancellation, and the one that it meant is still live
     has_code = any(code in words for code in deal.codes)
     if not has_code and not any("instrument" in problem.path.split(".") for problem in problems):
         return False
