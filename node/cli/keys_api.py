@@ -5,7 +5,8 @@ from typing import Annotated
 
 import typer
 
-from adapters.links.http.access import generate_token, token_digest
+from adapters.links.http.access import PREFIX, generate_token, token_digest
+from node.consortium.setup.cards import SetupError
 from node.core.base.private_file import write_private
 
 
@@ -23,6 +24,8 @@ def api(
     over a secure channel, and keep no copy. Put the printed line under [link] in the client's file in
     clients/: it does not reveal the token. A list there may hold several tokens during a rotation.
     """
+    if file.is_file() and file.read_bytes()[: len(PREFIX)] not in (b"", PREFIX.encode()):
+        raise SetupError(f"{file} exists and holds no token: name a new file for the token")
     token = generate_token()
     write_private(file, token.encode())
     typer.echo(f'token_sha256 = ["{token_digest(token)}"]')
