@@ -318,6 +318,7 @@ QueueCause = Literal[
     "settlement",
     "reminder",
     "rules",
+    "relationship",
     "waiting",
 ]
 Remainder = Literal["largest_fund", "larger_fraction", "larger_order", "receipt"]

@@ -32,6 +32,7 @@ class QueueCause(StrEnum):
     SETTLEMENT = "settlement"
     REMINDER = "reminder"
     RULES = "rules"  # the counterparty has signed a change of the rules
+    RELATIONSHIP = "relationship"  # the counterparty has ended the relationship
     WAITING = "waiting"  # messages of the institution wait for an unknown fund or security
 
 

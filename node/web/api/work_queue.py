@@ -28,6 +28,7 @@ from node.reporting.breaks.queue_models import (
     sort_items,
     sum_amounts,
 )
+from node.reporting.breaks.relationship_items import list_relationship_items
 from node.reporting.breaks.ssi_items import list_ssi_items
 from node.reporting.breaks.unresolved_rejections import track_rejections
 from node.reporting.breaks.waiting_items import list_waiting_items
@@ -44,6 +45,7 @@ ITEM_SOURCES: Final[tuple[Callable[[QueueItemBuilder], Iterable[QueueItem]], ...
     list_waiting_items,
     list_people_items,
     list_ssi_items,
+    list_relationship_items,
 )
 """The listers of further kinds of item. Each runs whenever the store has changed, so it must be quick."""
 

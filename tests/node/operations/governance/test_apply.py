@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 from running_node import Daemon, as_data, free_ports, until, yakujo
 
+from adapters.links.http.access import generate_token
+
 BROKER, MANAGER = "YAKUJOTRIALBROKER023", "YAKUJOTRIALFUNDS0017"
 
 
@@ -92,6 +94,16 @@ def test_one_side_ends_a_relationship_and_sees_the_open_trade(node: Path, tmp_pa
     shown = run("submit", file, node)
     assert as_data("trades", node)[0]["trade"] in shown
     assert "in effect" in shown
+    notice = "Example Asset Management has ended your relationship"
+    assert notice in str(as_data("today", node, "--institution", BROKER))
+    assert "has ended" not in str(as_data("today", node, "--institution", MANAGER))
+
+
+def test_a_token_replaces_only_a_token(tmp_path: Path):
+    settings = write(tmp_path / "client.toml", 'name = "api"')
+    assert "holds no token" in run("keys", "api", settings, code=2)
+    assert settings.read_text() == 'name = "api"'
+    run("keys", "api", write(tmp_path / "token", generate_token()))
 
 
 def test_a_reload_loads_new_keys_once(node: Path):
