@@ -192,7 +192,7 @@ def password(name: Name, folder: Folder = HERE) -> None:
 def people(folder: Folder = HERE, *, as_json: AsJson = False) -> None:
     """List the web page's users and what each can see."""
     settings = load_lenient_settings(folder)
-    found = list(_list_users(settings))
+    found: list[UserListEntry] = list(_list_users(settings))
     if as_json:
         print_json(found)
         return
