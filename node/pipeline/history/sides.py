@@ -1,5 +1,6 @@
 """Read the matching state of trades, one side at a time. The matching calls a side a `Half`."""
 
+import json
 import sqlite3
 from collections.abc import Iterator
 
@@ -39,6 +40,12 @@ def load_side(connection: sqlite3.Connection, name: str | None) -> Half | None:
 def has_history(connection: sqlite3.Connection, side: Half) -> bool:
     """Return whether the matching keeps a side's statements as they came beside those that apply."""
     return _record(connection, history_key(side.id)) is not None
+
+
+def list_superseded(connection: sqlite3.Connection, side: Half) -> list[Source]:
+    """List a side's messages about the whole block whose references now stand for its consent."""
+    superseded = json.loads(_record(connection, history_key(side.id)) or "{}").get("superseded")
+    return [Source.model_validate(one) for one in superseded.get("messages", ())] if superseded else []
 
 
 def find_pending_change(connection: sqlite3.Connection, *sides: Half) -> Change | None:

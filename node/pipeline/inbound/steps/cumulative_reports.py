@@ -9,13 +9,14 @@ import sqlite3
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from canonical.contracts.facade import Values, block_values, relationship, without_internals
+from canonical.contracts.facade import Half, Values, block_values, relationship, without_internals
 from canonical.identifiers import LinkKind
 from canonical.message import Cancellation, ExecutionNotice, Kind, Message, Role
+from canonical.source import Source
 from canonical.submission import Submission
 from canonical.trade import Terms
 from node.pipeline.history.by_reference import find_pending_submissions
-from node.pipeline.history.sides import find_linked_sides
+from node.pipeline.history.sides import find_linked_sides, list_superseded
 
 
 class BlockNotice(NamedTuple):
@@ -83,6 +84,7 @@ def _notices_on_ledger(connection: sqlite3.Connection, message: Message, order: 
     """
     between = relationship(message.broker.lei or "", message.investor.lei or "")
     for half in find_linked_sides(connection, between, LinkKind.BROKER_ORDER, order):
+        yield from _iter_superseded_notices(half, list_superseded(connection, half))
         reports = {one.source.raw for one in half.statements if one.source.kind is Kind.CONFIRMATION}
         bare = [one for one in half.statements if one.block and one.source.raw not in reports]
         for statement in half.statements if half.role is Role.BROKER else ():
@@ -92,3 +94,11 @@ def _notices_on_ledger(connection: sqlite3.Connection, message: Message, order: 
                 is_equal = all(block[name] == statement.block[name] for name in ("quantity", "price"))
                 latest = own if is_equal else statement
                 yield BlockNotice(own.source.reference, latest.terms, without_internals(latest.block or {}))
+
+
+def _iter_superseded_notices(side: Half, superseded: list[Source]) -> Iterator[BlockNotice]:
+    """Yield the notices that stand for the broker's consent to an amendment, with the amended figures."""
+    block = next((one.block for one in side.statements if one.block), None)
+    for source in superseded:
+        if source.kind is Kind.EXECUTION_NOTICE:
+            yield BlockNotice(source.reference, side.terms, without_internals(block or {}))
