@@ -22,6 +22,11 @@ from canonical.message import CLASSES, Kind, Message
 # Fields that the ledger stores under its own identifiers, losing the client's.
 _RENAMED, _RENAMED_TERM = ("broker", "investor"), "instrument"
 _PARTS = ("allocations", "funds")
+# Fields that the node completes after the mapping, so that they need not read back.
+_COMPLETED = {
+    "terms": (_RENAMED_TERM, "bond", "venue", "listing_market", "per_piece", "security_terms"),
+    "block": ("settlement_currency",),
+}
 
 
 def reconstruct_native(
@@ -145,7 +150,7 @@ def _reads(mapping: MappingFile, native: Tree, said: dict[Kind, Tree], given: Re
 
 
 def _counts(name: str, in_groups: set[str]) -> bool:
-    return name not in ("kind", *_RENAMED, *in_groups)
+    return name not in ("kind", "settlement", *_RENAMED, *in_groups)
 
 
 def _matters(path: str, wanted: frozenset[str]) -> bool:
@@ -154,13 +159,13 @@ def _matters(path: str, wanted: frozenset[str]) -> bool:
 
 
 def _comparable(name: str, value: Any) -> Any:
-    """Normalize a field to compare it: parts as a count, terms without instrument or bond, empty as None."""
+    """Normalize a field to compare it: parts as a count, without what the node completes, empty as None."""
     if name in _PARTS:
         return len(value or ())
     if name == "links":  # a head message holds only the first order
         named = [(each["kind"], each["value"]) for each in value or ()]
         orders = [each for each in named if each[0] == LinkKind.CLIENT_ORDER]
         return sorted(set(named) - set(orders[1:]))
-    if name == "terms" and value:
-        return {key: each for key, each in value.items() if key not in (_RENAMED_TERM, "bond")}
+    if name in _COMPLETED and value:
+        return {key: each for key, each in value.items() if key not in _COMPLETED[name]}
     return list(value) or None if isinstance(value, list | tuple) else value

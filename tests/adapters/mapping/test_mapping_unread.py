@@ -11,6 +11,7 @@ from adapters.mapping.paths import get_first, parse_path
 from adapters.mapping.reconstruct import reconstruct_native
 from canonical.identifiers import Instrument, Link, LinkKind
 from canonical.message import Kind, Message
+from canonical.security import SecurityKind, SecurityTerms
 
 CASES = sorted("/".join(case.parts[-3:]) for case in SAMPLES.glob("*/*/*"))
 SOUND = [case for case in CASES if any(one.messages for one in said(*sample(case)))]
@@ -83,6 +84,21 @@ def test_no_mapping_that_cannot_have_read_it_is_taken(case: str) -> None:
 
 def changed(messages: Sequence[Message], **changes: Any) -> list[Message]:
     return [message.model_copy(update=changes) for message in messages]
+
+
+@pytest.mark.parametrize(
+    "completed",
+    [
+        {"venue": None, "listing_market": "XTKS"},
+        {"per_piece": True},
+        {"security_terms": SecurityTerms(isin="JP3633400001", kind=SecurityKind.SHARE)},
+    ],
+)
+def test_terms_that_the_node_completes_do_not_matter(completed) -> None:
+    """Otherwise a second provider would not answer what the first has carried."""
+    [messages] = messages_of("fix44/AS/two-funds")
+    terms = messages[0].terms.model_copy(update=completed)
+    assert reconstruct_native(mapping("fix44/AS"), changed(messages, terms=terms), GIVEN) is not None
 
 
 def test_names_of_the_ledger_do_not_matter() -> None:
