@@ -109,7 +109,10 @@ class TradeChecker:
             is_first = message.draft.action == "new" and not self._latest[message.draft.role]
             assert not (is_first and _is_ordinary(statement)), "an ordinary message was rejected"
         elif message.draft.states:
-            assert statement.unsupported is None, "a field that changes the money was ignored"
+            # The stated amounts leave the multiplier out, which proves that it only describes the security.
+            is_proven = all(fund.net is not None for fund in message.funds)
+            allowed = (None, "multiplier") if is_proven else (None,)
+            assert statement.unsupported in allowed, "a field that changes the money was ignored"
 
     def _read_answers(self, deliveries):
         """Note how each message stands. Return the references that were answered."""

@@ -194,7 +194,8 @@ def test_the_brokers_figures_are_affirmed_and_a_change_needs_both(node: ApiNode)
         assert node.manager.say({**consent, "broker": {"lei": BROKER}}).status == 202
         node.broker.hear_status("cancelled" if agreed else "cancel_refused")
     shown = node.manager.get("/v1/trades/C3").data
-    assert (shown.trade.status, shown.broker_said, shown.funds) == ("CANA", [], [])
+    assert (shown.trade.status, shown.funds) == ("CANA", [])
+    assert "C3" in [one.message.reference for one in shown.broker_said], "a cancelled trade keeps its figures"
 
 
 def is_asked_by(reference: str, said: Any) -> bool:

@@ -23,7 +23,7 @@ PAUSE_SECONDS_MAX: Final = 3_600.0
 
 
 class DayStep(Enum):
-    """What the publisher does next."""
+    """The publisher's next step."""
 
     ASK = auto()  # publish this node's time, and nothing else
     WAIT = auto()

@@ -133,6 +133,7 @@ class RecoveryNetwork(DrillNetwork):
                     again = replace(sending, name=f"{len(self.repeated)}-{sending.name}")
                     await self.clients[sending.client].send(again)
             self.repeated |= {(one.client, one.reference) for one in block.expected if one.client in clients}
+            self._allow_lost_part_receipts(block)
         affirming = self.clients[MANAGER_D.client]
         if self._before_loss and isinstance(affirming, _Affirming):
             for reference, sending in affirming.unanswered().items():
@@ -140,6 +141,11 @@ class RecoveryNetwork(DrillNetwork):
                 await affirming.send(replace(sending, name=f"again-{sending.name}"))
                 self.repeated.add((sending.client, reference))
         self._before_loss = 0
+
+    def _allow_lost_part_receipts(self, block: ScenarioBlock) -> None:
+        """Require one receipt of a set of messages. Those of its earlier parts are not on the ledger."""
+        for key in ((one.client, one.reference) for one in block.expected if one.received > 1):
+            self.verdict.expected[key] = replace(self.verdict.expected[key], received=1, parts=True)
 
     def _client(self, firm: DemoFirm) -> DemoClient:
         if firm is MANAGER_F:

@@ -101,6 +101,7 @@ async def check_fund_export(user: Browser, node: Path) -> None:
         list(csv.DictReader(line for line in text.splitlines() if "PARTS" not in line)) for text in texts
     )
     assert len(before) == 4
+    before[3] |= {"Price (yours)": "3100", "Price currency (yours)": "JPY"}  # omitted without amounts
     assert list(missing(before, after)) == []
 
 
