@@ -36,7 +36,7 @@ from node.consortium.network.network_file import (
 )
 from node.consortium.network_state.state import ActRejectedError, NetworkState
 from node.core.keys.node_keys import format_signing_key
-from node.pipeline.clients.code_lookup import MasterDataIndex
+from node.pipeline.funds.directory import FundDirectory
 
 NEW = lei("TESTNEWFUNDS")
 OWN_KEY = format_signing_key(Ed25519PrivateKey.from_private_bytes(b"\x09" * 32).public_key())
@@ -102,7 +102,7 @@ def test_an_institution_states_its_own_funds_and_codes(register: NetworkState):
     enact(register, signed(stated))
     own = [one.account.code for one in register.now.funds if one.investor == INVESTOR]
     assert own == ["F1", "F3"]
-    assert MasterDataIndex(register.now)._accounts[INVESTOR, third.account.scheme, "X3"] == third.account
+    assert FundDirectory(register).find(INVESTOR, third.aliases[0]).account == third.account
     code = LocalCode(code="4711", issuer="TSE")
     enact(register, signed(DeclareCodes(institution=INVESTOR, number=2, name="Other", codes=(code,))))
     assert register.now.by_lei[INVESTOR].name == "Other"
