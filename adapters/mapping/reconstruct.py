@@ -146,6 +146,7 @@ def _reads(mapping: MappingFile, native: Tree, said: dict[Kind, Tree], given: Re
         _comparable(name, said[kind].get(name)) == _comparable(name, reading.document.get(name))
         for kind in said
         for name in names[kind]
+        if name != "block" or name in said[kind] or len(said) == 1  # a notice beside it states the block
     )
 
 
@@ -165,7 +166,7 @@ def _comparable(name: str, value: Any) -> Any:
     if name == "links":  # a head message holds only the first order
         named = [(each["kind"], each["value"]) for each in value or ()]
         orders = [each for each in named if each[0] == LinkKind.CLIENT_ORDER]
-        return sorted(set(named) - set(orders[1:]))
+        return sorted({one for _, one in set(named) - set(orders[1:])})  # one field may give two kinds
     if name in _COMPLETED and value:
         return {key: each for key, each in value.items() if key not in _COMPLETED[name]}
     return list(value) or None if isinstance(value, list | tuple) else value

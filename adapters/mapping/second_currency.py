@@ -42,7 +42,7 @@ def complete_settlement_amounts(document: Tree) -> Iterator[Problem]:
     """Complete each fund's settlement amount, and drop what only repeats the trade's currency."""
     block = document.get("block", {})
     if block.get("settlement_currency", "") == block.get("price", {}).get("currency"):
-        del block["settlement_currency"]
+        block.pop("settlement_currency", None)
     allocations = document.get("allocations", ())
     for part in allocations:
         if "settlement_currency" in part:

@@ -10,10 +10,11 @@ from mapping_scene import codec, fix_bytes, given_for, mapping, sample
 from network_setup import BROKER, INVESTOR, SERVED, founded
 
 from adapters.mapping.mapping import read_native
+from adapters.mapping.reconstruct import reconstruct_native
 from adapters.mapping.security_codes import OWN_CODE
 from adapters.mapping.write import write_native
 from canonical.charges import list_charges
-from canonical.identifiers import Instrument, Party
+from canonical.identifiers import Instrument, Link, LinkKind, Party
 from canonical.message import Confirmation
 from node.pipeline.clients.code_lookup import MasterDataIndex
 from node.pipeline.clients.known_fields import fit_to_version, has_unsupported_fields
@@ -55,6 +56,13 @@ def confirm_mt(amounts, price="90B::DEAL//ACTU/USD50,", quantity="UNIT/1000,", i
     return read(
         "mt/MT515", f"{{1:F01BRKAJPJTAXXX0000000000}}{{2:I515ASMGJPJTXXXXN}}{{4:\r\n{body}-}}".encode()
     )
+
+
+def test_a_second_provider_can_answer_an_mt515_that_names_its_allocation():
+    said = message(confirm_mt("SETT//USD50000,"))
+    links = tuple(Link(kind=kind, value="J1") for kind in (LinkKind.BROKER_BLOCK, LinkKind.INVESTOR_BLOCK))
+    linked = said.model_copy(update={"links": links})
+    assert reconstruct_native(mapping("mt/MT515"), [linked], given_for("mt/MT515")) is not None
 
 
 def message(result):
