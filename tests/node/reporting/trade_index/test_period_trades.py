@@ -15,7 +15,7 @@ from trade_days import FUNDS, TradeDays, calculated, noticed
 from canonical.diagnosis.cause import Aspect
 from node.core.store.connections import connect
 from node.core.store.store import STORE_FILE
-from node.reporting.breaks.reasons import Finding
+from node.reporting.breaks.reasons import CauseFinding
 from node.reporting.stats import period_trades
 from node.reporting.stats.period_figures import PeriodFigures, select_trades, sum_figures
 from node.reporting.stats.period_trades import Period, PeriodCounter, PeriodTrade
@@ -104,5 +104,5 @@ def test_a_trade_that_becomes_disputed_is_no_longer_agreed(tmp_path: Path):
 
 
 def test_every_kind_and_step_of_a_cause_has_a_text():
-    codes = {*(f"reports_kind_{one}" for one in Finding), *(f"reports_step_{one}" for one in Aspect)}
+    codes = {*(f"reports_kind_{one}" for one in CauseFinding), *(f"reports_step_{one}" for one in Aspect)}
     assert codes <= get_translator("en").texts.keys()
