@@ -3,6 +3,7 @@
 import json
 import sqlite3
 from collections.abc import Iterator
+from typing import Any
 
 from canonical.contracts.facade import (
     Change,
@@ -44,8 +45,20 @@ def has_history(connection: sqlite3.Connection, side: Half) -> bool:
 
 def list_superseded(connection: sqlite3.Connection, side: Half) -> list[Source]:
     """List a side's messages about the whole block whose references now stand for its consent."""
-    superseded = json.loads(_record(connection, history_key(side.id)) or "{}").get("superseded")
-    return [Source.model_validate(one) for one in superseded.get("messages", ())] if superseded else []
+    return [Source.model_validate(one) for one in _load_superseded(connection, side.id).get("messages", ())]
+
+
+def is_replaceable(connection: sqlite3.Connection, record: MessageRecord) -> bool:
+    """Return whether a message is in force, or stands for its author's consent to an amendment."""
+    if record.live:
+        return True
+    superseded = _load_superseded(connection, record.half)
+    sources = (*superseded.get("messages", ()), *(one["source"] for one in superseded.get("parts", ())))
+    return record.source in map(Source.model_validate, sources)
+
+
+def _load_superseded(connection: sqlite3.Connection, side: str) -> dict[str, Any]:
+    return json.loads(_record(connection, history_key(side)) or "{}").get("superseded") or {}
 
 
 def find_pending_change(connection: sqlite3.Connection, *sides: Half) -> Change | None:

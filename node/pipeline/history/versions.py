@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from canonical.contracts.facade import relationship
 from canonical.message import Cancellation, Message, Role
 from node.pipeline.history.by_reference import find_ledger_submissions, find_pending_submissions
-from node.pipeline.history.sides import find_message_records
+from node.pipeline.history.sides import find_message_records, is_replaceable
 
 _STEM_CHARACTERS: Final = 59  # leaves room for "-1000"
 
@@ -48,7 +48,7 @@ def find_versions(
         if not waiting and not records:
             break
         sent.append(waiting or named([*find_ledger_submissions(connection, name, sender)]))
-        if waiting or any(record.live for record in records):
+        if waiting or any(is_replaceable(connection, record) for record in records):
             in_force = () if any(isinstance(one, Cancellation) for one in sent[-1]) else sent[-1]
         name = f"{number[:_STEM_CHARACTERS]}-{version}"
     return SentVersions(tuple(sent), in_force, name)

@@ -11,7 +11,7 @@ from canonical.contracts.facade import relationship
 from canonical.message import Cancellation, Message, Role
 from canonical.submission import Submission
 from node.pipeline.history.by_reference import find_pending_submissions, find_submissions
-from node.pipeline.history.sides import find_message_records
+from node.pipeline.history.sides import find_message_records, is_replaceable
 
 _CHARACTERS = 59  # leaves room for "-1000"
 
@@ -30,7 +30,8 @@ def rewrite_reupload(connection: sqlite3.Connection, submission: Submission) -> 
         known = find_message_records(connection, between, role, name)
         if not is_on_its_way and not known:
             break
-        before = name if is_on_its_way or any(record.live for record in known) else ""
+        if is_on_its_way or any(is_replaceable(connection, record) for record in known):
+            before = name  # a later version may be a change request that was declined
         name = f"{first.reference[:_CHARACTERS]}-{number}"
     if name == first.reference:
         return submission
