@@ -148,7 +148,11 @@ def decide_quantity_type(
     """Return the type of an instruction's quantity, or why it is held. listed: what the lists say."""
     stated = _STATED.get(evidence.own)
     known = {*listed, *([stated] if stated is not None else [])}
-    if instruction.terms.per_piece or (evidence.kind is not None and not evidence.kind.is_bond):
+    # Without a kind, the mark may be the counterparty's alone, which settles no doubt in the firm's message.
+    has_doubt = evidence.kind is None and evidence.own in (KindStatement.BOND_PER_UNIT, KindStatement.UNCLEAR)
+    if (instruction.terms.per_piece and not has_doubt) or (
+        evidence.kind is not None and not evidence.kind.is_bond
+    ):
         is_face = QuantityType.FACE_AMOUNT in known or instruction.terms.bond is not None
         return KindDoubt.MASTER_DATA if is_face else QuantityType.UNITS
     if evidence.own is not KindStatement.BOND_PER_UNIT:  # only a list tells if it is counted by the piece

@@ -18,6 +18,7 @@ from canonical.amounts import plain
 from canonical.calculation.arithmetic import EXACT
 from canonical.problems import Problem, Rule
 from canonical.security import SecurityKind
+from canonical.settlement.instruction import QuantityType
 from canonical.settlement.quantity_type import FACE_PRICE_MAX
 from canonical.trade import BondTerms
 from node.pipeline.clients.code_lookup import try_validate
@@ -86,6 +87,13 @@ def complete_bond(document: Tree, evidence: PriceEvidence, kind: SecurityKind | 
     elif "factor" in bond:
         problems.append(_problem("terms/bond/factor", CodedText("bond_factor_without_face")))
     return problems
+
+
+def mark_listed_face(document: Tree, evidence: PriceEvidence, listed: QuantityType | None) -> None:
+    """Mark a bond that the provider's list gives no kind, so that the counterparty's node learns of it."""
+    if listed is QuantityType.FACE_AMOUNT and evidence.is_face is not False:
+        if all(price["value"] <= FACE_PRICE_MAX for _, price in _prices(document)):
+            document["terms"].setdefault("bond", {})
 
 
 def is_per_piece(document: Tree, evidence: PriceEvidence) -> bool:

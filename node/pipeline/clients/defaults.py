@@ -31,6 +31,7 @@ from node.pipeline.clients.bonds import (
     PriceEvidence,
     complete_bond,
     is_per_piece,
+    mark_listed_face,
     read_factor,
 )
 from node.pipeline.clients.code_lookup import MasterDataIndex, try_validate
@@ -113,7 +114,14 @@ class DefaultsFiller:
             document["terms"].pop("bond", None)
             document["terms"]["per_piece"] = True
             return []
-        return complete_bond(document, evidence, security.kind if security is not None else None)
+        problems = complete_bond(document, evidence, security.kind if security is not None else None)
+        if (
+            self._is_itemised
+            and security is None
+            and (isin := self._directory.find_isin(document.get("terms", {})))
+        ):
+            mark_listed_face(document, evidence, self._directory.securities.find_quantity_type(isin))
+        return problems
 
     def _interpret_amounts(self, document: Tree, factor: Decimal, flags: AmountFlags) -> list[Problem]:
         """Bring stated gross amounts and fees into the form in which they add up to the net amount."""

@@ -44,7 +44,7 @@ from node.pipeline.clients.known_fields import (
 from node.pipeline.clients.minor_units import with_minor_unit_advice
 from node.pipeline.clients.native_fields import find_native_field
 from node.pipeline.clients.network_reports import ParsedNetworkReport, parse_report, reject_unauthentic
-from node.pipeline.clients.security_kind import KIND, detect_security_kind
+from node.pipeline.clients.security_kind import KIND, detect_security_kind, mark_units
 from node.pipeline.clients.self_check import check_consistency
 from node.pipeline.clients.stored_upload import digest_upload_source
 from node.pipeline.clients.trade_reader import read_trade
@@ -250,7 +250,8 @@ class MessageParser:
                 echo[PRICE_UNIT] = unit
             if OWN_CODE in said.document:
                 echo[OWN_CODE] = said.document[OWN_CODE]
-            yield self._ready(client, name, said, source, echo, checked.messages)
+            messages = mark_units(checked.messages, kind, self._directory.securities)
+            yield self._ready(client, name, said, source, echo, messages)
 
     def _price_unit(self, mapping: MappingFile, head: NativeMessage, said: MappingResult) -> str:
         """Return the unit of a message's prices, for its answers; empty if it is the canonical one."""

@@ -20,6 +20,7 @@ from canonical.message import Message
 from canonical.problems import Problem, Rule
 from canonical.settlement.quantity_type import FACE_PRICE_MAX, KindStatement
 from canonical.trade import Terms
+from node.consortium.securities.directory import SecurityDirectory
 from node.pipeline.clients.bonds import NO_EVIDENCE, PriceEvidence
 from node.pipeline.clients.fix_amounts import confirms_price, positive_number
 from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
@@ -142,6 +143,29 @@ def detect_security_kind(
     if found == {KindStatement.FACE_AMOUNT, KindStatement.PERCENT_OF_FACE}:
         return KindStatement.PERCENT_OF_FACE
     return KindStatement.UNCLEAR if len(found) > 1 else next(iter(found), KindStatement.NONE)
+
+
+def mark_units(
+    messages: tuple[Message, ...], stated: KindStatement, securities: SecurityDirectory
+) -> tuple[Message, ...]:
+    """Put a statement of units into the terms, where the counterparty's node has no other way to learn it."""
+    if stated is not KindStatement.UNITS or not securities.is_open:
+        return messages
+    if any(fund.accrued and fund.accrued.amount for one in messages for fund in getattr(one, "funds", ())):
+        return messages  # it may be a bond, which each node decides by its own evidence
+
+    def mark(message: Message) -> Message:
+        terms: Terms | None = getattr(message, "terms", None)
+        if (
+            terms is None
+            or terms.bond
+            or terms.security_terms
+            or terms.instrument.isin in securities.network.by_isin
+        ):
+            return message
+        return message.model_copy(update={"terms": terms.model_copy(update={"per_piece": True})})
+
+    return tuple(map(mark, messages))
 
 
 def _stated_in(mapping: MappingFile, fields: Tree, messages: Sequence[Message]) -> KindStatement:
