@@ -166,9 +166,53 @@ REALLOCATED = [
     figures("J2", replaces="J"),
     answer("broker", "J2"),
 ]
+ACCEPTED = [*SINGLES, figures("J2", FREE_A, replaces="J"), answer("broker", "J2")]
+AMENDED = (600_000, 400_440)
 BOND = {"bond": True, "price": "1"}
 
 CORRECTIONS: dict[str, list[Step]] = {
+    "an outdated confirmation is cancelled and sent anew": [
+        *ACCEPTED,
+        cancel("broker", "K").gives("MAGR", *AMENDED),
+        single("K2", FREE_A[0]).gives("MAGR", *AMENDED),
+        single("K3", FREE_A[0]).gives("rejection", *AMENDED),
+        single("K4", "A 600", replaces="K2").gives("CREQ", *AMENDED),
+        answer("manager", "K4").gives("MAGR", *USUAL),
+        cancel("broker", "L").gives("CREQ", *USUAL),
+    ],
+    "the new confirmation comes before the cancellation": [
+        *ACCEPTED,
+        single("K1", "A 600").gives("rejection", *AMENDED),
+        single("K2", FREE_A[0]).gives("MAGR", *AMENDED),
+        cancel("broker", "K").gives("MAGR", *AMENDED),
+        cancel("broker", "K2").gives("CREQ", *AMENDED),
+    ],
+    "equal confirmations need no second consent": [
+        *ACCEPTED,
+        single("K2", FREE_A[0], replaces="K").gives("MAGR", *AMENDED),
+        single("L2", "B 400", replaces="L").gives("MAGR", *AMENDED),
+        single("L3", "B 400", replaces="L2", **LATE).gives("CREQ", *AMENDED),
+    ],
+    "an equal allocation needs no second consent": [
+        *CONSENTED,
+        figures("J2", FREE_A, replaces="J").gives("MAGR", *AMENDED),
+        figures("J3", replaces="J2").gives("CREQ", *AMENDED),
+        answer("broker", "J3").gives("MAGR", *USUAL),
+    ],
+    "a notice is corrected after a consent": [
+        *ACCEPTED,
+        notice("N1", replaces="N").gives("MAGR", *AMENDED),
+        notice("N2", replaces="N1", price="1100").gives("CREQ", *AMENDED),
+        answer("manager", "N2").gives("MISM"),
+        single("K2", "A 600", replaces="K", price="1100"),
+        single("L2", "B 400", replaces="L", price="1100"),
+        figures("J3", replaces="J2", price="1100").gives("MAGR", 660_726, 440_484),
+    ],
+    "a cancelled fund is no consent about another": [
+        *ACCEPTED[:-1],
+        cancel("broker", "L").gives("rejection", *USUAL),
+        answer("broker", "J2").gives("MAGR", *AMENDED),
+    ],
     "a partial bust, then both corrections": [
         notice("N", links={"client_order": "O1", "execution": "E"}),
         report("S", ["A 1000"]),

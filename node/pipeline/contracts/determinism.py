@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "cd09c467354bf955ec54819546541311ab92e18e6ddd960ed8fe940dc7b823b9"
+JUDGED = "9848278a70ef6e67e15ac362354d946442be8a0e2710d0b90871300471d2d551"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -23,10 +23,11 @@ from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
+from canonical.contracts.matching.v6.restatement import Funds, collect_changed, digest_details, read_funds
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import total_broker_blocks
-from canonical.contracts.matching.v6.statement import collect_accounts
+from canonical.contracts.matching.v6.statement import collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import (
     Change,
     Values,
@@ -35,11 +36,12 @@ from canonical.contracts.matching.v6.storage import (
     discard,
     security_key,
 )
+from canonical.contracts.matching.v6.supersession import note_restatement
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
 from canonical.message import CalculationRequest, Cancellation, ChangeResponse, Role, TrustBankAffirmation
 from canonical.problems import Rule
-from canonical.result import ChangeState
+from canonical.result import ChangeState, TradeStatus
 from canonical.source import Source
 
 
@@ -67,7 +69,12 @@ class ChangeHandler:
             messages=entry.submission.messages,
             cancels=False,
         )
-        change = change.model_copy(update={"cancels": self._is_cancellation(side, change)})
+        trial = self._try_out(side, change)
+        own = trial.find_by_role(trial.get(side.id), change.by)
+        if own is not None and self._is_restatement(side, change, trial):
+            self._restate(side, messages)
+            return
+        change = change.model_copy(update={"cancels": own is not None and not own.headers})
         if (pending := book.state.get(change_key(trade), Change)) is not None:
             self._cross(side, pending, change)
             return
@@ -75,15 +82,45 @@ class ChangeHandler:
         book.state.put(change_key(trade), change)
         self.effects.changes[trade] = change, ChangeState(by=change.by, cancels=change.cancels)
 
-    def _is_cancellation(self, side: TradeSide, change: Change) -> bool:
-        """Try a change on a copy of the book. Return whether it leaves its author without a statement."""
+    def _try_out(self, side: TradeSide, change: Change) -> Book:
+        """Return a copy of the book in which a change is applied."""
         trial = ChangeHandler(self.context.open_book(self.book.state.view), self.context, Effects())
         copy = trial.book.get(side.id)
         for one in trial.book.list_pair(copy):
             one.phase = Phase.AMENDING
         trial._apply(change)
-        own = trial.book.find_by_role(copy, change.by)
-        return own is not None and not own.headers
+        return trial.book
+
+    def _is_restatement(self, side: TradeSide, change: Change, trial: Book) -> bool:
+        """Return whether a change only states what its author has consented to. trial: has it applied."""
+        if side.phase is Phase.CHANGE_REQUESTED or side.role is not change.by or side.superseded is None:
+            return False
+        current = {one.reference for one in side.sources}
+        if any(not isinstance(one, StatementMessage) or one.replaces in current for one in change.messages):
+            return False
+        total_broker_blocks(trial, ())
+        copy = trial.get(side.id)
+        old, new = read_trade(self.book, self.context, side), read_trade(trial, self.context, copy)
+        return (
+            all(side.get_figure(name) == copy.get_figure(name) for name in ("quantity", "price"))
+            and not collect_changed(read_funds(old, side.role), read_funds(new, side.role))
+            and digest_details(old, side.role) == digest_details(new, side.role)
+            and old.notice_details == new.notice_details
+            and compare_trade(new).status is TradeStatus.MATCH_AGREED
+        )
+
+    def _restate(self, side: TradeSide, messages: list[AdmittedMessage]) -> None:
+        new = [
+            read_statement(one.message, one.source)
+            for one in messages
+            if isinstance(one.message, StatementMessage)
+        ]
+        note_restatement(
+            self.book, side, new, {one.message.replaces for one in messages if one.message.replaces}
+        )
+        for one in messages:
+            self.book.record_message(one, side.id)
+        self.effects.restatements[side.id] = new
 
     def _apply(self, change: Change) -> None:
         processor = Processor(self.book, self.context, self.effects, change.messages)
@@ -104,10 +141,13 @@ class ChangeHandler:
             asked = "cancel" if pending.cancels else "amend"
             text = f"the other side has asked to {asked} this trade: accept or reject that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+        before = {one.by: self._read_funds(side, one.by) for one in (pending, change)}
         if not self._carry_out(side, (pending, change)):
             return
         theirs, ours = (self._collect_funds(side, one) for one in (pending, change))
-        if theirs and ours and theirs.isdisjoint(ours):
+        if (theirs and ours and theirs.isdisjoint(ours)) or any(
+            self._keeps_cancelled_fund(side, one, before) for one in (pending, change)
+        ):
             text = "the other side has asked to change other funds: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         requests = {one.by: one for one in (pending, change)}
@@ -118,6 +158,16 @@ class ChangeHandler:
             names = ", ".join(fields[:5])
             text = f"the other side has asked for an amendment with another {names}: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
+
+    def _read_funds(self, side: TradeSide, role: Role) -> Funds:
+        return read_funds(read_trade(self.book, self.context, side), role)
+
+    def _keeps_cancelled_fund(self, side: TradeSide, change: Change, before: dict[Role, Funds]) -> bool:
+        """Return whether an applied request states a fund unchanged that the counterparty's has removed."""
+        other = COUNTERPARTY[change.by]
+        removed = before[other].keys() - self._read_funds(side, other).keys()
+        changed = collect_changed(before[change.by], self._read_funds(side, change.by))
+        return not removed.isdisjoint(collect_accounts(change.messages) - changed)
 
     def _collect_funds(self, side: TradeSide, change: Change) -> set[str]:
         """Return the funds that an applied request has stated or cancelled; none if it states the block."""
@@ -152,9 +202,15 @@ class ChangeHandler:
             self._decline(side, change)
             state = ChangeState(by=change.by, cancels=change.cancels, refused=True)
             self.effects.changes[self.book.get_trade_id(side)] = change, state
-        elif self._carry_out(side, (change,), source):
-            accept_amendment(read_trade(self.book, self.context, side), change, source)
+        else:
+            self._accept(side, change, source)
         return True
+
+    def _accept(self, side: TradeSide, change: Change, consent: Source) -> None:
+        before = self._read_funds(side, change.by)
+        if self._carry_out(side, (change,), consent):
+            changed = collect_changed(before, self._read_funds(side, change.by))
+            accept_amendment(read_trade(self.book, self.context, side), change, consent, changed)
 
     def _find_request(self, author: Role, reference: str) -> tuple[TradeSide, Change] | None:
         for record in self.book.register.list_records(author, reference):

@@ -13,17 +13,19 @@ from canonical.contracts.matching.v6.figures import format_block, parse_conditio
 from canonical.contracts.matching.v6.pairing import name_securities
 from canonical.contracts.matching.v6.parts import Part, derive_parts, flatten, sum_quantities
 from canonical.contracts.matching.v6.responses import accept_figures, keep_own_details
+from canonical.contracts.matching.v6.restatement import collect_changed, digest_details, read_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
-from canonical.contracts.matching.v6.supersession import supersede
+from canonical.contracts.matching.v6.supersession import mark_outdated, supersede
 from canonical.contracts.matching.v6.trade import (
     Position,
     Trade,
     get_stated_bond,
     imply_block,
     list_stated_securities,
+    read_trade,
 )
 from canonical.contracts.matching.v6.trust_bank import collect_affirmations
 from canonical.message import Role
@@ -31,8 +33,11 @@ from canonical.source import Source
 from canonical.trade import BlockFigures, BondTerms, Terms
 
 
-def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
-    """Bind the consenting party to the requester's position, if that has amounts for the whole trade."""
+def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set[str]) -> None:
+    """Bind the consenting party to the requester's position, if that has amounts for the whole trade.
+
+    changed: the funds that the requester has changed.
+    """
     book = trade.book
     theirs, ours = (
         (trade.broker, trade.investor) if change.by is Role.BROKER else (trade.investor, trade.broker)
@@ -51,6 +56,7 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
         _affirm_lines(book, ours.side, theirs.side, consent)
         return
     own = ours.side
+    before, details = read_funds(trade, own.role), digest_details(trade, own.role)
     terms = _accept_terms(own, theirs.side)
     parts = flatten(derive_parts(theirs.side.statements))
     parts += (
@@ -65,10 +71,12 @@ def accept_amendment(trade: Trade, change: Change, consent: Source) -> None:
     own.content.summed_quantity = None
     header = Header(source=consent, terms=terms, block=block, funds=len(lines), links=own.links)
     added = (line.account for line in lines if line.account not in ours.parts)
-    own.content.superseded = supersede(book, own, consent, added)
+    own.content.superseded = supersede(book, own, consent, added, details)
     book.restate(own, (Statement(header, lines),))
     book.add_responses(own, affirmations)
     total_investor_block(book, own)
+    after = read_funds(read_trade(book, trade.context, own), own.role)
+    mark_outdated(book, own, changed & collect_changed(before, after))
 
 
 def _accept_terms(own: TradeSide, requester: TradeSide) -> Terms:
@@ -135,7 +143,7 @@ def _affirm_lines(book: Book, investor: TradeSide | None, broker: TradeSide, con
 
 def list_in_force(side: TradeSide) -> tuple[Source, ...]:
     """List the messages of a side's statements, and of the responses to them."""
-    return (*side.sources, *(one.source for one in side.responses))
+    return (*side.sources, *side.restatements, *(one.source for one in side.responses))
 
 
 def _copy_line(trade: Trade, part: Part, consenting: Position, terms: Terms) -> Line:

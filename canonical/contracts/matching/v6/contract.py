@@ -90,6 +90,7 @@ def _decide(book: Book, context: Context) -> Decision:
     results += reporter.report_changed()
     results += reporter.report_calculations()
     results += reporter.report_repetitions()
+    results += reporter.report_restatements()
 
     update_waiting(book)
     update_disclosure(book, context)

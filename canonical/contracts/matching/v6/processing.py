@@ -29,6 +29,7 @@ from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_resp
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import is_split_up, total_investor_block
 from canonical.contracts.matching.v6.statement import (
+    CONSENT_KINDS,
     Adjustment,
     Reason,
     Statement,
@@ -48,6 +49,8 @@ from canonical.contracts.matching.v6.storage import (
 )
 from canonical.contracts.matching.v6.supersession import (
     drop_consented,
+    drop_notice,
+    drop_outdated,
     find_superseded_parts,
     select_added,
     select_consented,
@@ -79,6 +82,7 @@ class Effects:
     cancellations: dict[str, list[Source]] = field(default_factory=dict)
     cancelled_funds: dict[str, list[tuple[Line, Source]]] = field(default_factory=dict)
     repetitions: list[tuple[str, Statement]] = field(default_factory=list)
+    restatements: dict[str, list[Statement]] = field(default_factory=dict)
     requests: list[tuple[str, CalculationRequest, Source]] = field(default_factory=list)
     continued: list[str] = field(default_factory=list)
     # By trade:
@@ -157,12 +161,14 @@ class Processor:
     def _replace(self, reference: str, by: Source) -> str:
         """Withdraw all that the replaced raw message stated. Return the side for its replacement."""
         if reference not in self._replaced:
-            records = self._book.register.list_in_force(by.author, reference)
+            records = self._list_in_force(by.author, reference)
             if any(
                 isinstance(one, StatementMessage) and one.block and list_funds(one) for one in self._messages
             ):
                 records = records or self._list_superseded(by.author, reference)
-            if not records and (side := self._replace_consented(reference, by)):
+            if not records and (
+                side := self._replace_consented(reference, by) or self._replace_notice(reference, by)
+            ):
                 self._replaced[reference] = {by.kind: side.id}
                 return side.id
             kinds = [one.kind for one in self._messages if one.replaces == reference]
@@ -174,6 +180,26 @@ class Processor:
             self._replaced[reference] = {one.source.kind: one.half for one in records}
         sides = self._replaced[reference]
         return sides.get(by.kind) or next(iter(sides.values()))
+
+    def _list_in_force(self, author: Role, reference: str) -> list[MessageRecord]:
+        """List the messages in force with a reference, except those that stand for a consent."""
+        return [
+            one
+            for one in self._book.register.list_in_force(author, reference)
+            if (side := self._book.find(one.half)) is None or one.source not in side.restatements
+        ]
+
+    def _replace_notice(self, reference: str, by: Source) -> TradeSide | None:
+        """Withdraw a superseded notice that came without funds."""
+        kinds = {one.source.kind for one in self._book.register.list_records(by.author, reference)}
+        if kinds | {by.kind} != {Kind.EXECUTION_NOTICE} or not (
+            found := self._list_superseded(by.author, reference)
+        ):
+            return None
+        side = self._book.get(found[0].half)
+        _check_unlocked(side, "replaces", reference)
+        drop_notice(self._book, side, found[0].source)
+        return side
 
     def _replace_consented(self, reference: str, by: Source) -> TradeSide | None:
         """Withdraw the lines of a consent that a superseded message about single funds stands for."""
@@ -194,6 +220,10 @@ class Processor:
         if (found := find_superseded_parts(book, by.author, message.cancels)) is None:
             return None
         side, parts = found[0], [one for one in found[1] if only is None or one.account == account_key(only)]
+        if parts and all(one.is_outdated for one in parts) and side.is_locked:
+            drop_outdated(book, side, parts)
+            self._effects.cancellations.setdefault(side.id, []).append(by)
+            return side
         if not (lines := select_consented(side, ((one.account, one.price) for one in parts))):
             raise _reject_not_in_force("cancels", message.cancels)
         _check_unlocked(side, "cancels", message.cancels)
@@ -233,7 +263,7 @@ class Processor:
         for one in book.list_pair(side):
             kept = tuple(each.revert(source) for each in one.statements if each.source != source)
             if one.superseded is not None and one.superseded.consent == source:  # it is about the whole block
-                book.register.retire(*one.sources)
+                book.register.retire(*one.sources, *one.restatements)
                 kept = ()
             if one is side or kept != one.statements:
                 book.restate(one, kept)
@@ -247,7 +277,7 @@ class Processor:
         if message.replaces is not None:
             text = "a cancellation stays: to take it back, send what it cancelled under a new reference"
             raise reject("replaces", message.replaces, Rule.NOT_ALLOWED, text)
-        in_force = self._book.register.list_in_force(by.author, message.cancels)
+        in_force = self._list_in_force(by.author, message.cancels)
         if not in_force and (side := self._cancel_consented(message, by)):
             return side.id
         records = [
@@ -313,7 +343,7 @@ class Processor:
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
         is_spent = side.superseded is not None and not (side.superseded.messages or side.lines)
         if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):
-            self._book.register.retire(*side.sources)
+            self._book.register.retire(*side.sources, *side.restatements)
             self._book.restate(side, ())
         elif side.superseded is not None:
             total_consented_block(self._book, side)
@@ -346,7 +376,8 @@ def _is_bust(side: TradeSide, cancelled: Header) -> bool:
     executions = group_links(cancelled.links).get(LinkKind.EXECUTION)
     if cancelled.source.kind is not Kind.EXECUTION_NOTICE or not executions:
         return False
-    if not all(one in executions for one in side.names.get(LinkKind.EXECUTION, ())):
+    stated = (link for one in side.headers if one.source.kind not in CONSENT_KINDS for link in one.links)
+    if not all(one in executions for one in group_links(tuple(stated)).get(LinkKind.EXECUTION, ())):
         return False
     return side.phase is Phase.AMENDING or any(one.is_report for one in side.statements)
 

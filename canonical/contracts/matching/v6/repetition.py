@@ -66,7 +66,7 @@ def _map_repeated(report: Statement, single: Statement) -> dict[int, int]:
         for number, line in report.lines.items()
         if line.account in accounts
         and (other := numbers.get(get_part_key(line))) is not None
-        and _is_repetition(line, single.lines[other])
+        and is_repetition(line, single.lines[other])
     }
 
 
@@ -75,7 +75,8 @@ def get_part_key(line: Line) -> tuple[str, str | None]:
     return line.account, line.figures.values.get("price")
 
 
-def _is_repetition(line: Line, other: Line) -> bool:
+def is_repetition(line: Line, other: Line) -> bool:
+    """Return whether two lines are equal in all figures that both state."""
     theirs = other.figures.values
     return all(
         theirs.get(name, value) == value for name, value in without_internals(line.figures.values).items()
@@ -97,7 +98,7 @@ def repeats_singles(lines: Iterable[Line], side: TradeSide) -> bool:
     if any(one.is_report or (one.lines and not one.is_single) for one in side.statements):
         return False
     reported = {get_part_key(line): line for line in lines}
-    return all((line := reported.get(get_part_key(one))) and _is_repetition(line, one) for one in side.lines)
+    return all((line := reported.get(get_part_key(one))) and is_repetition(line, one) for one in side.lines)
 
 
 def drop_confirmed(report: Statement, side: TradeSide) -> Statement:
@@ -110,7 +111,7 @@ def drop_confirmed(report: Statement, side: TradeSide) -> Statement:
     }
     dropped = []
     for number, line in report.lines.items() if singles else ():
-        if (found := singles.get(get_part_key(line))) and _is_repetition(line, found[1]):
+        if (found := singles.get(get_part_key(line))) and is_repetition(line, found[1]):
             _check_settles_alike(report, line, *found)
             dropped.append(number)
     return _drop(report, dropped, report.source)

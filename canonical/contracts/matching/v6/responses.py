@@ -64,7 +64,7 @@ def apply_response(book: Book, context: Context, message: ResponseMessage, sourc
     if isinstance(message, TrustBankAffirmation):
         _check_trust_bank(book, context, side, message.answers)
     if answered is None:  # it only repeated funds of an agreed trade
-        if not side.is_locked or isinstance(message, AllocationResponse):
+        if not side.is_locked or (isinstance(message, AllocationResponse) and not side.restatements):
             raise _reject_unknown(message)
         if not accepts:
             raise reject("answers", message.answers, Rule.NOT_ALLOWED, NEEDS_CONSENT)

@@ -243,6 +243,19 @@ class Reporter:
                 funds = (_answer_repetition(trade, line, statement.source) for line in statement.stated_lines)
                 yield _build_result(trade, found, funds, f"/repeated/{statement.source.reference}")
 
+    def report_restatements(self) -> Iterator[Result]:
+        """Answer the messages that only restate their author's consent."""
+        for name, statements in self.effects.restatements.items():
+            trade = read_trade(self.book, self.context, self.book.get(name))
+            found, sources = _assess(trade), tuple(one.source for one in statements if one.lines)
+            accounts = {line.account for one in statements for line in one.stated_lines}
+            blocks = tuple(one.source for one in statements if one.header.block)
+            found.block = BlockState(status=found.block.status, sources=blocks)
+            funds = (
+                replace(one, sources=sources) for one in found.funds if account_key(one.account) in accounts
+            )
+            yield _build_result(trade, found, funds, f"/repeated/{statements[0].source.reference}")
+
 
 def report_at_deadline(trade: Trade, deadline: Deadline) -> Result:
     """Report an open trade again, with its open funds, and allege it if the counterparty has sent nothing."""

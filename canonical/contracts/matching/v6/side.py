@@ -30,25 +30,33 @@ from canonical.trade import Settlement
 
 
 class SupersededPart(Canonical):
-    """A part in a message about single funds, which a consent has superseded."""
+    """A part in a message about single funds, which a consent has superseded.
+
+    is_outdated: the message is a single confirmation, whose fund a consent has changed or removed.
+    """
 
     source: Source
     account: str
     price: str | None = None
+    is_outdated: bool = False
 
 
 class SupersededMessages(Canonical):
     """A party's messages whose references now stand for its consent.
 
     messages: those about the whole block. parts: those about single funds. added: the consent's accounts that
-    the party has never stated. is_summed: the party's block is the total of its single funds.
+    the party has yet to state. is_summed: the party's block is the total of its single funds.
+    details: a digest of its own settlement details, by account. restatements: the later ones among the
+    messages and parts, which equal the consent and are in force.
     """
 
     messages: tuple[Source, ...]
     consent: Source
+    details: dict[str, str]
     parts: tuple[SupersededPart, ...] = ()
     added: tuple[str, ...] = ()
     is_summed: bool = False
+    restatements: tuple[Source, ...] = ()
 
 
 class Original(Canonical):
@@ -192,6 +200,11 @@ class TradeSide:
         """The messages that its consent has superseded; None without one."""
         has_consent = any(one.source.kind in CONSENT_KINDS for one in self.headers)
         return self.content.superseded if has_consent else None
+
+    @property
+    def restatements(self) -> tuple[Source, ...]:
+        """The messages in force that only restate its consent."""
+        return self.superseded.restatements if self.superseded else ()
 
     def resolve(self, source: Source) -> Source:
         """Return the consent that a superseded message stands for, or else the message itself."""

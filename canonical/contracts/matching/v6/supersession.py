@@ -1,23 +1,44 @@
 """Lets a party change its consent through the earlier messages that the consent has superseded."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.parts import derive_parts, flatten, sum_funds
-from canonical.contracts.matching.v6.repetition import get_part_key
+from canonical.contracts.matching.v6.repetition import get_part_key, is_repetition
 from canonical.contracts.matching.v6.side import SupersededMessages, SupersededPart, TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
 from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
 from canonical.contracts.matching.v6.storage import Line
-from canonical.message import Role
+from canonical.message import Kind, Role
 from canonical.source import Source
 
 
-def supersede(book: Book, side: TradeSide, consent: Source, added: Iterable[str]) -> SupersededMessages:
+def supersede(
+    book: Book, side: TradeSide, consent: Source, added: Iterable[str], details: dict[str, str]
+) -> SupersededMessages:
     """Describe the messages that a consent supersedes, with those of an earlier consent."""
     earlier = side.superseded
     own = [one for one in side.statements if earlier is None or one.source != earlier.consent]
+    whole, parts = _classify(side, own)
+    if earlier is not None:
+        stated = {one.account for one in parts}
+        added = (*(one for one in earlier.added if one not in stated), *added)
+        whole, parts = earlier.messages + whole, earlier.parts + parts
+    return SupersededMessages(
+        messages=whole,
+        consent=consent,
+        details=details,
+        parts=parts,
+        added=tuple(dict.fromkeys(added)),
+        is_summed=sends_singly(book, side),
+    )
+
+
+def _classify(
+    side: TradeSide, own: Sequence[Statement]
+) -> tuple[tuple[Source, ...], tuple[SupersededPart, ...]]:
+    """Return the messages about the whole block, and the parts of those about single funds."""
     count = len(flatten(derive_parts(side.statements)))
     partial = {one.source.raw for one in own if 0 < len(one.stated_lines) < count}
     whole = tuple(one.source for one in own if one.header.block and one.source.raw not in partial)
@@ -27,16 +48,61 @@ def supersede(book: Book, side: TradeSide, consent: Source, added: Iterable[str]
         if one.is_single or one.source.raw in partial
         for account, price in map(get_part_key, one.lines.values())
     )
-    if earlier is not None:
-        stated = {one.account for one in parts}
-        added = (*(one for one in earlier.added if one not in stated), *added)
-        whole, parts = earlier.messages + whole, earlier.parts + parts
-    return SupersededMessages(
-        messages=whole,
-        consent=consent,
-        parts=parts,
-        added=tuple(dict.fromkeys(added)),
-        is_summed=sends_singly(book, side),
+    return whole, parts
+
+
+def mark_outdated(book: Book, side: TradeSide, accounts: Collection[str]) -> None:
+    """Mark the single confirmations of the funds that a consent has changed, unless they have a notice."""
+    superseded = _get_superseded(side)
+    parts = tuple(
+        replace(one, is_outdated=True)
+        if one.account in accounts
+        and one.source.kind is Kind.CONFIRMATION
+        and book.register.find(side.role, one.source.reference, Kind.EXECUTION_NOTICE) is None
+        else one
+        for one in superseded.parts
+    )
+    side.content.superseded = replace(superseded, parts=parts)
+
+
+def drop_outdated(book: Book, side: TradeSide, parts: Collection[SupersededPart]) -> None:
+    """Forget outdated confirmations. The consent keeps their funds, which can be confirmed anew."""
+    superseded = _get_superseded(side)
+    side.content.superseded = replace(
+        superseded,
+        parts=tuple(one for one in superseded.parts if one not in parts),
+        added=tuple(dict.fromkeys((*superseded.added, *(one.account for one in parts)))),
+    )
+    book.touch(side)
+
+
+def note_restatement(
+    book: Book, side: TradeSide, new: Sequence[Statement], replaced: Collection[str]
+) -> None:
+    """Let statements that equal a side's consent stand for it, instead of the replaced references."""
+    old = _get_superseded(side)
+    whole, parts = _classify(side, new)
+    book.register.retire(*(one for one in old.restatements if one.reference in replaced))
+    side.content.superseded = replace(
+        old,
+        messages=(*(one for one in old.messages if one.reference not in replaced), *whole),
+        parts=(*(one for one in old.parts if one.source.reference not in replaced), *parts),
+        restatements=(
+            *(one for one in old.restatements if one.reference not in replaced),
+            *(one.source for one in new),
+        ),
+    )
+    book.touch(side)
+
+
+def drop_notice(book: Book, side: TradeSide, notice: Source) -> None:
+    """Forget a superseded notice that is replaced. The consent's funds stay, as confirmations would."""
+    old = _get_superseded(side)
+    book.register.retire(notice)
+    side.content.superseded = replace(
+        old,
+        messages=tuple(one for one in old.messages if one != notice),
+        restatements=tuple(one for one in old.restatements if one != notice),
     )
 
 
@@ -65,25 +131,34 @@ def select_consented(side: TradeSide, parts: Iterable[tuple[str, str | None]]) -
 
 
 def select_added(side: TradeSide, new: Statement) -> dict[int, Line]:
-    """Select the line that a consent has added, if a party's first message about that fund repeats it."""
+    """Select the consent's line that a new message is about, if no current message stands for that line."""
     if len(new.lines) != 1 or not new.has_amounts or side.superseded is None:
         return {}
     [line] = new.lines.values()
-    found = select_consented(side, [get_part_key(line)]) if line.account in side.superseded.added else {}
-    return {number: one for number, one in found.items() if one.figures.quantity == line.figures.quantity}
+    parts = [one for one in side.superseded.parts if one.account == line.account]
+    taken = select_consented(side, ((one.account, one.price) for one in parts if not one.is_outdated))
+    is_added = line.account in side.superseded.added
+    return {
+        number: one
+        for number, one in select_consented(side, [get_part_key(line)]).items()
+        if number not in taken
+        and one.figures.quantity == line.figures.quantity
+        and (is_added or (parts and new.is_single and is_repetition(one, line)))
+    }
 
 
 def drop_consented(
     book: Book, side: TradeSide, numbers: Collection[int], used: Collection[SupersededPart], by: Source
 ) -> None:
     """Take lines out of a side's consent. used: the parts that no longer stand for any."""
-    consent, superseded = _get_consent(side), side.superseded
-    assert superseded is not None, "the side has a consent"
+    consent, superseded = _get_consent(side), _get_superseded(side)
     raws = {one.source.raw for one in used}
+    book.register.retire(*(one for one in superseded.restatements if one.raw in raws))
     side.content.superseded = replace(
         superseded,
         messages=tuple(one for one in superseded.messages if one.raw not in raws),
         parts=tuple(one for one in superseded.parts if one not in used),
+        restatements=tuple(one for one in superseded.restatements if one.raw not in raws),
     )
     adjusted = consent.adjust(Adjustment(reason=Reason.CANCELLED, by=by, dropped=tuple(numbers)))
     book.restate(side, [adjusted if one is consent else one for one in side.statements])
@@ -95,6 +170,11 @@ def total_consented_block(book: Book, side: TradeSide) -> None:
         book.set_quantity(side, sum_funds(side))
     else:
         total_investor_block(book, side)
+
+
+def _get_superseded(side: TradeSide) -> SupersededMessages:
+    assert side.superseded is not None, "the side has a consent"
+    return side.superseded
 
 
 def _get_consent(side: TradeSide) -> Statement:

@@ -11,7 +11,14 @@ from scene import Scene, running
 
 
 @pytest.mark.parametrize(
-    "name", [*CONVERSATIONS, "a reallocated fund is confirmed", "a confirmation's price beside a step-out"]
+    "name",
+    [
+        *CONVERSATIONS,
+        "a reallocated fund is confirmed",
+        "a confirmation's price beside a step-out",
+        "an outdated confirmation is cancelled and sent anew",
+        "a notice is corrected after a consent",
+    ],
 )
 async def test_instructions_follow_the_changes(tmp_path: Path, name: str):
     rules, steps = CONVERSATIONS.get(name) or ({}, CORRECTIONS[name])
