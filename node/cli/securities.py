@@ -110,7 +110,7 @@ def import_list(
     Other columns are skipped, and an ISIN may have a row for each venue. Nothing is deleted. Invalid rows are
     listed and left out; the exit code is then 1.
     """
-    headings = dict(one.partition("=")[::2] for one in column or ())
+    headings = {field: heading for field, _, heading in (one.partition("=") for one in column or ())}
     if headings.keys() - HEADINGS.keys():
         raise typer.BadParameter(f"the fields are {', '.join(HEADINGS)}", param_hint="--column")
     if market and not read_market(market):

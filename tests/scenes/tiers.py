@@ -29,6 +29,7 @@ _STARTERS = {
     "chromium.chromium": "browser",
     "subprocess.Popen": "process",
     "subprocess.run": "process",
+    "subprocess.check_output": "process",
     "asyncio.subprocess.create_subprocess_exec": "process",
 }
 

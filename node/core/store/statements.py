@@ -21,7 +21,9 @@ Parameters: TypeAlias = int | tuple[int, ...]
 CACHED_MAX: Final = 4_096  # statements
 
 _WRITES: Final = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
-_FOREIGN_KEYS: Final = dict.fromkeys(("part", "submission", "waiting_message"), ("raw", "id"))
+_FOREIGN_KEYS: Final[dict[str, tuple[str, str]]] = dict.fromkeys(
+    ("part", "submission", "waiting_message"), ("raw", "id")
+)
 """The column that SQLite itself reads when a table is written."""
 _accepted = set[str]()  # undeclared statements that use no archived table
 _compilations = count()

@@ -188,11 +188,10 @@ def read_node_status(
     pulse = read_heartbeat(folder) if (running := is_running(folder)) else None
     counts = Counts() if is_brief else read_counts(connection, view.settings.sp) + count_archived(connection)
     queues, counted = _queues_of(view, counts), _counted(counts)
-    at, last = read_ledger_head(connection), _last_block(view)
+    at, last, alarms = read_ledger_head(connection), _last_block(view), _alarms(connection, running=running)
     clock = read_time_status(connection, [one.sp for one in register.now.members], own=view.settings.sp)
     waits, expiring = find_matching_wait(connection, register.contracts, at.size), _expiring(view)
-    standing = list_member_statuses(connection, register, at.size)
-    alarms, codes = _alarms(connection, running=running), list_awaited_codes(view)
+    standing, codes = list_member_statuses(connection, register, at.size), list_awaited_codes(view)
     findings = (
         *map(_finding, _pulse_findings(view, pulse, running=running)),
         *map(_finding, _settings_findings(view, pulse, wrong_files, running=running)),
@@ -226,7 +225,8 @@ def read_node_status(
         **_of_heartbeat(pulse),
         **_of_disks(view),
         host=read_host_status(folder) if pulse and view.settings.standby else None,
-        **counted | {"unknown_codes": codes},
+        **counted,
+        unknown_codes=codes,
         findings=tuple(one.text for one in findings),
         coded_findings=findings,
     )

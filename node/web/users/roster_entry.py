@@ -106,7 +106,7 @@ def _invite(entry: RosterEntry, change: PeopleChange) -> RosterEntry:
 def _update(entry: RosterEntry, change: PeopleChange, **values: Any) -> RosterEntry:
     """Build a changed entry anew: a copy would keep the cached `mark`."""
     fields = {name: getattr(entry, name) for name in RosterEntry.model_fields}
-    return RosterEntry(**fields | values | {"change": change.id})
+    return RosterEntry.model_validate(fields | values | {"change": change.id})
 
 
 def _sort_lists(tree: Any) -> Any:

@@ -20,6 +20,7 @@ from scene import Scene, in_folder, running
 from store_reader import seen
 from trades import message
 
+from canonical.contracts import NEWEST
 from canonical.encoding import canonical_bytes
 from node.pipeline.clients.client import Client
 from node.pipeline.clients.permissions import get_access_rights
@@ -34,7 +35,7 @@ AFFIRMING = {"trust_bank_affirms": True}
 Booking = tuple[str, str, str]  # reference, the reference that it replaces, net amount (none: a cancellation)
 
 
-def scene_of(folder: Path, contract: str = "matching/5", **rules: Any) -> Scene:
+def scene_of(folder: Path, contract: str = NEWEST, **rules: Any) -> Scene:
     scene = in_folder(folder, MemoryLedger(), {})
     for node in scene.nodes.values():
         node.network = founded(SERVED, contract, **rules)
@@ -183,7 +184,7 @@ async def test_new_figures_under_the_brokers_old_reference_can_be_affirmed(tmp_p
 
 async def test_an_amendment_is_affirmed_once_the_broker_confirms_it(tmp_path: Path):
     amended = F1, fund("F2", 200, 25)
-    async with running(scene_of(tmp_path, agreeing=AFFIRMING)) as scene:
+    async with running(scene_of(tmp_path, "matching/5", agreeing=AFFIRMING)) as scene:
         await send(scene, "broker", F1, F2, confirmation="C1")
         await send(scene, "investor", F1, F2, calculation="K1")
         await affirm_book(scene)
