@@ -17,6 +17,7 @@ from node.web.users.checks import find_page_problems
 
 LOOK_SECONDS = 60.0
 SOON_SECONDS = 5.0
+CONFIRM_SECONDS = 1.0
 _ABOUT = "port/"
 
 
@@ -25,10 +26,13 @@ async def watch_ports(current: Callable[[], NodeSettings], store: Store) -> None
     pause = SOON_SECONDS
     while True:
         found = await asyncio.to_thread(_unserved, current())
+        if found:  # the page's own process may have bound its port, and not listen yet
+            await asyncio.sleep(CONFIRM_SECONDS)
+            found = await asyncio.to_thread(_unserved, current())
         with suppress(StoreFullError):  # the next check reports it
             await store.write(partial(sync_alarms, about=_ABOUT, found=found))
-        await asyncio.sleep(pause)
-        pause = SOON_SECONDS if found else LOOK_SECONDS
+        await asyncio.sleep(SOON_SECONDS if found else pause)
+        pause = LOOK_SECONDS
 
 
 def _unserved(settings: NodeSettings) -> dict[str, CodedText]:
