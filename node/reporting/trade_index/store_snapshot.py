@@ -48,7 +48,7 @@ _WITHOUT_RESULT = """
     SELECT value ->> 0 FROM json_each(?) WHERE NOT EXISTS (
         SELECT 1 FROM outcome WHERE trade = value ->> 0 AND position = value ->> 1)
 """
-_MARKS = "SELECT name, value FROM mark WHERE name IN ('last', 'block', 'acts', 'custodians')"
+_MARKS = "SELECT name, value FROM mark WHERE name IN ('last', 'block', 'acts', 'custodians', 'funds')"
 _WERE_UNSETTLED = "SELECT position, finality FROM unsettled"
 
 

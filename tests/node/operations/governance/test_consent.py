@@ -147,8 +147,8 @@ def test_a_return_to_a_version_that_ignores_an_open_trades_amount_is_refused(wit
     assert "matching/4 does not compare the settlement amount" in text
     assert trade["broker_references"][0] in text
     run("propose", "stop", folder)
-    assert "Resume with matching/5" in run("propose", "contract", "matching/4", folder, code=2)
-    run("propose", "contract", "matching/5", folder)
+    assert "Resume with matching/6" in run("propose", "contract", "matching/4", folder, code=2)
+    run("propose", "contract", "matching/6", folder)
 
 
 @pytest.mark.parametrize(
