@@ -192,8 +192,9 @@ async def test_who_types_hears_that_a_colleague_was_faster(shown: Shown):
         corrected = file(block("C1", order="T1")).decode("cp932").replace("処理区分,", "処理区分,元参照番号,")
         await shown.scene.sp2.arrives("investor", corrected.replace("新規,", "訂正,A1,").encode("cp932"))
         await expect(tab.locator("main")).to_contain_text("Both sides agree")
-        await expect(tab.locator("form[data-check]")).to_contain_text("Your figures were not sent")
-        await expect(commission).to_have_value("56,789")
+        typed = tab.locator("form[data-check][data-typed]")  # the other form amends the agreed trade
+        await expect(typed).to_contain_text("Your figures were not sent")
+        await expect(typed.get_by_label("Commission, F1")).to_have_value("56,789")
         await expect(tab.get_by_role("button", name="Send these figures")).to_have_count(0)
 
 
