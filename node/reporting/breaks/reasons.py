@@ -267,7 +267,7 @@ def _unaffirmed(trade: OpenTrade, diagnosis: Diagnosis) -> BreakReason:
 
 
 class CauseFinding(StrEnum):
-    """What a diagnosis says about a differing figure. The queue and the reports both name it."""
+    """The diagnosed cause of a differing figure. The queue and the reports both name it."""
 
     EXCHANGED = "exchanged"
     INPUTS = "inputs"  # an input differs that is not compared
