@@ -167,13 +167,14 @@ REALLOCATED = [
     answer("broker", "J2"),
 ]
 ACCEPTED = [*SINGLES, figures("J2", FREE_A, replaces="J"), answer("broker", "J2")]
+REPRICED = [*ONE_FUND[1:], figures("J2", ["A 1000"], replaces="J", price="1100"), answer("broker", "J2")]
 AMENDED = (600_000, 400_440)
 BOND = {"bond": True, "price": "1"}
 
 CORRECTIONS: dict[str, list[Step]] = {
     "an outdated confirmation is cancelled and sent anew": [
         *ACCEPTED,
-        cancel("broker", "K").gives("MAGR", *AMENDED),
+        cancel("broker", "K").gives("CREQ", *AMENDED),
         single("K2", FREE_A[0]).gives("MAGR", *AMENDED),
         single("K3", FREE_A[0]).gives("rejection", *AMENDED),
         single("K4", "A 600", replaces="K2").gives("CREQ", *AMENDED),
@@ -186,6 +187,33 @@ CORRECTIONS: dict[str, list[Step]] = {
         single("K2", FREE_A[0]).gives("MAGR", *AMENDED),
         cancel("broker", "K").gives("MAGR", *AMENDED),
         cancel("broker", "K2").gives("CREQ", *AMENDED),
+    ],
+    "the only confirmation is cancelled after a consent": [
+        *REPRICED,
+        cancel("broker", "K").gives("CREQ", 1_101_210),
+        answer("manager", "XK").gives("CANA"),
+    ],
+    "a confirmation that applies again is cancelled": [
+        *REPRICED,
+        figures("J3", ["A 1000"], replaces="J2"),
+        answer("broker", "J3"),
+        cancel("broker", "K").gives("CREQ", 1_001_100),
+        answer("manager", "XK").gives("CANA"),
+    ],
+    "a new confirmation turns a cancellation into an amendment": [
+        *REPRICED,
+        cancel("broker", "K"),
+        single("K2", "A 1000 commission=0", price="1100").gives("CREQ", 1_101_210),
+        answer("manager", "XK").gives("rejection", 1_101_210),
+        answer("manager", "K2").gives("MAGR", 1_100_000),
+        cancel("broker", "K2"),
+        answer("manager", "XK2").gives("CANA"),
+    ],
+    "another fund's confirmation leaves a cancellation pending": [
+        *ACCEPTED,
+        cancel("broker", "K"),
+        single("L2", "B 400", replaces="L").gives("rejection", *AMENDED),
+        answer("manager", "XK").gives("PEND"),
     ],
     "equal confirmations need no second consent": [
         *ACCEPTED,

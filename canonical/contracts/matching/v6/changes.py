@@ -36,7 +36,7 @@ from canonical.contracts.matching.v6.storage import (
     discard,
     security_key,
 )
-from canonical.contracts.matching.v6.supersession import note_restatement
+from canonical.contracts.matching.v6.supersession import collect_cancelling, expect_funds, note_restatement
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
 from canonical.message import CalculationRequest, Cancellation, ChangeResponse, Role, TrustBankAffirmation
@@ -70,6 +70,7 @@ class ChangeHandler:
             cancels=False,
         )
         trial = self._try_out(side, change)
+        self._withdraw_cancellation(side, change)
         own = trial.find_by_role(trial.get(side.id), change.by)
         if own is not None and self._is_restatement(side, change, trial):
             self._restate(side, messages)
@@ -81,6 +82,13 @@ class ChangeHandler:
         book.advance(side, Event.WITHDRAW)
         book.state.put(change_key(trade), change)
         self.effects.changes[trade] = change, ChangeState(by=change.by, cancels=change.cancels)
+
+    def _withdraw_cancellation(self, side: TradeSide, change: Change) -> None:
+        """End the request to cancel an outdated confirmation, if a change confirms its fund anew."""
+        book, accounts = self.book, collect_accounts(change.messages)
+        if side.role is change.by and accounts and accounts == collect_cancelling(book, side):
+            self._decline(side, book.state.must(change_key(book.get_trade_id(side)), Change))
+            expect_funds(side, accounts)
 
     def _try_out(self, side: TradeSide, change: Change) -> Book:
         """Return a copy of the book in which a change is applied."""

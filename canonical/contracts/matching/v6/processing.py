@@ -50,8 +50,9 @@ from canonical.contracts.matching.v6.storage import (
 from canonical.contracts.matching.v6.supersession import (
     drop_consented,
     drop_notice,
-    drop_outdated,
     find_superseded_parts,
+    forget_parts,
+    is_redundant,
     select_added,
     select_consented,
     total_consented_block,
@@ -147,7 +148,7 @@ class Processor:
                 "this account stands in another message of yours for this block: replace or cancel that one"
             )
             raise reject("account", code, Rule.DUPLICATE, text)
-        if message.replaces is None and (added := select_added(side, new)):
+        if message.replaces is None and (added := select_added(book, side, new)):
             _check_unlocked(side, "reference", message.reference)
             drop_consented(book, side, added, (), new.source)
         if message.block is not None:
@@ -220,8 +221,8 @@ class Processor:
         if (found := find_superseded_parts(book, by.author, message.cancels)) is None:
             return None
         side, parts = found[0], [one for one in found[1] if only is None or one.account == account_key(only)]
-        if parts and all(one.is_outdated for one in parts) and side.is_locked:
-            drop_outdated(book, side, parts)
+        if parts and all(is_redundant(side, one) for one in parts) and side.is_locked:
+            forget_parts(book, side, parts)
             self._effects.cancellations.setdefault(side.id, []).append(by)
             return side
         if not (lines := select_consented(side, ((one.account, one.price) for one in parts))):

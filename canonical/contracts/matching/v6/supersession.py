@@ -8,9 +8,9 @@ from canonical.contracts.matching.v6.parts import derive_parts, flatten, sum_fun
 from canonical.contracts.matching.v6.repetition import get_part_key, is_repetition
 from canonical.contracts.matching.v6.side import SupersededMessages, SupersededPart, TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
-from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
-from canonical.contracts.matching.v6.storage import Line
-from canonical.message import Kind, Role
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, collect_accounts
+from canonical.contracts.matching.v6.storage import Change, Line, change_key
+from canonical.message import Cancellation, Kind, Role
 from canonical.source import Source
 
 
@@ -65,15 +65,49 @@ def mark_outdated(book: Book, side: TradeSide, accounts: Collection[str]) -> Non
     side.content.superseded = replace(superseded, parts=parts)
 
 
-def drop_outdated(book: Book, side: TradeSide, parts: Collection[SupersededPart]) -> None:
-    """Forget outdated confirmations. The consent keeps their funds, which can be confirmed anew."""
-    superseded = _get_superseded(side)
+def is_redundant(side: TradeSide, part: SupersededPart) -> bool:
+    """Return whether a confirmation is outdated, and its fund is removed or has a newer one."""
+    lines = select_consented(side, [(part.account, part.price)]) or {
+        number: one for number, one in _get_consent(side).lines.items() if one.account == part.account
+    }
+    return part.is_outdated and lines.keys() <= _select_confirmed(side, part.account).keys()
+
+
+def _select_confirmed(side: TradeSide, account: str) -> dict[int, Line]:
+    """Select the consent's lines of a fund for which a current message stands."""
+    parts = (one for one in _get_superseded(side).parts if one.account == account and not one.is_outdated)
+    return select_consented(side, ((account, one.price) for one in parts))
+
+
+def forget_parts(book: Book, side: TradeSide, parts: Collection[SupersededPart]) -> None:
+    """Forget superseded parts, and the notices that came with them."""
+    superseded, raws = _get_superseded(side), {one.source.raw for one in parts}
+    book.register.retire(*(one for one in superseded.restatements if one.raw in raws))
     side.content.superseded = replace(
         superseded,
+        messages=tuple(one for one in superseded.messages if one.raw not in raws),
         parts=tuple(one for one in superseded.parts if one not in parts),
-        added=tuple(dict.fromkeys((*superseded.added, *(one.account for one in parts)))),
+        restatements=tuple(one for one in superseded.restatements if one.raw not in raws),
     )
     book.touch(side)
+
+
+def collect_cancelling(book: Book, side: TradeSide) -> set[str]:
+    """Return the funds of a side's pending request, if that only cancels an outdated confirmation."""
+    change = book.state.get(change_key(book.get_trade_id(side)), Change)
+    if side.superseded is None or change is None or change.by is not side.role:
+        return set()
+    cancelled = [one.cancels for one in change.messages if isinstance(one, Cancellation)]
+    if len(cancelled) != 1 or collect_accounts(change.messages):
+        return set()
+    parts = side.superseded.parts
+    return {one.account for one in parts if one.is_outdated and one.source.reference in cancelled}
+
+
+def expect_funds(side: TradeSide, accounts: Collection[str]) -> None:
+    """Let a party state funds of its consent anew, with any amounts."""
+    old = _get_superseded(side)
+    side.content.superseded = replace(old, added=tuple(dict.fromkeys((*old.added, *sorted(accounts)))))
 
 
 def note_restatement(
@@ -130,14 +164,14 @@ def select_consented(side: TradeSide, parts: Iterable[tuple[str, str | None]]) -
     }
 
 
-def select_added(side: TradeSide, new: Statement) -> dict[int, Line]:
+def select_added(book: Book, side: TradeSide, new: Statement) -> dict[int, Line]:
     """Select the consent's line that a new message is about, if no current message stands for that line."""
     if len(new.lines) != 1 or not new.has_amounts or side.superseded is None:
         return {}
     [line] = new.lines.values()
     parts = [one for one in side.superseded.parts if one.account == line.account]
-    taken = select_consented(side, ((one.account, one.price) for one in parts if not one.is_outdated))
-    is_added = line.account in side.superseded.added
+    taken = _select_confirmed(side, line.account)
+    is_added = line.account in (*side.superseded.added, *collect_cancelling(book, side))
     return {
         number: one
         for number, one in select_consented(side, [get_part_key(line)]).items()
@@ -151,15 +185,8 @@ def drop_consented(
     book: Book, side: TradeSide, numbers: Collection[int], used: Collection[SupersededPart], by: Source
 ) -> None:
     """Take lines out of a side's consent. used: the parts that no longer stand for any."""
-    consent, superseded = _get_consent(side), _get_superseded(side)
-    raws = {one.source.raw for one in used}
-    book.register.retire(*(one for one in superseded.restatements if one.raw in raws))
-    side.content.superseded = replace(
-        superseded,
-        messages=tuple(one for one in superseded.messages if one.raw not in raws),
-        parts=tuple(one for one in superseded.parts if one not in used),
-        restatements=tuple(one for one in superseded.restatements if one.raw not in raws),
-    )
+    consent = _get_consent(side)
+    forget_parts(book, side, used)
     adjusted = consent.adjust(Adjustment(reason=Reason.CANCELLED, by=by, dropped=tuple(numbers)))
     book.restate(side, [adjusted if one is consent else one for one in side.statements])
 
