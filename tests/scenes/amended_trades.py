@@ -215,6 +215,19 @@ CORRECTIONS: dict[str, list[Step]] = {
         single("L2", "B 400", replaces="L").gives("rejection", *AMENDED),
         answer("manager", "XK").gives("PEND"),
     ],
+    **{
+        f"consent lowers the quantity of {name}": [
+            figures("J", ["A 1000"]),
+            confirmation,
+            figures("J2", ["A 600"], replaces="J", quantity="600"),
+            answer("broker", "J2").gives("MAGR", 600_660),
+        ]
+        for name, confirmation in (
+            ("a confirmation", single("K", "A 1000")),
+            ("a report", report("S", ["A 1000"])),
+            ("an MT515", mt515("C", "A 1000")),
+        )
+    },
     "equal confirmations need no second consent": [
         *ACCEPTED,
         single("K2", FREE_A[0], replaces="K").gives("MAGR", *AMENDED),

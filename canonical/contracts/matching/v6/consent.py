@@ -42,7 +42,7 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     theirs, ours = (
         (trade.broker, trade.investor) if change.by is Role.BROKER else (trade.investor, trade.broker)
     )
-    if theirs.side is None or (change.by is Role.INVESTOR and trade.allocated):
+    if theirs.side is None or _awaits_funds(trade, theirs.side, change):
         return
     is_calculated = is_left_to_calculation(trade)
     if not theirs.has_amounts:
@@ -77,6 +77,12 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     total_investor_block(book, own)
     after = read_funds(read_trade(book, trade.context, own), own.role)
     mark_outdated(book, own, changed & collect_changed(before, after))
+
+
+def _awaits_funds(trade: Trade, requester: TradeSide, change: Change) -> bool:
+    """Return whether an investor has reduced only some of its messages, so that other funds may follow."""
+    is_partial = any(one.raw != change.raw for one in requester.sources)
+    return change.by is Role.INVESTOR and trade.allocated is not None and is_partial
 
 
 def _accept_terms(own: TradeSide, requester: TradeSide) -> Terms:
