@@ -76,7 +76,7 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
     book.add_responses(own, affirmations)
     total_investor_block(book, own)
     after = read_funds(read_trade(book, trade.context, own), own.role)
-    mark_outdated(book, own, changed & collect_changed(before, after))
+    mark_outdated(own, changed & collect_changed(before, after))
 
 
 def _awaits_funds(trade: Trade, requester: TradeSide, change: Change) -> bool:

@@ -52,6 +52,7 @@ from canonical.contracts.matching.v6.supersession import (
     drop_notice,
     find_superseded_parts,
     forget_parts,
+    has_own_block,
     is_redundant,
     select_added,
     select_consented,
@@ -342,7 +343,7 @@ class Processor:
         if side.phase is Phase.AMENDING and kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
             dependent.add(Kind.EXECUTION_NOTICE)
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
-        is_spent = side.superseded is not None and not (side.superseded.messages or side.lines)
+        is_spent = side.superseded is not None and not (side.lines or has_own_block(side))
         if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):
             self._book.register.retire(*side.sources, *side.restatements)
             self._book.restate(side, ())

@@ -1,6 +1,6 @@
 """Lets a party change its consent through the earlier messages that the consent has superseded."""
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from canonical.contracts.matching.v6.book import Book
@@ -21,6 +21,9 @@ def supersede(
     earlier = side.superseded
     own = [one for one in side.statements if earlier is None or one.source != earlier.consent]
     whole, parts = _classify(side, own)
+    repetitions = tuple(_iter_repetitions(own))
+    book.register.retire(*(one.source for one in repetitions))
+    parts += repetitions
     if earlier is not None:
         stated = {one.account for one in parts}
         added = (*(one for one in earlier.added if one not in stated), *added)
@@ -33,6 +36,15 @@ def supersede(
         added=tuple(dict.fromkeys(added)),
         is_summed=sends_singly(book, side),
     )
+
+
+def _iter_repetitions(statements: Iterable[Statement]) -> Iterator[SupersededPart]:
+    """Yield the parts of the single confirmations that have repeated a report after the match."""
+    for report in statements:
+        for one in report.adjustments:
+            lines = (report.lines[number] for number in one.repeated or () if number in report.lines)
+            for account, price in map(get_part_key, lines):
+                yield SupersededPart(source=one.by, account=account, price=price)
 
 
 def _classify(
@@ -51,14 +63,12 @@ def _classify(
     return whole, parts
 
 
-def mark_outdated(book: Book, side: TradeSide, accounts: Collection[str]) -> None:
-    """Mark the single confirmations of the funds that a consent has changed, unless they have a notice."""
+def mark_outdated(side: TradeSide, accounts: Collection[str]) -> None:
+    """Mark the single confirmations of the funds that a consent has changed."""
     superseded = _get_superseded(side)
     parts = tuple(
         replace(one, is_outdated=True)
-        if one.account in accounts
-        and one.source.kind is Kind.CONFIRMATION
-        and book.register.find(side.role, one.source.reference, Kind.EXECUTION_NOTICE) is None
+        if one.account in accounts and one.source.kind is Kind.CONFIRMATION
         else one
         for one in superseded.parts
     )
@@ -189,6 +199,13 @@ def drop_consented(
     forget_parts(book, side, used)
     adjusted = consent.adjust(Adjustment(reason=Reason.CANCELLED, by=by, dropped=tuple(numbers)))
     book.restate(side, [adjusted if one is consent else one for one in side.statements])
+
+
+def has_own_block(side: TradeSide) -> bool:
+    """Return whether a superseded message states the block apart from any single confirmation."""
+    superseded = _get_superseded(side)
+    raws = {one.source.raw for one in superseded.parts}
+    return any(one.raw not in raws for one in superseded.messages)
 
 
 def total_consented_block(book: Book, side: TradeSide) -> None:
