@@ -269,6 +269,11 @@ CORRECTIONS: dict[str, list[Step]] = {
         single("L2", FREE_B[1], replaces="L"),
         answer("manager", "L2").gives("MAGR", 600_000, 400_000),
     ],
+    "a cancelled fund is no consent to its amendment": [
+        *ACCEPTED[:-1],
+        cancel("broker", "K").gives("rejection", *USUAL),
+        answer("broker", "J2").gives("MAGR", *AMENDED),
+    ],
     "equal confirmations need no second consent": [
         *ACCEPTED,
         single("K2", FREE_A[0], replaces="K").gives("MAGR", *AMENDED),

@@ -156,7 +156,9 @@ class ChangeHandler:
         if (theirs and ours and theirs.isdisjoint(ours)) or any(
             self._keeps_cancelled_fund(side, one, before) for one in (pending, change)
         ):
-            text = "the other side has asked to change other funds: answer that first"
+            text = (
+                "the other side has asked to change other funds, or these in another way: answer that first"
+            )
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         requests = {one.by: one for one in (pending, change)}
         trade = read_trade(self.book, self.context, side)
@@ -171,11 +173,10 @@ class ChangeHandler:
         return read_funds(read_trade(self.book, self.context, side), role)
 
     def _keeps_cancelled_fund(self, side: TradeSide, change: Change, before: dict[Role, Funds]) -> bool:
-        """Return whether an applied request states a fund unchanged that the counterparty's has removed."""
+        """Return whether an applied request states a fund that the counterparty's has removed."""
         other = COUNTERPARTY[change.by]
         removed = before[other].keys() - self._read_funds(side, other).keys()
-        changed = collect_changed(before[change.by], self._read_funds(side, change.by))
-        return not removed.isdisjoint(collect_accounts(change.messages) - changed)
+        return not removed.isdisjoint(collect_accounts(change.messages))
 
     def _collect_funds(self, side: TradeSide, change: Change) -> set[str]:
         """Return the funds that an applied request has stated or cancelled; none if it states the block."""
