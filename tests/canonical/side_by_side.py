@@ -239,6 +239,14 @@ def amends_one_message(pair: Pair) -> bool:
     return isinstance(amended, ExecutionNotice) or (isinstance(amended, Confirmation) and not amended.block)
 
 
+def lowers_only_fund(pair: Pair) -> bool:
+    if pair.request is None or pair.request.by != "investor" or pair.statuses[0] == "MAGR":
+        return False
+    new = list_funds(pair.request.messages[-1])
+    old = (sum(fund.quantity for fund in list_funds(one)) for one in list_withdrawn(pair))
+    return pair.statuses[1] == "MAGR" and len(new) == 1 and new[0].quantity < max(old, default=0)
+
+
 def has_adjustment(pair: Pair, reason: Reason) -> bool:
     kept = (each for one in pair.six.state.values() if isinstance(one, History) for each in one.statements)
     return any(adjustment.reason is reason for one in kept for adjustment in one.adjustments)
@@ -346,6 +354,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         (p.statuses[0] == "MISM" and p.is_rejected("answer that first")) or p.is_rejected("other funds")
     ),
     "amendment by message": amends_one_message,
+    "lower quantity": lowers_only_fund,
     "cancellation after adoption": cancels_after_adoption,
     "routine affirmation": lambda p: (
         p.was_agreed

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "9848278a70ef6e67e15ac362354d946442be8a0e2710d0b90871300471d2d551"
+JUDGED = "1a2010341610f759b606191918768adb2b0904ddfcc7415046d256cfcfd05d20"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
