@@ -3313,7 +3313,7 @@ class Client(Caller):
         return found
 
     def get_statistics(self, *, by: str | None = None, at: int | None = None) -> FiguresReport:
-        """Statistics on how your trades were confirmed. docs/operators/statistics.md explains them.
+        """Statistics on how your trades were confirmed. docs/reference/statistics.md explains them.
 
         by: Until when a match is on time, by the clock of the trade's market.
         at: The entry of the ledger up to which to count.

@@ -1,4 +1,4 @@
-"""Write docs/operators/commands.md from the commands' own help.
+"""Write docs/reference/commands.md from the commands' own help.
 
 Options that many commands share are explained once at the top; each command lists the rest.
 """
@@ -21,7 +21,7 @@ from typer.main import get_command
 from node.cli import put_together
 from node.cli.command_list import COMMANDS, LISTED
 
-PAGE = Path(__file__).parent.parent / "docs" / "operators" / "commands.md"
+PAGE = Path(__file__).parent.parent / "docs" / "reference" / "commands.md"
 HEAD = """\
 # All commands
 
@@ -33,7 +33,7 @@ scripts/command_docs.py writes this page from the same texts that `yakujo COMMAN
 | 1 | done, and something needs your attention. `reload`, `resend`, and `fix` for a session: not done |
 | 2 | not done; one sentence on standard error says why |
 
-`run` has [more exit codes](running.md#exit-codes), and `status` [too](monitoring.md#yakujo-status).
+`run` has [more exit codes](../guide/5-operate.md#exit-codes), and `status` [too](../guide/5-operate.md#monitor-the-node).
 """
 SHARED_BY = 7  # as many commands take an argument or option alike before it is explained once for all
 

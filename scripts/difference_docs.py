@@ -1,4 +1,4 @@
-"""Write docs/read-a-difference.md, which explains the phrases that answers use for a mismatch."""
+"""Write docs/reference/read-a-difference.md, which explains the phrases that answers use for a mismatch."""
 
 import sys
 import tomllib
@@ -15,7 +15,7 @@ from canonical.diagnosis.cause import Aspect, Choice, Convention  # noqa: E402 -
 from canonical.diagnosis.english import in_english  # noqa: E402 - after the path
 from canonical.diagnosis.japanese import in_japanese  # noqa: E402 - after the path
 
-PAGE = ROOT / "docs" / "read-a-difference.md"
+PAGE = ROOT / "docs" / "reference" / "read-a-difference.md"
 GOLDEN = ROOT / "tests" / "golden" / "diagnosis"
 HEAD = """\
 # Read a difference
@@ -33,16 +33,16 @@ comes to it.
 1. **Begin with the first difference.** One that "follows from" another (…の差による) goes away with it.
 2. **Look its words up** in the tables below.
 3. **Compare them with the rules** that both sides have signed: they say who is right. Your service provider
-   can print them (`yakujo rules show`), and the [API](integrators/api.md#query) has them.
-4. **The side that is wrong** replaces its message. [Each format](integrators/connecting.md) says how.
+   can print them (`yakujo rules show`), and the [API](api.md#query) has them.
+4. **The side that is wrong** replaces its message. [Each format](../guide/3-connect.md) says how.
 
 ## Who has to act
 
 Your service provider can print what is open on a day, why, and what you have to do (`yakujo today`), and the
 corrected rows for your next file (`yakujo why REFERENCE --rows`). The table goes by the answer that you have.
 
-結果 is the word in [CSV files](integrators/files.md#answers). The
-[sequence](sequence.md#what-a-side-receives) says when each answer comes.
+結果 is the word in [CSV files](files.md#answers). The
+[sequence](../sequence.md#what-a-side-receives) says when each answer comes.
 
 | answer | 結果 | trade | who has to act |
 |---|---|---|---|
@@ -277,7 +277,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
             (Aspect.HALF_YEAR, "by_days"): ("1.4539726 per 100", ""),
             (Aspect.PER_FACE, "100 7 down"): (
                 "10,000,000,000 x 0.1664383 / 100 = 16,643,830",
-                "the [market's rounding](integrators/bonds-and-charges.md#accrued-interest)",
+                "the [market's rounding](bonds-and-charges.md#accrued-interest)",
             ),
             (Aspect.PER_FACE, "total"): ("16,643,835", ""),
             (Aspect.EX_DIVIDEND, "ex"): ("5 days before the coupon: -546.45", "the gilt's ex-dividend date"),
@@ -357,7 +357,7 @@ PHRASES: dict[str, tuple[str, Examples]] = {
 
 
 def render_page() -> str:
-    """Render docs/read-a-difference.md as Markdown."""
+    """Render docs/reference/read-a-difference.md as Markdown."""
     [worked, *_] = _causes("worked_trade")
     statuses = "\n".join(_row(f"`{status}`", _WORDS[status], *ACTS[status]) for status in AnswerStatus)
     sentences = "\n".join(

@@ -1,6 +1,6 @@
 """Write mappings/mapping.schema.json, which editors use to complete and check mapping files.
 
-The schema derives from the models, and its descriptions from docs/integrators/mapping-reference.md.
+The schema derives from the models, and its descriptions from docs/reference/mapping-reference.md.
 """
 
 import json
@@ -18,7 +18,7 @@ from canonical.message import CLASSES, NODE_KINDS
 
 ROOT = Path(__file__).parent.parent
 PATH = ROOT / "mappings" / "mapping.schema.json"
-PAGES = ROOT / "docs" / "integrators"
+PAGES = ROOT / "docs" / "reference"
 PAGE = PAGES / "mapping-reference.md"
 LAYOUT_PAGES = {"json": "json.md", "xml": "xml.md", "delimited": "files.md", "fixed_width": "fixed-width.md"}
 HEADINGS = {  # of the page, by the model whose settings stand below

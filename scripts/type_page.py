@@ -1,8 +1,8 @@
 """Type the commands of a page into a shell, as its reader does, and compare or write what they print.
 
-    scripts/type_page.py docs/start.md             # exit code 1 and a diff where it shows something else
-    scripts/type_page.py --write docs/start.md     # write what is seen into the page
-    scripts/type_page.py --after docs/operators/founding.md docs/operators/repair.md
+    scripts/type_page.py README.md             # exit code 1 and a diff where it shows something else
+    scripts/type_page.py --write README.md     # write what is seen into the page
+    scripts/type_page.py --after docs/reference/founding.md docs/guide/6-recover.md
 
 Each block marked `sh` is typed; the block marked `text` right after it is what it prints. A block that ends
 in `yakujo run` keeps its terminal, and the next one is typed into another. What differs from run to run
@@ -10,7 +10,7 @@ in `yakujo run` keeps its terminal, and the next one is typed into another. What
 
 --after: the commands of that page come first, and the nodes that they make run when the page begins. What
 befalls them stands on the page where no reader sees it, in a comment that begins with `befalls`: commands,
-and `stop NODE` for a Ctrl-C.
+and `stop NODE` for a Ctrl-C. After the comment `new network`, the page goes on with fresh nodes.
 """
 
 import argparse
@@ -37,6 +37,7 @@ from node.trials.ports import claim_ports
 
 ROOT = Path(__file__).parent.parent
 FENCE = re.compile(r"^(?:```|<!-- )(sh|text|befalls)\n(.*?)^(?:```|-->)$", re.DOTALL | re.MULTILINE)
+NEW_NETWORK = "<!-- new network -->\n"
 LOOKING = re.compile(
     r"(ls|cat|iconv|(\.venv/bin/)?yakujo (status|trades|trace|stats|members))\b"
 )  # may be typed again
@@ -306,12 +307,25 @@ def move_ports(settings: Path, first: int) -> None:
         settings.write_text(moved)
 
 
-def check_page(path: Path, folder: Path, *, write: bool) -> int:
-    """Run a page, print the differences, and return how many outputs differ.
+def check_page(path: Path, before: Path, *, write: bool) -> int:
+    """Run each part of a page in a copy of the folder `before`; return how many outputs differ."""
+    parts = path.read_text(encoding="utf-8").split(NEW_NETWORK)
+    different = 0
+    for number, part in enumerate(parts):
+        folder = Path(tempfile.mkdtemp(prefix="", dir=before.parent))
+        shutil.copytree(before, folder, symlinks=True, dirs_exist_ok=True)
+        parts[number], count = check_part(path.name, part, folder, write=write)
+        different += count
+    if write and different:
+        path.write_text(NEW_NETWORK.join(parts), encoding="utf-8")
+    return 0 if write else different
 
-    write: if any differs, rewrite all outputs, so that the page's ids and times come from one run.
+
+def check_part(name: str, page: str, folder: Path, *, write: bool) -> tuple[str, int]:
+    """Run a part of a page and print the differences; return its text as seen, and their number.
+
+    All outputs are replaced, so that the ids and times in the text come from one run.
     """
-    page = path.read_text(encoding="utf-8")
     written, end, different = "", 0, 0
     for step, seen in run_page(page, folder, write=write):
         if step.shown is None:
@@ -320,14 +334,12 @@ def check_page(path: Path, folder: Path, *, write: bool) -> int:
         end = step.end
         if not outputs_match(step, step.shown, seen):
             different += 1
-            print(f"{path.name} shows something else after:\n{step.typed}")
+            print(f"{name} shows something else after:\n{step.typed}")
             lines = difflib.unified_diff(
                 mask_output(step.shown), mask_output(seen), "page", "seen", lineterm=""
             )
             print(*lines, sep="\n")
-    if write and different:
-        path.write_text(written + page[end:], encoding="utf-8")
-    return 0 if write else different
+    return written + page[end:], different
 
 
 def main() -> int:
@@ -345,10 +357,8 @@ def main() -> int:
         if given.after is not None:
             found_network(given.after.read_text(encoding="utf-8"), before)
         for path in given.page:
-            folder = Path(name) / path.stem
-            shutil.copytree(before, folder, symlinks=True)
             try:
-                different += check_page(path, folder, write=given.write)
+                different += check_page(path, before, write=given.write)
             except (RuntimeError, TimeoutError) as error:  # the other pages are typed all the same
                 different += 1
                 print(f"{path.name}: {error}")

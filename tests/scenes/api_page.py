@@ -10,7 +10,7 @@ from conversations import CHANGING, status_at_rest
 from manual_shell import execute, move_ports
 from running_node import free_ports, until
 
-REFERENCE = Path(__file__).parent.parent.parent / "docs" / "integrators" / "api.md"
+REFERENCE = Path(__file__).parent.parent.parent / "docs" / "reference" / "api.md"
 PAGE = REFERENCE.parent / "conversations" / "api.md"
 BLOCK = re.compile(r"^```(sh|json)\n(.*?)^```\n", re.DOTALL | re.MULTILINE)
 

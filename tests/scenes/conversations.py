@@ -37,7 +37,7 @@ from running_node import Daemon, as_data, free_ports, yakujo
 from node.consortium.setup.package_data import shared_folder
 
 PAGES = [
-    Path(__file__).parent.parent.parent / "docs" / "integrators" / "conversations" / name
+    Path(__file__).parent.parent.parent / "docs" / "reference" / "conversations" / name
     for name in ("fix.md", "iso20022.md", "files.md", "mqtt.md")
 ]
 LINE_CHARACTERS = 110

@@ -1,4 +1,4 @@
-"""Plays docs/integrators/conversations/settlement, whose README says how a conversation is written.
+"""Plays docs/reference/conversations/settlement, whose README says how a conversation is written.
 
     PYTHONPATH=. .venv/bin/python tests/scenes/custodian_conversations.py [FILE …]   plays them and prints all
 
@@ -22,7 +22,7 @@ from http_scene import listening
 from page_browser import Browser
 from running_node import Daemon, yakujo
 
-FOLDER = Path(__file__).resolve().parents[2] / "docs" / "integrators" / "conversations" / "settlement"
+FOLDER = Path(__file__).resolve().parents[2] / "docs" / "reference" / "conversations" / "settlement"
 PATIENCE_SECONDS = 20.0
 SHORT = {
     "<I>": "55=7203|48=JP3633400001|22=4",

@@ -1,4 +1,4 @@
-"""Plays the conversations of docs/integrators/conversations/json.md and xml.md in memory, as `mt_page` does.
+"""Plays the conversations of docs/reference/conversations/json.md and xml.md in memory, as `mt_page` does.
 
 PYTHONPATH=. .venv/bin/python tests/scenes/json_xml_pages.py   writes into the pages what is received now
 """

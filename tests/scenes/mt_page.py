@@ -1,4 +1,4 @@
-"""Plays the conversation of docs/integrators/conversations/swift-mt.md in memory: two clients on SWIFT MT.
+"""Plays the conversation of docs/reference/conversations/swift-mt.md in memory: two clients on SWIFT MT.
 
     PYTHONPATH=. .venv/bin/python tests/scenes/mt_page.py     writes into the page what is received now
 
@@ -16,7 +16,7 @@ from memory_ledger import MemoryLedger
 from network_setup import OPEN_FIGURES, SERVED, founded
 from scene import Scene, in_folder, running
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "integrators" / "conversations" / "swift-mt.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "reference" / "conversations" / "swift-mt.md"
 Clients = Mapping[str, tuple[str, str]]
 CLIENTS = {"broker-mt": ("sp1", "mt-broker"), "manager-mt": ("sp2", "mt")}  # SP, and the client there
 BICS = {"EXSCJPJT": "BRKAJPJT", "EXAMJPJT": "ASMGJPJT", "SPAAJPJT": "YKJOJPJT"}

@@ -24,7 +24,7 @@ from node.core.base.exit_codes import NOT_DONE, STOPPED
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.settings_files import paths_named_in
 
-OPERATORS = ROOT / "docs" / "operators"
+REFERENCE = ROOT / "docs" / "reference"
 NO_COMMANDS = {"yakujo canonical 1"}  # what the layout's digests begin with
 SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
 
@@ -35,7 +35,7 @@ def test_the_commands_page_is_their_help():
     written = subprocess.run(
         [sys.executable, "-c", script], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    assert (OPERATORS / "commands.md").read_text(encoding="utf-8") == written.stdout
+    assert (REFERENCE / "commands.md").read_text(encoding="utf-8") == written.stdout
 
 
 def test_the_first_screen_has_one_line_for_each_command(monkeypatch: pytest.MonkeyPatch):
@@ -62,7 +62,7 @@ def test_lists_of_commands_say_whole_sentences(group: str, monkeypatch: pytest.M
 @pytest.mark.timeout(400)  # many commands, each a process of its own
 def test_founding(tmp_path: Path):
     """Founders and institutions that type what the page shows have one network; `check` finds no error."""
-    *making, checking = shell_of(OPERATORS / "founding.md")
+    *making, checking = shell_of(REFERENCE / "founding.md")
     shown = execute("".join(making), tmp_path)
     ids = re.findall(r"network id (\w{64})", shown)
     assert len(ids) >= 3
@@ -79,7 +79,7 @@ def test_founding(tmp_path: Path):
 def test_rules(tmp_path: Path):
     """The example of rules is checked, shown and tried as the page says; its trade comes to what it says."""
     shutil.copytree(CONF, tmp_path / "conf")
-    shown = execute("".join(shell_of(ROOT / "docs" / "integrators" / "rules.md")), tmp_path)
+    shown = execute("".join(shell_of(REFERENCE / "rules.md")), tmp_path)
     assert "broker YAKUJOTRIALBROKER023" in shown
     assert "50,000,000 x 0.001 + 6,910,000 x 0.0008" in shown
 
@@ -132,6 +132,12 @@ def test_links_lead_somewhere():
             led_to = page.parent / target if target else page
             assert led_to.exists(), f"{page.name}: {target}"
             assert not heading or heading in headings_of(led_to), f"{page.name}: {target}#{heading}"
+
+
+def test_the_index_lists_every_page():
+    docs = ROOT / "docs"
+    listed = {docs / name for name in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text("utf-8"))}
+    assert {*docs.glob("guide/*.md"), *REFERENCE.glob("*.md")} <= listed
 
 
 def test_every_client_example_is_complete(tmp_path: Path):

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from manual_shell import ROOT, execute, shell_of
 
-PAGE = ROOT / "docs" / "integrators" / "new-layout.md"
+PAGE = ROOT / "docs" / "reference" / "new-layout.md"
 
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows

@@ -1,6 +1,6 @@
 """Who reads what at a node that runs: every route and every format, held against every kind of reader.
 
-docs/who-can-read-what.md tells people the same, and is compared with it.
+docs/guide/8-security.md tells people the same, and is compared with it.
 """
 
 import http.client
@@ -30,7 +30,7 @@ from running_node import PATIENCE_SECONDS, until, yakujo
 
 # ruff: noqa: E501 - a table
 
-PAGE = Path(__file__).parent.parent.parent / "docs" / "who-can-read-what.md"
+PAGE = Path(__file__).parent.parent.parent / "docs" / "guide" / "8-security.md"
 
 HEARS = {
     "bank F1": {"drop_copy": "agreed", "funds": ["F1"]},

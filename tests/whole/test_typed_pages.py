@@ -6,7 +6,7 @@ from manual_shell import check_pages
 
 @pytest.mark.xdist_group("running node")  # it uses the ports that the page shows
 @pytest.mark.timeout(600)  # each command is a process of its own
-@pytest.mark.parametrize("page", ["README.md", "docs/start.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/guide/1-first-trade.md"])
 def test_page(page: str):
     """Write what is seen into it with `.venv/bin/python scripts/type_page.py --write` and the page."""
     check_pages(page)
@@ -15,5 +15,4 @@ def test_page(page: str):
 @pytest.mark.timeout(1800)  # some sixty commands, and three nodes for each page
 def test_what_an_operator_types_in_trouble():
     """The troubles of these pages happen to the network of the page about founding; their lines mend it."""
-    pages = [f"docs/operators/{page}.md" for page in ("founding", "repair", "backup", "keys")]
-    check_pages("--after", *pages)
+    check_pages("--after", "docs/reference/founding.md", "docs/guide/6-recover.md", "docs/reference/keys.md")

@@ -68,7 +68,7 @@ def test_metadata(wheel: zipfile.ZipFile):
 @pytest.mark.skipif(os.name != "posix", reason="the installer is a shell script")
 def test_the_lines_of_the_docs_install_it(wheel: zipfile.ZipFile, tmp_path: Path):
     """In a clean prefix with the dependencies of this environment. `make try-installation` does all of it."""
-    page = (ROOT / "docs" / "operators" / "upgrading.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "guide" / "5-operate.md").read_text(encoding="utf-8")
     install, service, start = re.findall(r"^```sh\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)[:3]
     archive(Path(wheel.filename or ""), tmp_path)
     sudo = tmp_path / "bin" / "sudo"

@@ -56,7 +56,7 @@ KINDS = (
 )
 """All kinds of alarm. The kind is the part of an alarm's key before the first slash.
 
-docs/operators/alarms.md explains each, and what to do.
+docs/reference/alarms.md explains each, and what to do.
 """
 
 

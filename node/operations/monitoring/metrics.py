@@ -272,4 +272,4 @@ METRICS: tuple[Metric, ...] = (
         _alone(lambda status: _seconds(status.last_scrub.began) if status.last_scrub else None),
     ),
 )
-"""All metrics. docs/operators/monitoring.md has the same list."""
+"""All metrics. docs/reference/monitoring.md has the same list."""

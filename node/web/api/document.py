@@ -224,7 +224,7 @@ OPERATIONS = (
         "get_statistics",
         "get",
         "/v1/statistics",
-        "Statistics on how your trades were confirmed. docs/operators/statistics.md explains them.",
+        "Statistics on how your trades were confirmed. docs/reference/statistics.md explains them.",
         {200: FiguresReport},
         StatisticsQuery,
         refuses=(404, 409),
@@ -319,7 +319,7 @@ def build_openapi() -> dict[str, Any]:
         "info": {
             "title": "Yakujo",
             "version": VERSION,
-            "description": "The API of a node for its clients, explained in docs/integrators/api.md.",
+            "description": "The API of a node for its clients, explained in docs/reference/api.md.",
             "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"},
         },
         "paths": paths,

@@ -100,7 +100,7 @@ class SignInPages:
             self._note_refusal(call, "the person has yet to set up an app for codes", known)
             return self._form(call, to, said="no_app_yet", status=HTTPStatus.FORBIDDEN)
         except LoginThrottledError as error:
-            self._note_refusal(call, "there were too many tries: see docs/operators/page.md", known)
+            self._note_refusal(call, "there were too many tries: see docs/reference/users.md", known)
             wait = {"Retry-After": f"{error.seconds + 1:.0f}"}
             status = HTTPStatus.TOO_MANY_REQUESTS
             return self._form(call, to, said="too_many_tries", status=status, headers=wait)

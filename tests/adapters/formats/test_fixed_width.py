@@ -24,7 +24,7 @@ from adapters.mapping.mapping import read_native, write_native
 from canonical.problems import Rule
 from node.onboarding.mapping_tools.new_mapping import draft_new_mapping
 
-PAGE = Path(__file__).parents[3] / "docs" / "integrators" / "fixed-width.md"
+PAGE = Path(__file__).parents[3] / "docs" / "reference" / "fixed-width.md"
 
 
 def on_page(language: str) -> list[str]:

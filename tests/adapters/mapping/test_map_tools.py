@@ -362,7 +362,7 @@ SLIPS = [
 @pytest.mark.parametrize(("right", "wrong"), SLIPS, ids=lambda text: text.splitlines()[0])
 def test_the_page_tells_of_first_mistakes_what_the_command_says(tmp_path: Path, right: str, wrong: str):
     """Who looks for a message finds it on the page, beside its cause."""
-    page = (TESTS.parent / "docs" / "integrators" / "mappings.md").read_text(encoding="utf-8")
+    page = (TESTS.parent / "docs" / "reference" / "mappings.md").read_text(encoding="utf-8")
     [text] = re.findall(r"^```toml\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
     text = text.replace('answer = ["result"]                   # the mappings that write its answers\n', "")
     assert right in text

@@ -57,7 +57,7 @@ def codes_of(level: MappingFile | RuleLevel) -> set[tuple[str, str]]:
 def test_each_request_is_one_that_the_mapping_reads():
     """What a page tells a client to send for the calculation, its mapping has a rule for, code by code."""
     for folder, page in (("fix44", "fix.md"), ("iso20022", "iso20022.md")):
-        rows = table(f"integrators/{page}", "## The shared calculation")
+        rows = table(f"reference/{page}", "## The shared calculation")
         cells = [codes(cell) for row in rows for cell in row[1:3] if cell != "–"]
         assert len(cells) >= 4
         for message, *given in cells:
@@ -68,7 +68,7 @@ def test_each_request_is_one_that_the_mapping_reads():
 
 def test_each_row_is_one_that_the_mapping_reads():
     """The page of CSV files names every code of the column that says what a row asks for."""
-    rows = table("integrators/files.md", "## Rows that a client sends")
+    rows = table("reference/files.md", "## Rows that a client sends")
     known = {code for name, code in codes_of(mapping("delimited/allocations")) if name == "処理区分"}
     assert {code for row in rows for code in row[0].split(", ")} == known
 
@@ -83,7 +83,7 @@ def written(name: str, at: str, finality: Finality) -> dict[str, str]:
 
 def test_the_codes_of_fix_answers():
     """An engine that acts on the codes of the page acts on what the node sends."""
-    rows = table("integrators/fix.md", "## Answers")
+    rows = table("reference/fix.md", "## Answers")
     assert [codes(row[0]) for row in rows] == [[status.value] for status in AnswerStatus]
     for status, *cells in rows:
         for name, tag, cell in (("P", "87", cells[0]), ("AT", "87", cells[0]), ("AU", "940", cells[1])):
@@ -95,7 +95,7 @@ def test_the_codes_of_fix_answers():
 
 
 def test_the_codes_of_fix_answers_that_are_not_final():
-    for finality, *cells in table("integrators/fix.md", "### Provisional and withdrawn answers"):
+    for finality, *cells in table("reference/fix.md", "### Provisional and withdrawn answers"):
         for name, cell in (("P", cells[0]), ("AT", cells[0]), ("AU", cells[1])):
             constants = mapping(f"fix44/{name}").constant
             known = [c for c in constants if codes(finality)[0] in c.where.get("finality", ())]
@@ -103,7 +103,7 @@ def test_the_codes_of_fix_answers_that_are_not_final():
 
 
 def test_the_words_of_csv_answers():
-    rows = table("integrators/files.md", "## Answers")
+    rows = table("reference/files.md", "## Answers")
     for column, finality in ((1, Finality.FINAL), (2, Finality.PROVISIONAL)):
         told = {codes(row[0])[0]: row[column] for row in rows}
         assert told == written("delimited/result", "結果", finality)
@@ -120,7 +120,7 @@ def iso_statuses(status: str) -> Iterator[tuple[str, str]]:
 
 
 def test_the_elements_of_iso_20022_answers():
-    rows = table("integrators/iso20022.md", "## Answers")
+    rows = table("reference/iso20022.md", "## Answers")
     assert [status for row in rows for status in codes(row[0])] == [status.value for status in AnswerStatus]
     for statuses, cell in rows:
         for status in codes(statuses):

@@ -14,8 +14,8 @@ from node.core.base.version import ROOT, describe_version
 from node.core.store.migrations import SCHEMA_VERSION
 
 PROJECT = '[project]\nname = "yakujo"\nversion = "9.8.7"\n'
-UPGRADING = (ROOT / "docs" / "operators" / "upgrading.md").read_text(encoding="utf-8")
-NEWEST, *EARLIER = re.findall(r"^\| (\d+\.\d+\.\d+) \| ([^|]+) \| (\d+) \|", UPGRADING, re.MULTILINE)
+RELEASES = (ROOT / "docs" / "reference" / "releases.md").read_text(encoding="utf-8")
+NEWEST, *EARLIER = re.findall(r"^\| (\d+\.\d+\.\d+) \| ([^|]+) \| (\d+) \|", RELEASES, re.MULTILINE)
 
 
 def git(folder: Path, *arguments: str) -> str:

@@ -1,4 +1,4 @@
-"""Who may open the page, from where, and how: as docs/operators/page.md promises it."""
+"""Who may open the page, from where, and how: as docs/reference/users.md promises it."""
 
 import os
 import re
