@@ -1,5 +1,6 @@
 """Nodes without a judge, with one and with several apply one ledger, and come to equal stores."""
 
+import asyncio
 import time
 from pathlib import Path
 from sqlite3 import Connection
@@ -13,7 +14,7 @@ from memory_ledger import MemoryLedger
 from messages import block, file, report
 from native_messages import broker_cancellation
 from network_setup import BROKER, INVESTOR, RIVAL, client
-from scene import Node, Scene, in_folder, running
+from scene import Node, Scene, in_folder, running, until
 
 from node.pipeline.publishing import block_builder
 from node.pipeline.replica import lookahead
@@ -120,6 +121,20 @@ class MortalJudge(InlineWorker):
         return answer
 
 
+def pause_replica(monkeypatch: pytest.MonkeyPatch, sp: str) -> asyncio.Event:
+    """Let blocks queue up at a node until the returned event is set, and keep batches small."""
+    resume, judge = asyncio.Event(), Replica._judged
+
+    async def judged(replica: Replica, batch: Any) -> Any:
+        if replica.own._sp == sp:
+            await resume.wait()
+        return await judge(replica, batch)
+
+    monkeypatch.setattr(Replica, "_judged", judged)
+    monkeypatch.setattr(f"{Replica.__module__}.BATCH_BLOCKS_MAX", 3)
+    return resume
+
+
 @pytest.mark.parametrize("judge", [InlineWorker, MortalJudge])
 async def test_what_comes_at_once_is_decided_ahead(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, judge: type[InlineWorker]
@@ -128,11 +143,15 @@ async def test_what_comes_at_once_is_decided_ahead(
     monkeypatch.setattr(inline_workers, "InlineWorker", judge)
     stored_late, numbers = StoredLate(monkeypatch), range(24)
     async with running(scene):
+        resume = pause_replica(monkeypatch, "sp3")
         for number in numbers:
+            before = scene.sp1.head()
             differs = {"commission": "1"} if number % 5 == 1 else {}
             await scene.sp1.arrives("broker", report(f"B{number}", **differs))
             side = scene.sp2 if number % 2 else scene.sp3
             await side.arrives("investor", file(block(f"A{number}", order=f"B{number}")))
+            await until(lambda before=before: scene.sp1.head() != before)
+        resume.set()
         await say(
             scene, scene.sp2, [broker_cancellation(f"X{number}", f"B{number}") for number in numbers[::3]]
         )
