@@ -40,7 +40,8 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     except (OSError, subprocess.CalledProcessError) as error:
         pytest.skip(f"a small file system cannot be mounted here: {error}")
     yield folder
-    subprocess.run(["umount", str(folder)], check=True)
+    # An exiting process may hold a file for a moment longer. One that stays behind fails the test.
+    until_true(lambda: subprocess.run(["umount", str(folder)], check=False).returncode == 0)
 
 
 async def test_a_full_disk_stops_input_and_heals_by_itself(small_disk: Path, tmp_path: Path) -> None:
