@@ -26,6 +26,8 @@ from node.core.base.version import describe_version
 COMMAND_MODULES = {
     "approve": "decisions",
     "withdraw": "decisions",
+    "invite": "joining",
+    "join": "joining",
     "admit": "votes",
     "remove": "votes",
     "replace-key": "votes",

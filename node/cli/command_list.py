@@ -46,6 +46,8 @@ LISTED = {
         "delegate": "Authorize an SP to act for an institution",
         "assemble": "Build the network file from the founders' cards",
         "sign": "Sign the network file as a founder",
+        "invite": "Write an invitation for another provider",
+        "join": "Create a node from an invitation",
     },
     "Govern the network": {
         "members": "List members, delegations and open votes",

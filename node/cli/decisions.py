@@ -9,6 +9,7 @@ from rich.console import Console
 from adapters.secret_files import read_secret
 from node.cli.change_review import DryRun, Replace, Review
 from node.cli.governance_submit import submit_and_exit
+from node.cli.joining import prepare_admission
 from node.cli.options import (
     HERE,
     PATIENCE,
@@ -25,7 +26,13 @@ from node.cli.options import (
 )
 from node.cli.plain_table import print_wide_table
 from node.cli.statement_files import save_statement
-from node.consortium.network.act import DocumentAgreement, GovernanceAct, JointStatement, WithdrawVote
+from node.consortium.network.act import (
+    AdmitMember,
+    DocumentAgreement,
+    GovernanceAct,
+    JointStatement,
+    WithdrawVote,
+)
 from node.consortium.network.act_descriptions import short_contract, shorten_description
 from node.consortium.network_state.proposals import ProposalState
 from node.consortium.network_state.replay import load_network_state
@@ -114,6 +121,8 @@ def approve(
         save_statement(countersign(own, proposal.act, view.network, number), output)
         return
     act: GovernanceAct = proposal.act  # type: ignore[assignment] # the network state holds only these acts
+    if isinstance(act, AdmitMember) and not dry_run:
+        prepare_admission(folder, act, None, 0 if no_wait else wait)
     review = Review(replace=replace, dry_run=dry_run)
     submit_and_exit(settings, act, 0 if no_wait else wait, as_json=as_json, review=review)
 

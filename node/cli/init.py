@@ -1,4 +1,4 @@
-"""`yakujo init`: create a node's folder, for a trial or for a network member."""
+"""`yakujo init`: create a node's folder, for a trial, a lone provider or a network member."""
 
 from pathlib import Path
 from typing import Annotated
@@ -6,10 +6,25 @@ from typing import Annotated
 import typer
 
 from adapters.secret_files import read_secret
+from node.cli.options import ask_if_missing
 from node.cli.prose import print_prose
 from node.consortium.network.act_descriptions import fingerprint
 from node.consortium.setup.cards import SetupError, link_card, make_member
+from node.consortium.setup.lone_network import NewProvider, found_alone
 from node.consortium.setup.trial import FIRST_PORT, make_trial, write_example_files
+
+Alone = Annotated[bool, typer.Option("--alone", help="Found a production network with one member.")]
+Name = Annotated[str | None, typer.Option(help="With --alone: the network's name.")]
+TimeZone = Annotated[str | None, typer.Option(help="With --alone: of trade dates, such as Asia/Tokyo.")]
+Host = Annotated[str | None, typer.Option(help="With --alone: where later members reach this machine.")]
+FirstPort = Annotated[
+    int,
+    typer.Option(
+        min=1024,
+        max=65_533,
+        help="With --trial or --alone: the first of three ports. The page's is 1,000 higher.",
+    ),
+]
 
 
 def init(
@@ -22,44 +37,64 @@ def init(
         bool,
         typer.Option("--member/--trial", help="Create a member's keys and card, or a trial network."),
     ] = False,
+    alone: Alone = False,
+    name: Name = None,
+    time_zone: TimeZone = None,
+    host: Host = None,
     sp: Annotated[str, typer.Option(help="The service provider's name: a-z, 0-9 and -.")] = "sp1",
     institution: Annotated[
         list[str] | None,
         typer.Option(metavar="LEI", help="With --member: an institution that will use this SP. Repeatable."),
     ] = None,
-    bic: Annotated[str | None, typer.Option(help="With --member: the SP's BIC.", show_default=False)] = None,
+    bic: Annotated[str | None, typer.Option(help="The SP's BIC; not in a trial.", show_default=False)] = None,
     passphrase_file: Annotated[
         Path | None,
         typer.Option(metavar="FILE", help="The passphrase that encrypts the keys.", show_default=False),
     ] = None,
-    port: Annotated[
-        int,
-        typer.Option(
-            min=1024,
-            max=65_533,
-            help="With --trial: the first of three loopback ports. The page's port is 1,000 higher.",
-        ),
-    ] = FIRST_PORT,
+    port: FirstPort = FIRST_PORT,
 ) -> None:
-    """Create a node's folder with keys and, with --trial, a ready-to-run configuration.
+    """Create a node's folder with keys and, with --trial or --alone, a ready-to-run configuration.
 
     --trial sets up one SP, a broker that sends FIX messages as files, an asset manager that sends CSV files,
     and a web page. --member creates keys/ and SP.member.toml, the card that institutions sign and that the
     founders or members of a network need; member.toml is the same file. It also writes plan.toml and
-    node.toml as examples to edit. Existing keys and settings are never overwritten.
+    node.toml as examples to edit. Existing keys and settings are never overwritten. --alone founds a
+    production network without institutions, and asks at a terminal for missing values.
     """
-    if member:
-        card = make_member(folder, sp, institution or (), read_secret(passphrase_file), bic)
-        write_example_files(folder, sp, bic)
-        print_prose(_MEMBER_NEXT.format(folder=folder, card=link_card(folder, sp)))
-        print_prose(f"{sp} signs with the key {fingerprint(card.member.signing_key)}")
-        for lei in card.delegations:
-            print_prose(f"The keys of {sp} for {lei}: {card.delegation_fingerprint(lei)}")
-        return
-    if institution or bic:
+    if alone:
+        if member or institution:
+            raise SetupError("--alone takes neither --member nor --institution: add institutions later")
+        bic = ask_if_missing(bic, "--bic", "this provider's BIC")
+        _found(folder, NewProvider(sp, bic, host or "127.0.0.1", port, passphrase_file), name, time_zone)
+    elif name or time_zone or host:
+        raise SetupError("--name, --time-zone and --host need --alone")
+    elif member:
+        _make_member(folder, sp, institution or [], passphrase_file, bic)
+    elif institution or bic:
         raise SetupError("--institution and --bic need --member: a trial has its own institutions")
-    make_trial(folder, sp, port, passphrase_file)
-    print_prose(_WHAT_NEXT.format(folder=folder))
+    else:
+        make_trial(folder, sp, port, passphrase_file)
+        print_prose(_WHAT_NEXT.format(folder=folder))
+
+
+def _found(folder: Path, provider: NewProvider, name: str | None, time_zone: str | None) -> None:
+    name = ask_if_missing(name, "--name", "the network's name")
+    time_zone = ask_if_missing(time_zone, "--time-zone", "the time zone of trade dates, such as Asia/Tokyo")
+    network = found_alone(folder, provider, name, time_zone)
+    print_prose(f"Founded the network {name} in {folder}, with {provider.sp} as its only member.")
+    print_prose(f"network id {network.id.hex()}")
+    print_prose(f"Next: `yakujo run {folder}`. The ledger has one replica, so set up `yakujo backup`.")
+
+
+def _make_member(
+    folder: Path, sp: str, leis: list[str], passphrase_file: Path | None, bic: str | None
+) -> None:
+    card = make_member(folder, sp, leis, read_secret(passphrase_file), bic)
+    write_example_files(folder, sp, bic)
+    print_prose(_MEMBER_NEXT.format(folder=folder, card=link_card(folder, sp)))
+    print_prose(f"{sp} signs with the key {fingerprint(card.member.signing_key)}")
+    for lei in card.delegations:
+        print_prose(f"The keys of {sp} for {lei}: {card.delegation_fingerprint(lei)}")
 
 
 _MEMBER_NEXT = """\

@@ -102,6 +102,15 @@ _BEYOND_ASCII = re.compile(r"[^\x00-\x7f]")
 PATIENCE = 30.0
 
 
+def ask_if_missing(given: str | None, option: str, meaning: str) -> str:
+    """Return an option's value, and ask for a missing one at a terminal. Raises BadParameter elsewhere."""
+    if given is not None:
+        return given
+    if not sys.stdin.isatty():
+        raise typer.BadParameter(f"give {meaning}", param_hint=option)
+    return str(typer.prompt(f"Enter {meaning}")).strip()
+
+
 def load_node_settings(folder: Path) -> "NodeSettings":
     """Load the settings of the node in `folder`. Raises SettingsError."""
     from node.consortium.setup.settings import load_settings  # noqa: PLC0415 - many commands read none, and it imports much

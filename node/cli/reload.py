@@ -35,7 +35,7 @@ def reload(
     """Apply changed settings without a restart: clients, mappings, new keys, certificates and tokens.
 
     The node reloads clients/, people/ and mappings, and the certificates, passwords, tokens and other files
-    that the settings name. From node.toml it reloads `provider_bic`, the settings of the page, and
+    that the settings name. From node.toml it reloads `provider_bic`, the settings of the page, `routes`, and
     `route_tls`, which encrypts connections between members. Other settings there need a restart, and the
     command names them.
 

@@ -94,6 +94,7 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
         ("ledger time", _time(found, clock)),
         ("agreement", agreed),
         ("watchdog", f"{found.guard.word.value}: {found.guard.text}" if found.guard else "-"),
+        ("redundancy", _redundancy(found)),
         ("scrub", _scrub(found.last_scrub, clock)),
         ("unpublished", f"{waiting}{', a block is in flight' if found.in_flight else ''}"),
         ("matching", _matching(found)),
@@ -105,6 +106,13 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
         ("forecast", _forecast(found.disk)),
         *([("archive disk", f"{_disk(other)}; {_forecast(other)}")] if (other := found.archive_disk) else []),
     ]
+
+
+def _redundancy(found: NodeStatus) -> str:
+    if found.guard is None or (count := found.guard.failures_survived) is None:
+        return "unknown while this node does not reach the ledger"
+    replicas = "1 replica" if found.guard.replicas == 1 else f"{found.guard.replicas} replicas"
+    return f"{replicas}, the ledger survives {count or 'no'} host {'failures' if count > 1 else 'failure'}"
 
 
 def _disk(disk: DiskStatus) -> str:

@@ -6,6 +6,7 @@ from typing import Annotated
 import typer
 
 from node.cli.governance_submit import submit_and_exit
+from node.cli.joining import prepare_admission
 from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
 from node.consortium.setup.cards import load_card, validate_sp_name
@@ -27,9 +28,12 @@ def admit(
 
     It becomes a member once more than half of the members have voted for the same card. Compare the card's
     fingerprint with the SP over another channel. Exit code 1: the vote does not count, or is not on the
-    ledger yet.
+    ledger yet. With a card from `yakujo join`, the command adds the SP's address to `routes` and reloads the
+    settings, and casts the deciding vote only once the SP's node has caught up.
     """
-    act = AdmitMember(member=load_card(card).member)
+    candidate = load_card(card)
+    act = AdmitMember(member=candidate.member)
+    prepare_admission(folder, act, candidate.address, 0 if no_wait else wait)
     submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 
 

@@ -455,7 +455,7 @@ def _operators(
         return collect_sessions(links, api.refused_logons() if api is not None else ())
 
     def guard() -> WatchdogState | None:
-        return guarded.guard.state if guarded is not None else None
+        return guarded.state if guarded is not None else None
 
     yield "operating", operating.run()
     yield "heartbeat", write_heartbeats(settings.data_folder, connected, guard, operating, first.now)
@@ -469,9 +469,11 @@ def _access(
     caught_up: asyncio.Event,
     changed: asyncio.Event,
 ) -> Iterator[NamedTask]:
-    """Yield the tasks that keep the page's users, and the encrypted routes to other members, current."""
+    """Yield the tasks that keep the page's users, the ledger's replicas and the encrypted routes current."""
     if settings.page is not None:
         yield "people", publish_people(settings, state, store, caught_up, changed)
+    if guarded is not None:
+        yield "growth", guarded.growth.run(state, store, caught_up)
     if guarded is not None and guarded.routes is not None:
         yield "routes", guarded.routes.run(state, store, caught_up)
 

@@ -162,7 +162,7 @@ class HostRoles:
 
     def _standby_tasks(self, settings: NodeSettings, standby: Standby) -> Iterator[NamedTask]:
         def guard() -> WatchdogState | None:
-            return self.guarded.guard.state if self.guarded is not None else None
+            return self.guarded.state if self.guarded is not None else None
 
         yield "silence", standby.watch()
         yield "other host", self._monitor(standby)
@@ -192,6 +192,8 @@ class HostRoles:
         yield "scrub", scrub_nightly(settings, self.network, self.store)
         yield "old days", archive_nightly(settings, self.network.time_zone, self.store)
         yield "files of old days", watch_archive_files(settings, self.store)
+        if self.guarded is not None:
+            yield "growth", self.guarded.growth.run(handlers.register, self.store, replica.caught_up)
         if self.guarded is not None and self.guarded.routes is not None:
             yield "routes", self.guarded.routes.run(handlers.register, self.store, replica.caught_up)
 

@@ -36,6 +36,7 @@ from node.consortium.setup.settings import (
 )
 from node.consortium.setup.toml_folder import find_misnamed_files
 from node.consortium.watchdog.disk import find_space_shortage, measure_disk
+from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.core.base.output_model import OutputModel
 from node.core.keys.files import KeyFileError, load_keys, load_next_key
 from node.core.store.file import StoreDowngradedError, StoreOutdatedError
@@ -48,7 +49,7 @@ from node.daemon.link_checks import check_links
 from node.daemon.own_membership import find_membership_problems
 from node.daemon.ports import ListeningPort, has_orphaned_server, list_ports, server_ports
 from node.daemon.route_tls import uses_route_tls
-from node.daemon.startup import check_member, disk_marks, server_settings
+from node.daemon.startup import check_member, disk_marks, find_routes_problem, server_settings
 from node.operations.monitoring.certificates import certificate_faults
 from node.operations.monitoring.telemetry import build_exporter
 from node.pipeline.clients.canonical_client import build_client
@@ -254,7 +255,10 @@ def _without_secret(settings: NodeSettings) -> list[PreflightCheck]:
     try:
         path.stat()
     except FileNotFoundError:
-        return [_error("ledger", f"there is no {path}: copy it from another member, all need the same")]
+        remedy = "copy it from another member, all need the same"
+        if not settings.ledger.routes:
+            remedy += ". A network's only member writes 32 random letters into it, with mode 0600"
+        return [_error("ledger", f"there is no {path}: {remedy}")]
     except OSError as error:
         return [_error("ledger", describe_read_error(path, error))]
     return []
@@ -278,7 +282,8 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[PreflightChe
     try:
         server = server_settings(settings, chosen, network)
         binary = await find_nats_binary(server)
-        checks.append(_ok("ledger", f"embedded, {binary}, {_many(network.replicas, 'replica')}"))
+        stored = NatsStoreFiles(server.directory, str(server.stream)).read_replicas()
+        checks.append(_ok("ledger", f"embedded, {binary}, {_many(stored or network.replicas, 'replica')}"))
         checks += [_error("ledger", problem) for problem in settings_problems(server)]
         checks += _routes(settings, network, server)
     except (SecretFileError, NatsServerError) as error:
@@ -288,6 +293,8 @@ async def _ledger(settings: NodeSettings, network: Network) -> list[PreflightChe
 
 def _routes(settings: NodeSettings, network: Network, server: NatsServerSettings) -> Iterator[PreflightCheck]:
     """Check the routes between the members' nats-servers."""
+    if problem := find_routes_problem(server, network):
+        yield _error("routes", problem)
     if fault := route_file_fault(server):
         yield (_error if is_running(settings.data_folder) else _warning)("routes", fault)
     if server.cluster_host in LOOPBACK and not LOOPBACK.issuperset(list_cluster_hosts(server)):

@@ -13,9 +13,11 @@ from pathlib import Path
 import structlog
 
 from adapters.errors import YakujoError
+from node.consortium.nats.config import settings_problems
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import (
     ClientSettings,
+    EmbeddedLedger,
     NodeSettings,
     SettingsError,
     load_client_settings,
@@ -39,6 +41,7 @@ from node.daemon.settings_diff import (
     diff_users,
     merge_reloadable,
 )
+from node.daemon.startup import find_routes_problem, server_settings
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client, clear_mapping_cache
 from node.pipeline.clients.exposed_clients import load_exposed_clients
@@ -218,7 +221,27 @@ class SettingsReloader:
             except (YakujoError, OSError) as error:  # OSError: an unreadable folder
                 mistakes += str(error).splitlines()
         people, faults = self._people(settings)
+        mistakes += self._check_routes(settings) if settings else ()
         return _LoadedFiles(settings, clients, files, people, list(dict.fromkeys([*mistakes, *faults])))
+
+    def _check_routes(self, settings: NodeSettings) -> Iterator[str]:
+        """Yield the reasons why the running nats-server could not take changed routes."""
+        before, after, network = self._settings.ledger, settings.ledger, self._register.genesis
+        if not isinstance(before, EmbeddedLedger) or not isinstance(after, EmbeddedLedger):
+            return
+        if before.routes == after.routes:
+            return
+        try:
+            server = server_settings(settings, after, network)
+        except YakujoError as error:
+            yield str(error)
+            return
+        yield from settings_problems(server)
+        if problem := find_routes_problem(server, network):
+            yield problem
+        port = ListeningPort(after.host, after.cluster_port, "cluster_port under [ledger]")
+        if not before.routes and (why := port.why_taken()):
+            yield why
 
     def _people(self, settings: NodeSettings | None) -> tuple[Entries, list[str]]:
         """Return the roster and its errors. settings: None if other files are invalid."""

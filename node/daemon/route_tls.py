@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from adapters.clock import current_time
 from adapters.messages import CodedText
-from node.consortium.nats.config import settings_problems
+from node.consortium.nats.config import NatsServerSettings, settings_problems
 from node.consortium.nats.monitoring import fetch_monitoring
 from node.consortium.nats.route_certificates import RouteCertificates
 from node.consortium.nats.route_errors import find_route_errors
@@ -27,9 +27,10 @@ from node.consortium.network.network_file import Network
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
 from node.consortium.watchdog.server_snapshot import missing_members
-from node.core.keys.node_keys import parse_signing_key
+from node.core.keys.node_keys import format_signing_key, parse_signing_key
 from node.core.store.alarms import active_alarms, sync_alarms
 from node.core.store.store import Store
+from node.operations.governance.candidates import read_candidate_keys
 from node.operations.monitoring.connectivity import NO_ROUTE
 
 LOOK_SECONDS = 5.0
@@ -49,10 +50,12 @@ class RouteTlsManager:
         server: EmbeddedServer,
         own: Sequence[Ed25519PrivateKey],
     ) -> None:
-        self._settings = settings
+        self.settings = settings
         self._network = network
-        self._server = server
+        self.server = server
         self._files = RouteCertificates(server.settings, own)
+        self._own = own
+        self._changing = asyncio.Lock()
         self._encrypted = uses_route_tls(settings, network)
         self._switched: datetime | None = None
         self._renewed: datetime | None = None
@@ -62,13 +65,18 @@ class RouteTlsManager:
         self._is_joining = False
         self._is_read = True
 
+    @property
+    def own_keys(self) -> tuple[str, ...]:
+        """The member's public signing keys."""
+        return tuple(format_signing_key(key.public_key()) for key in self._own)
+
     def prepare(self, register: NetworkState, *, is_new: bool) -> None:
         """Write the TLS files that the server needs to start. is_new: no block has been read yet."""
-        self._members = trusted_route_keys(register)
+        self._members = self._trusted_keys(register)
         self._names = tuple(member.sp for member in register.now.members)
-        self._is_member = register.is_member(self._settings.sp)
+        self._is_member = register.is_member(self.settings.sp)
         self._is_joining = is_new or not self._is_member
-        for problem in settings_problems(self._server.settings):
+        for problem in settings_problems(self.server.settings):
             raise ServerSettingsError(problem)
         self._write()
 
@@ -76,10 +84,25 @@ class RouteTlsManager:
         """After catching up, renew certificates and trust new members, until cancelled."""
         await caught_up.wait()
         while True:
-            members = await store.write(lambda _: trusted_route_keys(register))
-            found = await self._follow(members)
+            members = await store.write(lambda _: self._trusted_keys(register))
+            async with self._changing:
+                found = await self._follow(members)
             await store.write(partial(_sync_alarms, found=found))
             await asyncio.sleep(LOOK_SECONDS)
+
+    def _trusted_keys(self, register: NetworkState) -> frozenset[str]:
+        return trusted_route_keys(register) | read_candidate_keys(self.settings.data_folder, register)
+
+    async def reconfigure(self, wanted: NatsServerSettings) -> None:
+        """Change the server's settings. Its first route or store needs a restart. Raises OSError."""
+        async with self._changing:
+            before = self.server.settings
+            needs_restart = not before.routes or before.has_replica != wanted.has_replica
+            self._files = RouteCertificates(wanted, self._own)
+            if not before.routes:
+                self._encrypted = uses_route_tls(self.settings, self._network)
+            await asyncio.to_thread(self._write)
+            await self.server.reconfigure(wanted, restart=needs_restart)
 
     async def explain_isolation(self) -> str:
         """Describe why the server may not reach the others at start, or what to do if it does."""
@@ -108,14 +131,14 @@ class RouteTlsManager:
         found = {f"{_ABOUT}/{address}": text for address, text in (await self._troubles()).items()}
         if self._encrypted and not self._is_member:
             found[_ABOUT] = CodedText("alarm_not_admitted")
-        missing = await missing_members(self._server.monitoring, self._names, self._settings.sp)
+        missing = await missing_members(self.server.monitoring, self._names, self.settings.sp)
         if missing and not found:
             found[_ABOUT] = CodedText("alarm_members_unreachable", members=", ".join(missing))
         return found
 
     async def _troubles(self) -> dict[str, CodedText]:
         """Return an alarm text for each failing route, by address."""
-        found = await asyncio.to_thread(find_route_errors, self._server.settings, self._renewed)
+        found = await asyncio.to_thread(find_route_errors, self.server.settings, self._renewed)
         return {
             address: CodedText("alarm_route_down", address=address, reason=why)
             for address, why in found.items()
@@ -123,11 +146,11 @@ class RouteTlsManager:
 
     def apply_settings(self, settings: NodeSettings) -> None:
         """Use these settings from now on. `run` applies them within LOOK_SECONDS."""
-        self._settings = settings
+        self.settings = settings
 
     async def _follow(self, members: frozenset[str]) -> dict[str, CodedText]:
         """Update the server's TLS files, and return the alarms by key."""
-        wanted = uses_route_tls(self._settings, self._network)
+        wanted = uses_route_tls(self.settings, self._network)
         changed = self._is_joining or members != self._members
         self._members, self._is_joining = members, False
         try:
@@ -138,7 +161,7 @@ class RouteTlsManager:
             elif wanted and (changed or self._files.renewal_is_due()):
                 await self._renew()
             elif not self._is_read:
-                self._is_read = self._server.reload()
+                self._is_read = self.server.reload()
         except OSError as error:
             self._is_joining = True  # forces a retry
             return {_ABOUT: CodedText("alarm_route_renewal", reason=error.strerror)}
@@ -150,7 +173,7 @@ class RouteTlsManager:
     async def _renew(self) -> None:
         await asyncio.to_thread(self._write)
         self._renewed = current_time()
-        self._is_read = self._server.reload()
+        self._is_read = self.server.reload()
 
     def _write(self) -> None:
         if self._encrypted:
@@ -164,7 +187,7 @@ class RouteTlsManager:
         if self._switched is None:
             return []
         try:
-            routes = (await fetch_monitoring(self._server.monitoring, "/routez")).get("routes") or ()
+            routes = (await fetch_monitoring(self.server.monitoring, "/routez")).get("routes") or ()
         except (OSError, ValueError):
             return []  # the watchdog reports a server that does not answer
         before = [r for r in routes if datetime.fromisoformat(str(r.get("start"))) < self._switched]

@@ -9,12 +9,6 @@ from node.pipeline.clients.settings_files import files_named_in
 from node.pipeline.inbound.client_changes import Clients
 from node.web.users.roster_entry import Entries
 
-TAKEN_OVER = (
-    "provider_bic",
-    "ledger.route_tls",
-    "page.",
-)  # the settings that reload without a restart; "page." is the whole section
-
 
 class SettingsChange(OutputModel):
     """One change that a reload finds. text: its description in a sentence.
@@ -114,8 +108,9 @@ def diff_keys(clients: Clients, loaded: Collection[str], added: Collection[str])
 
 def diff_node_settings(before: NodeSettings, after: NodeSettings) -> Iterator[SettingsChange]:
     """Yield the changed settings of node.toml. Most take effect only after a restart."""
+    left = set(_changed_names(merge_reloadable(before, after), after, {"clients"}))
     for name in _changed_names(before, after, {"clients"}):
-        needs_restart = not name.startswith(TAKEN_OVER)
+        needs_restart = name in left
         text = f"{name} in node.toml has changed{': needs a restart' if needs_restart else ''}"
         yield SettingsChange(
             what="setting", name=name, change="changed", needs_restart=needs_restart, text=text
@@ -127,6 +122,9 @@ def merge_reloadable(before: NodeSettings, after: NodeSettings) -> NodeSettings:
     ledger = before.ledger
     if isinstance(ledger, EmbeddedLedger) and isinstance(after.ledger, EmbeddedLedger):
         ledger = ledger.model_copy(update={"route_tls": after.ledger.route_tls})
+        if after.ledger.routes:  # the cluster port opens with the first route, and then stays where it is
+            host = ledger.host if ledger.routes else after.ledger.host
+            ledger = ledger.model_copy(update={"routes": after.ledger.routes, "host": host})
     page = after.page if before.page and after.page else before.page
     taken = {"provider_bic": after.provider_bic, "ledger": ledger, "page": page}
     return before.model_copy(update=taken).with_users(after.user_files)

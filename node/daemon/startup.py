@@ -3,26 +3,29 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager, closing, nullcontext
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, replace
 
 from adapters.secret_files import read_secret_text
 from canonical.contracts import CONTRACTS
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
 from node.consortium.nats.server import EmbeddedServer
+from node.consortium.nats.stream_settings import GROWN_REPLICAS
 from node.consortium.network.network_file import Network
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.setup.data_folder import STREAM, server_folder
 from node.consortium.setup.settings import EmbeddedLedger, ExternalLedger, NodeSettings, SettingsError
 from node.consortium.watchdog.disk import DiskThresholds
 from node.consortium.watchdog.external_server import ExternalWatchdog
+from node.consortium.watchdog.lone_cluster import find_hidden_stream
 from node.consortium.watchdog.own_server import EmbeddedWatchdog, WatchdogSettings
-from node.consortium.watchdog.relay_server import RelayWatchdog
+from node.consortium.watchdog.server_files import NatsStoreFiles
+from node.consortium.watchdog.state import WatchdogState
 from node.core.keys.keyring import KeyRing
 from node.core.keys.node_keys import NodeKeys, format_signing_key
 from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.store import STORE_FILE, Store, read_store
+from node.daemon.ledger_growth import LedgerGrowth
 from node.daemon.route_tls import RouteTlsManager
 from node.operations.recovery.generation import Generation, load_current_generation, name_for_generation
 from node.operations.recovery.stream_refill import may_create_stream, prepare_stream
@@ -46,9 +49,16 @@ class LedgerAttachment:
     """An open ledger with its server's watchdog, the intake gate and, if embedded, the route manager."""
 
     ledger: Ledger
-    guard: EmbeddedWatchdog | RelayWatchdog | ExternalWatchdog
+    guard: EmbeddedWatchdog | ExternalWatchdog
     gate: IntakeGate
     routes: RouteTlsManager | None
+    growth: LedgerGrowth
+
+    @property
+    def state(self) -> WatchdogState:
+        """The watchdog's state, with the ledger's redundancy."""
+        figures = {"replicas": self.growth.replicas, "failures_survived": self.growth.failures_survived}
+        return self.guard.state.model_copy(update=figures)
 
 
 @asynccontextmanager
@@ -76,14 +86,15 @@ async def attach_ledger(
             return tuple(member.sp for member in load_network_state(archive, network).now.members)
 
         guarded, chosen = _guarded(settings, network, members, generation), settings.ledger
-        guard: EmbeddedWatchdog | RelayWatchdog | ExternalWatchdog
+        guard: EmbeddedWatchdog | ExternalWatchdog
         routes: RouteTlsManager | None = None
         if isinstance(chosen, EmbeddedLedger):
-            own = server_settings(settings, chosen, network)
-            watch = partial(EmbeddedWatchdog, archived=archived, is_gone=is_gone)
-            guard = (watch if own.has_replica else RelayWatchdog)(own, guarded, accepting=gate.set)
-            routes = RouteTlsManager(settings, network, guard.server, ring.signing)
             is_new = read_ledger_head(archive).sequence == 0
+            own, guarded = _choose_role(
+                settings, chosen, network, guarded, is_rebuilt=may_make and not is_new
+            )
+            guard = EmbeddedWatchdog(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
+            routes = RouteTlsManager(settings, network, guard.server, ring.signing)
             routes.prepare(load_network_state(archive, network), is_new=is_new)
             access = _to_own(await stack.enter_async_context(guard.server))
         else:
@@ -96,7 +107,39 @@ async def attach_ledger(
         await _entered(ledger, routes, stack, store)
         await prepare_stream(ledger, path, generation)
         is_there.set()
-        yield LedgerAttachment(ledger, guard, gate, routes)
+        growth = LedgerGrowth(ledger, routes)
+        await growth.measure(members())
+        yield LedgerAttachment(ledger, guard, gate, routes, growth)
+
+
+def _choose_role(
+    settings: NodeSettings,
+    chosen: EmbeddedLedger,
+    network: Network,
+    guarded: WatchdogSettings,
+    *,
+    is_rebuilt: bool,
+) -> tuple[NatsServerSettings, WatchdogSettings]:
+    """Decide whether the server starts with a store, and may form a cluster alone. Raises SettingsError.
+
+    is_rebuilt: a new generation begins, so no server has a store yet.
+    """
+    own = server_settings(settings, chosen, network)
+    if network.lone_founder is not None and (problem := find_routes_problem(own, network)):
+        raise SettingsError(problem)
+    members = guarded.members() if is_rebuilt else ()
+    is_grown = len(members) >= GROWN_REPLICAS
+    has_store = NatsStoreFiles(own.directory, guarded.stream).exists
+    if chosen.invited and not has_store and not (is_grown and own.name in members):
+        own = replace(own, has_replica=False)
+    is_only_store = not is_grown if is_rebuilt else own.routes == (own.address,)
+    return own, replace(guarded, may_form_cluster=is_only_store)
+
+
+def find_routes_problem(server: NatsServerSettings, network: Network) -> str | None:
+    """Return an error text if the server's routes would hide the stream in its store."""
+    files = NatsStoreFiles(server.directory, server.stream or STREAM)
+    return find_hidden_stream(server, files, is_lone_founder=server.name == network.lone_founder)
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +208,7 @@ def _guarded(
         members=members,
         folder=settings.data_folder,
         disk=disk_marks(settings),
+        lone_founder=network.lone_founder,
     )
 
 

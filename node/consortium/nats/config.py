@@ -3,6 +3,7 @@
 render_server_config      normal operation as a cluster member
 render_isolated_config   the same store in isolation, to inspect its contents
 render_probe_config      in the cluster without a store, to query the peers while the own server is down
+render_forming_config    a temporary server that helps a stand-alone one become a cluster
 """
 
 import json
@@ -16,6 +17,7 @@ VERSION_MIN = (2, 15, 1)  # earlier, `sync_interval: always` is slow and damaged
 LOG_BYTES_MAX = 8 * 1024 * 1024
 LOG_FILES_MAX = 4
 USER = "yakujo"
+SYSTEM_USER = "system"
 ROUTE_FILE = "route.pem"
 
 _ANY_PORT = "127.0.0.1:-1"
@@ -23,7 +25,7 @@ _NOWHERE = "127.0.0.1:1"  # tcpmux (RFC 1078), on which nothing listens
 _STORE_MAX = "1PB"
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
-_ADDRESS = re.compile(r"[A-Za-z0-9_.:\[\]-]+:\d{1,5}")
+ADDRESS = re.compile(r"[A-Za-z0-9_.:\[\]-]+:\d{1,5}")
 _SECRET = re.compile(r"[A-Za-z0-9_-]{16,128}")
 
 
@@ -52,6 +54,11 @@ class NatsServerSettings:
     has_replica: bool = True
 
     @property
+    def address(self) -> str:
+        """The host and port at which other members' servers reach this one."""
+        return f"{self.cluster_host}:{self.cluster_port}"
+
+    @property
     def route_file(self) -> Path:
         """The file with the server's TLS key and certificate. Routes are encrypted if it exists."""
         return self.directory / ROUTE_FILE
@@ -69,7 +76,7 @@ def settings_problems(settings: NatsServerSettings) -> Iterator[str]:
     if settings.routes and not _SECRET.fullmatch(settings.cluster_secret):
         yield "the cluster secret is 16 to 128 letters, digits, _ and -"
     for route in settings.routes:
-        if not _ADDRESS.fullmatch(route):
+        if not ADDRESS.fullmatch(route):
             yield f"the route {route!r} is not host:port"
 
 
@@ -83,7 +90,7 @@ def render_server_config(settings: NatsServerSettings, password: str) -> str:
         *([_jetstream(settings)] if settings.has_replica else []),
     ]
     if settings.routes:
-        lines += _cluster(settings, f"{settings.cluster_host}:{settings.cluster_port}", settings.routes)
+        lines += _cluster(settings, settings.address, settings.routes)
     return _text(lines)
 
 
@@ -110,6 +117,19 @@ def render_probe_config(settings: NatsServerSettings, password: str) -> str:
         *_on_any_ports(settings),
         *_common(settings, "asking", password),
         *_cluster(settings, _ANY_PORT, settings.routes),
+    ]
+    return _text(lines)
+
+
+def render_forming_config(settings: NatsServerSettings, password: str) -> str:
+    """Return the text of forming.conf, for random loopback ports and with a user who may remove servers."""
+    lines = [
+        f"server_name: {_quoted(settings.name)}",
+        *_on_any_ports(settings),
+        *_common(settings, "forming", password),
+        f'accounts {{ "$SYS": {{ users: [{{ user: {SYSTEM_USER}, password: {_quoted(password)} }}] }} }}',
+        _jetstream(settings),
+        *_cluster(settings, _ANY_PORT, settings.routes or (_NOWHERE,)),
     ]
     return _text(lines)
 

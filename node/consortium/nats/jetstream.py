@@ -159,8 +159,14 @@ class JetStreamLedger:
 
     async def head(self) -> int:
         """Return the sequence of the stream's last block. Raises LedgerUnavailableError."""
-        info = await self._stream_info()
+        info = await self.stream_info()
         return int(info["state"]["last_seq"])
+
+    async def set_replicas(self, replicas: int) -> None:
+        """Have NATS copy the stream to this many servers. Raises LedgerUnavailableError."""
+        await self._api(
+            f"STREAM.UPDATE.{self._settings.stream}", stream_config(self._settings.stream, replicas)
+        )
 
     async def ask(self, sp: str, question: bytes) -> bytes:
         """Send an off-ledger request to a member and return its response. Raises LedgerUnavailableError."""
@@ -178,7 +184,7 @@ class JetStreamLedger:
 
     async def check(self) -> tuple[LedgerFinding, ...]:
         """Return the problems in the server's version and settings and in the stream's settings."""
-        info = await self._stream_info()
+        info = await self.stream_info()
         version, settings = self._client.connected_server_version, self._settings
         return (
             *check_server_version(f"{version.major}.{version.minor}.{version.patch}"),
@@ -238,7 +244,7 @@ class JetStreamLedger:
         """Create the stream if it is absent. Safe when several nodes do so at once."""
         name = self._settings.stream
         try:
-            await self._stream_info()
+            await self.stream_info()
         except JetStreamApiError as error:
             if error.code != _STREAM_NOT_FOUND:
                 raise
@@ -286,7 +292,8 @@ class JetStreamLedger:
         subject = f"ledger.{self._settings.sp}"
         return int((await self._request(subject, block, seconds, headers))["seq"])
 
-    async def _stream_info(self) -> dict[str, Any]:
+    async def stream_info(self) -> dict[str, Any]:
+        """Return the leader's STREAM.INFO response. Raises LedgerUnavailableError."""
         try:
             info = await self._api(f"STREAM.INFO.{self._settings.stream}", {})
         except JetStreamApiError as error:

@@ -44,22 +44,26 @@ log = structlog.get_logger(__name__)
 
 
 async def _nothing() -> None:
-    """Do nothing: the default `before_start` hook."""
+    """Do nothing: the default hook."""
 
 
 class EmbeddedServer:
     """A nats-server that is restarted whenever it exits; use with `async with`.
 
     settings: validated on entry. before_start: awaited before each start, which is abandoned on LedgerError,
-    NatsServerError or OSError. restarts: their count. trouble: why the last start failed; None after a
-    success.
+    NatsServerError or OSError. after_start: likewise, once it responds. restarts: their count. trouble: why
+    the last start failed; None after a success.
     """
 
     def __init__(
-        self, settings: NatsServerSettings, before_start: Callable[[], Awaitable[None]] = _nothing
+        self,
+        settings: NatsServerSettings,
+        before_start: Callable[[], Awaitable[None]] = _nothing,
+        after_start: Callable[[], Awaitable[None]] = _nothing,
     ) -> None:
         self.settings = settings
         self._before_start = before_start
+        self._after_start = after_start
         self._process: NatsProcess | None = None
         self._supervision: asyncio.Task[None] | None = None
         self._open = asyncio.Event()
@@ -139,6 +143,21 @@ class EmbeddedServer:
         self._process.reload()
         return True
 
+    async def reconfigure(self, settings: NatsServerSettings, *, restart: bool) -> None:
+        """Apply other settings by a reload or a restart. On an OSError the old ones stay in effect."""
+        before = self.settings
+        try:
+            if restart:
+                await self.fence()
+            self.settings = settings
+            self.reload()
+        except OSError:
+            self.settings = before
+            raise
+        finally:
+            if restart:
+                self.unfence()
+
     async def fence(self) -> None:
         """Stop the server, and keep it stopped until `unfence`."""
         self._open.clear()
@@ -174,6 +193,7 @@ class EmbeddedServer:
         await self._before_start()
         if self._open.is_set():  # nobody has fenced it meanwhile
             await process.start(self._greets, READY_SECONDS)
+            await self._after_start()
             self._ready, self.trouble = True, None
 
     async def _greets(self) -> None:

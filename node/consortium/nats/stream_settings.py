@@ -15,6 +15,7 @@ from node.core.ledger.ledger import LedgerFinding
 
 # Long enough for a retry after a change of leader. Later duplicates only cost space.
 DUPLICATE_WINDOW_SECONDS = 120
+GROWN_REPLICAS = 3  # of a stream that was founded with one, once the network has as many members
 
 REBUILD = "If most of the servers have lost their data for good, see `yakujo rebuild`"
 _MEND = "edit the stream, or create it again while it is empty"
@@ -76,6 +77,8 @@ def describe_lost_stream(name: str) -> str:
 
 def check_stream_config(config: Mapping[str, Any], name: str, replicas: int) -> tuple[LedgerFinding, ...]:
     """Return a finding for each setting in a stream's `config` that is unsafe for the ledger."""
+    if replicas == 1 and config.get("num_replicas") == GROWN_REPLICAS:
+        replicas = GROWN_REPLICAS
     findings = [
         LedgerFinding(f"stream {name}: {key} is {config.get(key, 'not set')}, must be {wanted}; {_MEND}")
         for key, wanted in stream_config(name, replicas).items()

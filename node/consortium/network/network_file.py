@@ -206,6 +206,11 @@ class Network(Canonical):
         """The name of the matching version that applies until the members vote for another."""
         return self.contract or FIRST_CONTRACT
 
+    @property
+    def lone_founder(self) -> str | None:
+        """Of a network file: the SP that founded it alone, if one did. Such a ledger gains replicas later."""
+        return self.members[0].sp if len(self.members) == self.replicas == 1 else None
+
     @cached_property
     def signing_keys(self) -> dict[str, Ed25519PublicKey]:
         """The members' keys by SP name."""

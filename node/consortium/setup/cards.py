@@ -7,12 +7,14 @@ import datetime
 import hashlib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Annotated
 
 from pydantic import Field, ValidationError
 
 from adapters.errors import YakujoError
 from canonical.base import Canonical
 from canonical.identifiers import Bic, Lei
+from node.consortium.nats.config import ADDRESS
 from node.consortium.network.founding_signatures import sign_delegation
 from node.consortium.network.loader import format_first_error
 from node.consortium.network.network_file import Delegation, Member
@@ -24,6 +26,7 @@ from node.core.keys.node_keys import NodeKeys, format_signing_key
 from node.core.ledger.block import SP_NAME
 
 CARD_FILE = "member.toml"
+ClusterAddress = Annotated[str, Field(pattern=f"^{ADDRESS.pattern}$")]
 
 
 class SetupError(YakujoError):
@@ -33,12 +36,14 @@ class SetupError(YakujoError):
 class MemberCard(Canonical):
     """An SP's public keys for the other members: its own, and those of its delegations by institution.
 
-    identity_keys: of the institutions that have signed their delegations.
+    identity_keys: of the institutions that have signed their delegations. address: of the SP's cluster
+    port, only in the card that `yakujo join` writes for the vote.
     """
 
     member: Member
     delegations: Mapping[Lei, Delegation]
     identity_keys: Mapping[Lei, str] = Field(default_factory=dict)
+    address: ClusterAddress | None = None
 
     def requested_delegation(self, lei: str) -> Delegation:
         """Return the delegation that the SP requests from an institution. Raises SetupError."""

@@ -50,8 +50,6 @@ def _written_time(given: object) -> object:
 
 TimeOfDay = Annotated[datetime.time, BeforeValidator(_written_time)]
 LOOPBACK = frozenset({"127.0.0.1", "localhost", "::1"})
-
-
 PROCESSES_USUAL_MAX = 8  # more would only wait for the writer
 
 
@@ -80,7 +78,8 @@ class EmbeddedLedger(SettingsModel):
     """Settings for a nats-server that the daemon runs itself. routes: "host:port" of peers' cluster ports.
 
     host: where the other members reach the cluster port. route_tls: whether the members' nats-servers encrypt
-    their connections; by default as in the network file.
+    their connections; by default as in the network file. invited: the server stores nothing until this SP is
+    one of at least three members.
     """
 
     kind: Literal["embedded"]
@@ -90,6 +89,7 @@ class EmbeddedLedger(SettingsModel):
     monitor_port: Port
     routes: tuple[str, ...] = ()
     route_tls: bool | None = None
+    invited: bool | None = None
     cluster_secret_file: Path
 
 

@@ -2,6 +2,7 @@
 
 own_server                     the watchdog of the nats-server that this node runs
 start_check                    checks of that server's store and peers before each start
+lone_cluster                   turns a lone founder's server into a cluster that others can join
 verified_files                 checksums of finished block files in batches, which shorten a start
 server_snapshot, block_files   checks while the server runs
 external_server                the watchdog of an externally managed nats-server

@@ -16,9 +16,10 @@ import structlog
 
 from node.consortium.nats.config import NatsServerSettings
 from node.consortium.nats.server import EmbeddedServer
-from node.consortium.nats.stream_settings import describe_lost_stream, report_foreign_streams
+from node.consortium.nats.stream_settings import GROWN_REPLICAS, describe_lost_stream, report_foreign_streams
 from node.consortium.watchdog.block_files import BlockFileScan
 from node.consortium.watchdog.disk import DiskThresholds, DiskWatch
+from node.consortium.watchdog.lone_cluster import form_lone_cluster, wake_lone_cluster
 from node.consortium.watchdog.server_files import NatsStoreFiles
 from node.consortium.watchdog.server_snapshot import ServerSnapshot, missing_members, poll_server
 from node.consortium.watchdog.start_check import LedgerDamagedError, StartCheck, StoreDamage
@@ -47,7 +48,8 @@ class WatchdogSettings:
     """The settings of a nats-server's watchdog.
 
     stream, replicas: of the ledger. members: returns the current members' server names, which are the SPs'
-    names. folder: the node's data folder. disk: the free space thresholds.
+    names. folder: the node's data folder. disk: the free space thresholds. lone_founder: as in the network
+    file. may_form_cluster: no other server has a store, so the founder may form a cluster without one too.
     """
 
     stream: str
@@ -55,6 +57,8 @@ class WatchdogSettings:
     members: Callable[[], tuple[str, ...]]
     folder: Path
     disk: DiskThresholds = field(default_factory=DiskThresholds)
+    lone_founder: str | None = None
+    may_form_cluster: bool = False
 
 
 def _ignored(_: bool) -> None:  # noqa: FBT001 - callback signature
@@ -66,7 +70,7 @@ class EmbeddedWatchdog:
 
     archived: returns the last sequence in this node's archive, or 0 if the stream may not exist yet.
     accepting: called with False when the disk is low and True when it recovers. is_gone: returns whether the
-    servers report that the stream does not exist.
+    servers report that the stream does not exist. A server without a replica has no store to check.
     """
 
     def __init__(
@@ -87,7 +91,7 @@ class EmbeddedWatchdog:
         self._admission = StartCheck(
             server,
             self._store,
-            replicas=settings.replicas,
+            replicas=self._count_replicas,
             members=settings.members,
             archived=archived,
             report=self._report,
@@ -100,7 +104,7 @@ class EmbeddedWatchdog:
         self._silent, self._down, self._ill = ProblemTimer(), ProblemTimer(), ProblemTimer()
         self._behind, self._groupless, self._gone = ProblemTimer(), ProblemTimer(), ProblemTimer()
         self._together = ProblemTimer()
-        self.server = EmbeddedServer(server, self._admission.prepare_start)
+        self.server = EmbeddedServer(server, self._prepare_start, self._finish_start)
 
     @property
     def state(self) -> WatchdogState:
@@ -115,14 +119,40 @@ class EmbeddedWatchdog:
             self._disk.poll()
             if self._admission.hopeless is not None:
                 raise self._admission.hopeless
-            if self.server.ready and loop.time() >= next_look:
+            has_replica = self.server.settings.has_replica
+            if self.server.ready and not has_replica:
+                self._report.say(ServerCondition.WELL, "it only routes, and keeps no replica")
+            elif self.server.ready and loop.time() >= next_look:
                 await self._poll(loop.time())
                 is_quick = self._report.word in {ServerCondition.RESYNCHRONISING, ServerCondition.CHECKING}
                 next_look = loop.time() + (TICK_SECONDS if is_quick else POLL_SECONDS)
-            if self.server.ready and self._report.word is ServerCondition.WELL:
+            if has_replica and self.server.ready and self._report.word is ServerCondition.WELL:
                 await self._scan_next_file(loop.time())
             self._report_start_failure(loop.time())
             await asyncio.sleep(TICK_SECONDS)
+
+    def _count_replicas(self) -> int:
+        """Return the stream's replica count, which in a network founded alone follows the membership."""
+        if self._settings.lone_founder is None or len(self._settings.members()) < GROWN_REPLICAS:
+            return max(self._settings.replicas, self._store.read_replicas() or 1)
+        return self._store.read_replicas() or GROWN_REPLICAS
+
+    def _is_founder_with_routes(self) -> bool:
+        return self._own == self._settings.lone_founder and bool(self.server.settings.routes)
+
+    async def _prepare_start(self) -> None:
+        server = self.server.settings
+        if not server.has_replica:
+            return
+        is_blank = self._settings.may_form_cluster and not self._store.is_clustered and not self._archived()
+        if self._is_founder_with_routes() and (self._store.is_standalone or is_blank):
+            await form_lone_cluster(server, self._store)
+        self._admission.apply_settings(server)
+        await self._admission.prepare_start()
+
+    async def _finish_start(self) -> None:
+        if self._is_founder_with_routes() and self._count_replicas() == 1:
+            await wake_lone_cluster(self.server.settings, self._settings.stream)
 
     def _report_start_failure(self, now: float) -> None:
         """Escalate a server that keeps failing to start, unless the cause is already reported."""

@@ -7,6 +7,7 @@
 The server must be stopped for everything but reading.
 """
 
+import json
 import shutil
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -45,6 +46,28 @@ class NatsStoreFiles:
     def exists(self) -> bool:
         """Whether a server has ever stored anything here."""
         return self.root.is_dir()
+
+    @property
+    def metadata(self) -> Path:
+        """The folder of the Raft groups, which only a clustered server has."""
+        return self.root / "$SYS"
+
+    @property
+    def is_clustered(self) -> bool:
+        """Whether the store belongs to a cluster."""
+        return (self.metadata / "_js_").is_dir()
+
+    @property
+    def is_standalone(self) -> bool:
+        """Whether the store has a stream that was created outside a cluster."""
+        return self.read_replicas() == 1 and not self.is_clustered
+
+    def read_replicas(self) -> int | None:
+        """Return the stored stream's replica count; None if there is no readable stream."""
+        try:
+            return int(json.loads(self.blocks.with_name("meta.inf").read_bytes())["num_replicas"])
+        except (OSError, ValueError, KeyError):
+            return None
 
     def block_files(self) -> list[Path]:
         """Return the stream's block files, oldest first."""

@@ -59,7 +59,7 @@ class StoreDamage:
 class StartCheck:
     """The check that decides whether the embedded nats-server may start from its store.
 
-    replicas: of the stream. members: returns all members' server names. archived: returns the last sequence
+    replicas, members, archived: return the stream's count, all members' server names, and the last sequence
     in this node's archive, or 0 if the stream may not exist yet. hopeless: the error, once an operator is
     needed. verified: the block files that a start need not read.
     """
@@ -69,7 +69,7 @@ class StartCheck:
         settings: NatsServerSettings,
         store: NatsStoreFiles,
         *,
-        replicas: int,
+        replicas: Callable[[], int],
         members: Callable[[], tuple[str, ...]],
         archived: Callable[[], int],
         report: WatchdogReport,
@@ -83,6 +83,11 @@ class StartCheck:
         self._condemned: StoreDamage | None = None
         self.verified = VerifiedFiles(settings, store)
         self.hopeless: LedgerDamagedError | None = None
+
+    def apply_settings(self, settings: NatsServerSettings) -> None:
+        """Examine the store and query the peers with these settings from now on."""
+        if settings != self._settings:
+            self._settings, self.verified = settings, VerifiedFiles(settings, self._store)
 
     async def prepare_start(self) -> None:
         """Examine the server's store, move damaged parts aside, and return once the server may start.
@@ -104,7 +109,7 @@ class StartCheck:
         """Mark the store as unfit to start from. Raises LedgerDamagedError if it is the only replica."""
         self._condemned = verdict
         self._report.fenced += 1
-        if self._replicas == 1:
+        if self._replicas() == 1:
             text = (
                 "the server's copy of the ledger is damaged, so the server stays stopped: "
                 f"{verdict.reason}. {REBUILD}"
@@ -135,7 +140,7 @@ class StartCheck:
         self._report.sequence = last
         if found.copy is None and len(self._members()) > 1:
             return None  # another member may hold the stream, which the node compares with its archive
-        if self._replicas == 1 and last < archived:
+        if self._replicas() == 1 and last < archived:
             return StoreDamage(f"it ends at block {last}, but this node has archived {archived}", whole=False)
         return None
 
@@ -167,7 +172,7 @@ class StartCheck:
                 others = await query_peers(self._settings, self._store.stream)
                 members = {*self._members()} - {self._settings.name}
                 found = find_resync_obstacle(
-                    others, members=members, replicas=self._replicas, archived=self._archived()
+                    others, members=members, replicas=self._replicas(), archived=self._archived()
                 )
                 if found is None:
                     return others

@@ -35,7 +35,8 @@ class WatchdogState(BaseModel):
     since, written: when this state began and was last checked, in seconds since 1970. looks: the number of
     polls. fenced, resynchronised, restarted: how often each happened since the node started. sequence: the
     last one in the server's copy, if known. target: the sequence that a resynchronisation must reach.
-    free_bytes, used_percent: of the ledger's fullest file system.
+    free_bytes, used_percent: of the ledger's fullest file system. replicas, failures_survived: the stream's
+    replica count, and how many more hosts may fail before the ledger stops; None if no leader responds.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
@@ -52,6 +53,8 @@ class WatchdogState(BaseModel):
     target: int | None = None
     free_bytes: int | None = None
     used_percent: int | None = None
+    replicas: int | None = None
+    failures_survived: int | None = None
 
 
 class WatchdogReport:

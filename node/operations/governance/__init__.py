@@ -8,5 +8,6 @@ security_rows               reads kind and coupon terms from a row of a list of 
 documents                   the documents that two sides agree on by an act
 act_submission              puts an act on the ledger and waits for its outcome
 decisions, membership       report proposals, decisions, members and institutions
+candidates                  let a new member catch up before the deciding vote
 key_grants                  grant past days to an auditor or an institution's next service provider
 """

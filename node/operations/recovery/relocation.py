@@ -10,22 +10,15 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-import nats
-import nats.errors
-from nats.aio.client import Client
-from tenacity import retry, retry_if_exception_type, stop_after_attempt, wait_fixed
-
-from adapters.secret_files import read_secret_text
-from node.consortium.nats.config import USER
 from node.consortium.network_state.replay import load_network_state
 from node.consortium.setup.cards import SetupError
 from node.consortium.setup.data_folder import STREAM
-from node.consortium.setup.settings import EmbeddedLedger, NodeSettings
+from node.consortium.setup.server_access import send_request
+from node.consortium.setup.settings import NodeSettings
 from node.core.ledger.ledger import LedgerUnavailableError
 from node.operations.recovery.generation import load_current_generation, name_for_generation
 from node.reporting.inspection.store_reader import open_reader
 
-REQUEST_SECONDS = 5.0
 MOVE_SECONDS = 600.0
 LOOK_SECONDS = 0.5
 
@@ -92,45 +85,11 @@ async def _copies(settings: NodeSettings, stream: str) -> StreamReplicas:
 
 async def _request(settings: NodeSettings, subject: str, body: dict[str, Any]) -> dict[str, Any]:
     """Send a JetStream API request. Raises SetupError on an error, LedgerUnavailableError on silence."""
-    servers, user, password = _access(settings)
-    try:
-        client = await _connect(servers, user, password)
-        try:
-            message = await client.request(
-                f"$JS.API.{subject}", json.dumps(body).encode(), timeout=REQUEST_SECONDS
-            )
-        finally:
-            await client.close()
-    except (nats.errors.Error, OSError, TimeoutError) as error:
-        raise LedgerUnavailableError(
-            f"the ledger does not answer: {error}. Check that the node runs"
-        ) from error
-    answer: dict[str, Any] = json.loads(message.data)
+    raw = await send_request(settings, f"$JS.API.{subject}", json.dumps(body).encode())
+    answer: dict[str, Any] = json.loads(raw)
     if "error" in answer:
         said = answer["error"].get("description", "no reason given")
         raise SetupError(
             f"the servers reject it: {said}. Check that another member's server can take the copy over"
         )
     return answer
-
-
-@retry(
-    retry=retry_if_exception_type((nats.errors.Error, OSError)),
-    stop=stop_after_attempt(2),
-    wait=wait_fixed(LOOK_SECONDS),
-    reraise=True,
-)
-async def _connect(servers: list[str], user: str, password: str) -> Client:
-    """Log in, twice if needed: a server reloads soon after a removal, which ends a login in progress."""
-    return await nats.connect(
-        servers, user=user, password=password, allow_reconnect=False, connect_timeout=REQUEST_SECONDS
-    )
-
-
-def _access(settings: NodeSettings) -> tuple[list[str], str, str]:
-    """Return the servers, user and password of this node's ledger connection."""
-    chosen = settings.ledger
-    if isinstance(chosen, EmbeddedLedger):
-        password = settings.data_folder / "nats" / "client.password"
-        return [f"nats://127.0.0.1:{chosen.client_port}"], USER, read_secret_text(password)
-    return list(chosen.servers), chosen.user, read_secret_text(chosen.password_file)

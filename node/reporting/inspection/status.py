@@ -15,6 +15,7 @@ from adapters.clock import current_time, epoch_seconds
 from adapters.link import RefusedLogon, SessionStatus
 from adapters.messages import CodedText, code_of
 from canonical.result import Awaited
+from node.consortium.nats.stream_settings import GROWN_REPLICAS
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.consortium.network_state.rules_consent import list_unsigned_rules
 from node.consortium.setup.data_folder import is_fresh_from_backup, is_running
@@ -334,6 +335,8 @@ def _pulse_findings(view: StoreReader, pulse: Heartbeat | None, *, running: bool
     guard = pulse.guard if pulse else None
     if guard is not None and guard.word in GRAVE:
         yield CodedText("finding_watchdog", state=guard.word.value, reason=guard.text)
+    if guard is not None and guard.replicas == 1 and len(view.register.now.members) >= GROWN_REPLICAS:
+        yield CodedText("finding_one_replica")
 
 
 def _settings_findings(

@@ -1,0 +1,174 @@
+"""`yakujo invite` and `yakujo join`, and the steps before a vote to admit a member."""
+
+import asyncio
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from node.cli.options import HERE, Folder, PassphraseFile, ask_if_missing
+from node.cli.prose import print_prose
+from node.consortium.network.act import AdmitMember
+from node.consortium.network.act_descriptions import fingerprint
+from node.consortium.network.loader import load_network
+from node.consortium.setup.cards import SetupError, load_card, validate_sp_name
+from node.consortium.setup.data_folder import is_running
+from node.consortium.setup.ledger_section import update_ledger_section
+from node.consortium.setup.lone_network import NewProvider, check_host, is_wildcard
+from node.consortium.setup.node_folder import NODE_FILE
+from node.consortium.setup.settings import LOOPBACK, EmbeddedLedger, NodeSettings, load_without_clients
+from node.consortium.setup.trial import FIRST_PORT
+from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
+from node.daemon.ports import ListeningPort
+from node.operations.governance.act_submission import build_act_entries
+from node.operations.governance.candidates import is_deciding_vote, trust_candidate, wait_for_candidate
+from node.operations.recovery.invitation import accept_invitation, read_invitation, write_invitation
+from node.pipeline.replica.replica import read_ledger_head
+from node.reporting.inspection.store_reader import open_reader
+
+ASK_SECONDS_MIN = 3.0
+
+Host = Annotated[
+    str | None,
+    typer.Option(metavar="ADDRESS", help="Where other members reach this machine.", show_default=False),
+]
+
+
+def invite(
+    sp: Annotated[str, typer.Argument(metavar="SP", help="The new provider's name.", show_default=False)],
+    folder: Folder = HERE,
+    *,
+    host: Host = None,
+    output: Annotated[
+        Path | None,
+        typer.Option(
+            metavar="FILE", help="The file to write; by default SP.invitation.toml.", show_default=False
+        ),
+    ] = None,
+) -> None:
+    """Write an invitation with which another provider sets up its node.
+
+    The file contains the cluster's secret: hand it over like a password. A lone provider's first invitation
+    opens its cluster port, which pauses answers for some seconds; clients stay connected. A running node
+    reloads its settings. The command can be repeated.
+    """
+    path = output or Path(f"{sp}.invitation.toml")
+    if path.exists():
+        read_invitation(path)  # no other file is overwritten
+    settings = load_without_clients(folder / NODE_FILE)
+    with open_reader(settings) as view:
+        if view.register.is_member(validate_sp_name(sp)):
+            raise SetupError(f"{sp} is already a member: choose another name")
+    ledger = _embedded(settings)
+    if not ledger.routes:
+        _open_cluster_port(folder, settings, host)
+    elif host not in {None, ledger.host}:
+        raise SetupError(f"the cluster port is already open at {ledger.host}: leave out --host")
+    settings = load_without_clients(folder / NODE_FILE)
+    _reload(settings)
+    write_invitation(path, sp, settings, _embedded(settings))
+    print_prose(f"Wrote {path}. Hand it over like a password.")
+    print_prose(f"network id {view.network.id.hex()}")
+    print_prose(f"Next: open port {ledger.cluster_port} to {sp}, which runs `yakujo join`.")
+
+
+def join(
+    invitation: Annotated[
+        Path, typer.Argument(metavar="INVITATION", help="The file from `yakujo invite`.", show_default=False)
+    ],
+    folder: Folder = HERE,
+    *,
+    host: Host = None,
+    bic: Annotated[str | None, typer.Option(help="This provider's BIC.", show_default=False)] = None,
+    port: Annotated[
+        int,
+        typer.Option(min=1024, max=65_533, help="The first of three ports; members connect to the second."),
+    ] = FIRST_PORT,
+    passphrase_file: PassphraseFile = None,
+) -> None:
+    """Create a node from an invitation, and the card that the members vote for.
+
+    At a terminal the command asks for missing values. It can be repeated, and keeps the keys that it made.
+    """
+    found = read_invitation(invitation)
+    bic = ask_if_missing(bic, "--bic", "this provider's BIC")
+    host = ask_if_missing(host, "--host", "the address at which other members reach this machine")
+    provider = NewProvider(found.sp, bic, host, port, passphrase_file)
+    card = accept_invitation(folder, found, provider)
+    print_prose(f"Made the node of {found.sp} in {folder}.")
+    print_prose(f"network id {found.network.id.hex()}")
+    print_prose(f"{found.sp} signs with the key {fingerprint(load_card(card).member.signing_key)}")
+    print_prose(
+        f"Next: open {provider.address} to the members, and start `yakujo run {folder}`. "
+        f"Send {card} to the members, who vote with `yakujo admit`."
+    )
+
+
+def prepare_admission(folder: Path, act: AdmitMember, address: str | None, wait_seconds: float) -> None:
+    """Add a route to a candidate, and before the deciding vote wait until it has caught up.
+
+    address: from the card of `yakujo join`. Raises SetupError, ActSubmissionError.
+    """
+    settings = load_without_clients(folder / NODE_FILE)
+    ledger, sp = settings.ledger, act.member.sp
+    with open_reader(settings) as view:
+        if not isinstance(ledger, EmbeddedLedger) or not (address or view.network.lone_founder):
+            return
+        build_act_entries(view, [act], None)  # rejects a vote without effect
+        is_deciding = is_deciding_vote(view.register, act, settings.sp)
+        sequence = read_ledger_head(view.connection).sequence
+    if not ledger.routes:
+        text = f"{sp} cannot reach this node, yet every later vote would need it: see `yakujo invite`"
+        if is_running(settings.data_folder):
+            raise SetupError(text)
+        print_prose(text, stderr=True)  # a stopped node may get its routes before it starts
+        return
+    if is_deciding:
+        reported = _wait_until_caught_up(settings, act, sequence, wait_seconds)
+        address = address or reported
+    if address and not is_wildcard(address.rpartition(":")[0]):
+        if address not in ledger.routes:
+            update_ledger_section(folder / NODE_FILE, {"routes": [*ledger.routes, address]})
+        _reload(settings)
+
+
+def _wait_until_caught_up(settings: NodeSettings, act: AdmitMember, sequence: int, seconds: float) -> str:
+    """Let the candidate connect, and return its address once it has applied block `sequence`."""
+    sp = act.member.sp
+    if not is_running(settings.data_folder):
+        raise SetupError(f"{sp} must catch up with this node before the deciding vote: start the node")
+    trust_candidate(settings.data_folder, act.member)
+    report = asyncio.run(wait_for_candidate(settings, act.member, sequence, max(seconds, ASK_SECONDS_MIN)))
+    if report is None:
+        raise SetupError(
+            f"{sp} has not caught up with the ledger, so no vote was cast. Check that its node runs this "
+            "release and reaches the members' cluster ports, then repeat this command"
+        )
+    return report.address
+
+
+def _embedded(settings: NodeSettings) -> EmbeddedLedger:
+    if not isinstance(settings.ledger, EmbeddedLedger):
+        raise SetupError("this node's nats-server is external: add a member with `yakujo init --member`")
+    return settings.ledger
+
+
+def _open_cluster_port(folder: Path, settings: NodeSettings, host: str | None) -> None:
+    """Give a lone founder's server a route to itself, with encryption unless node.toml turns it off."""
+    ledger = _embedded(settings)
+    if load_network(settings.network_file).lone_founder != settings.sp:
+        raise SetupError("routes under [ledger] is empty: list the members' cluster ports there first")
+    known = None if ledger.host in LOOPBACK else ledger.host
+    host = ask_if_missing(host or known, "--host", "the address at which other members reach this machine")
+    check_host(host)
+    if problem := ListeningPort(host, ledger.cluster_port, "cluster_port under [ledger]").why_taken():
+        raise SetupError(problem)
+    routes, is_encrypted = [f"{host}:{ledger.cluster_port}"], ledger.route_tls is not False
+    update_ledger_section(folder / NODE_FILE, {"host": host, "routes": routes, "route_tls": is_encrypted})
+
+
+def _reload(settings: NodeSettings) -> None:
+    if not is_running(settings.data_folder):
+        return
+    if refused := send_command(settings, OperatorCommand(word=READ_AGAIN)).refused:
+        raise SetupError("\n".join((*refused, "correct this, and repeat the command")))
