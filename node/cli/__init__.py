@@ -26,8 +26,7 @@ from node.core.base.version import describe_version
 COMMAND_MODULES = {
     "approve": "decisions",
     "withdraw": "decisions",
-    "invite": "joining",
-    "join": "joining",
+    "join": "invite",
     "admit": "votes",
     "remove": "votes",
     "replace-key": "votes",

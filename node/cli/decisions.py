@@ -9,7 +9,7 @@ from rich.console import Console
 from adapters.secret_files import read_secret
 from node.cli.change_review import DryRun, Replace, Review
 from node.cli.governance_submit import submit_and_exit
-from node.cli.joining import prepare_admission
+from node.cli.invite import prepare_admission
 from node.cli.options import (
     HERE,
     PATIENCE,

@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from node.cli.governance_submit import submit_and_exit
-from node.cli.joining import prepare_admission
+from node.cli.invite import prepare_admission
 from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
 from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
 from node.consortium.setup.cards import load_card, validate_sp_name

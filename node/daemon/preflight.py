@@ -102,7 +102,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
         rest = [*_without_secret(settings), *_ports(settings), *_catch_os_error("data", _disk(settings))]
         return [*checks, _error("network", f"{error}. Keys and clients can be checked then"), *rest]
     try:
-        register = _register(settings, network)
+        register = load_known_state(settings, network)
     except StoreDowngradedError as error:
         return [*checks, _error("data", error)]
     except StoreOutdatedError as error:  # the network's membership is in the store
@@ -208,7 +208,7 @@ def _network(network: Network) -> Iterator[PreflightCheck]:
         )
 
 
-def _register(settings: NodeSettings, network: Network) -> NetworkState:
+def load_known_state(settings: NodeSettings, network: Network) -> NetworkState:
     """Load the network state from the store, or return the founding state if there is no store."""
     path = settings.data_folder / STORE_FILE
     if not path.exists():

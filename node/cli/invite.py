@@ -20,6 +20,7 @@ from node.consortium.setup.settings import LOOPBACK, EmbeddedLedger, NodeSetting
 from node.consortium.setup.trial import FIRST_PORT
 from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_command
 from node.daemon.ports import ListeningPort
+from node.daemon.preflight import load_known_state
 from node.operations.governance.act_submission import build_act_entries
 from node.operations.governance.candidates import is_deciding_vote, trust_candidate, wait_for_candidate
 from node.operations.recovery.invitation import accept_invitation, read_invitation, write_invitation
@@ -56,9 +57,9 @@ def invite(
     if path.exists():
         read_invitation(path)  # no other file is overwritten
     settings = load_without_clients(folder / NODE_FILE)
-    with open_reader(settings) as view:
-        if view.register.is_member(validate_sp_name(sp)):
-            raise SetupError(f"{sp} is already a member: choose another name")
+    network = load_network(settings.network_file)
+    if load_known_state(settings, network).is_member(validate_sp_name(sp)):
+        raise SetupError(f"{sp} is already a member: choose another name")
     ledger = _embedded(settings)
     if not ledger.routes:
         _open_cluster_port(folder, settings, host)
@@ -68,7 +69,7 @@ def invite(
     _reload(settings)
     write_invitation(path, sp, settings, _embedded(settings))
     print_prose(f"Wrote {path}. Hand it over like a password.")
-    print_prose(f"network id {view.network.id.hex()}")
+    print_prose(f"network id {network.id.hex()}")
     print_prose(f"Next: open port {ledger.cluster_port} to {sp}, which runs `yakujo join`.")
 
 
