@@ -27,7 +27,7 @@ from node.operations.recovery.generation import (
 )
 
 
-class Invitation(BaseModel):
+class MemberInvitation(BaseModel):
     """A member's invitation to the provider `sp`. It grants no vote, and no access to encrypted routes."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -44,7 +44,7 @@ def write_invitation(path: Path, sp: str, settings: NodeSettings, ledger: Embedd
     """Write an invitation that only its owner can read."""
     network = load_network(settings.network_file)
     own = () if is_wildcard(ledger.host) else (f"{ledger.host}:{ledger.cluster_port}",)
-    invitation = Invitation(
+    invitation = MemberInvitation(
         sp=sp,
         cluster_secret=read_secret_text(ledger.cluster_secret_file).strip(),
         routes=tuple(dict.fromkeys((*own, *ledger.routes))),
@@ -55,10 +55,10 @@ def write_invitation(path: Path, sp: str, settings: NodeSettings, ledger: Embedd
     write_toml_data(path, invitation.model_dump(mode="json", exclude_none=True))
 
 
-def read_invitation(path: Path) -> Invitation:
+def read_invitation(path: Path) -> MemberInvitation:
     """Read an invitation and verify the founders' signatures. Raises SetupError."""
     try:
-        invitation = Invitation.model_validate(read_toml(path, SetupError))
+        invitation = MemberInvitation.model_validate(read_toml(path, SetupError))
     except ValidationError:  # its text could quote the secret
         raise SetupError(f"{path} is not an invitation: name the file that `yakujo invite` wrote") from None
     if fault := next(signature_faults(invitation.network), None):
@@ -66,7 +66,7 @@ def read_invitation(path: Path) -> Invitation:
     return invitation
 
 
-def accept_invitation(folder: Path, invitation: Invitation, provider: NewProvider) -> Path:
+def accept_invitation(folder: Path, invitation: MemberInvitation, provider: NewProvider) -> Path:
     """Create the invited node, or complete an earlier attempt; return its card for the vote."""
     if provider.address in invitation.routes:
         raise SetupError(f"{provider.address} is a member's address: give another --host or --port")
@@ -84,7 +84,7 @@ def accept_invitation(folder: Path, invitation: Invitation, provider: NewProvide
     return card
 
 
-def _has_joined(folder: Path, invitation: Invitation, provider: NewProvider) -> bool:
+def _has_joined(folder: Path, invitation: MemberInvitation, provider: NewProvider) -> bool:
     settings = load_without_clients(folder / NODE_FILE)
     return (
         (settings.sp, settings.provider_bic) == (provider.sp, provider.bic)
