@@ -22,7 +22,12 @@ from node.daemon.operator_commands import READ_AGAIN, OperatorCommand, send_comm
 from node.daemon.ports import ListeningPort
 from node.daemon.preflight import load_known_state
 from node.operations.governance.act_submission import build_act_entries
-from node.operations.governance.candidates import is_deciding_vote, trust_candidate, wait_for_candidate
+from node.operations.governance.candidates import (
+    is_deciding_vote,
+    list_voters,
+    trust_candidate,
+    wait_for_candidate,
+)
 from node.operations.recovery.invitation import accept_invitation, read_invitation, write_invitation
 from node.pipeline.replica.replica import read_ledger_head
 from node.reporting.inspection.store_reader import open_reader
@@ -101,7 +106,7 @@ def join(
     print_prose(f"{found.sp} signs with the key {fingerprint(load_card(card).member.signing_key)}")
     print_prose(
         f"Next: open {provider.address} to the members, and start `yakujo run {folder}`. "
-        f"Send {card} to the members, who vote with `yakujo admit`."
+        f"Send {card} to the members, who vote with `yakujo admit`. The node waits until then."
     )
 
 
@@ -120,14 +125,35 @@ def prepare_admission(folder: Path, act: AdmitMember, address: str | None, wait_
         sequence = read_ledger_head(view.connection).sequence
     if not ledger.routes:
         text = f"{sp} cannot reach this node, yet every later vote would need it: see `yakujo invite`"
-        if is_running(settings.data_folder):
+        if address or is_running(settings.data_folder):
             raise SetupError(text)
         print_prose(text, stderr=True)  # a stopped node may get its routes before it starts
         return
     if is_deciding:
         reported = _wait_until_caught_up(settings, act, sequence, wait_seconds)
         address = address or reported
-    if address and not is_wildcard(address.rpartition(":")[0]):
+    if address:
+        _add_route(folder, settings, address)
+
+
+def repeat_admission(folder: Path, act: AdmitMember, address: str) -> str | None:
+    """If this member's vote is cast or needless, only add the route, and return what to report."""
+    settings, sp = load_without_clients(folder / NODE_FILE), act.member.sp
+    with open_reader(settings) as view:
+        state = view.register
+    if act.member in state.now.members:
+        text = f"{sp} is already a member."
+    elif settings.sp in list_voters(state, act) and not is_deciding_vote(state, act, settings.sp):
+        text = f"{settings.sp} has already voted for {sp}, which needs more votes."
+    else:
+        return None
+    _add_route(folder, settings, address)
+    return text
+
+
+def _add_route(folder: Path, settings: NodeSettings, address: str) -> None:
+    ledger = settings.ledger
+    if isinstance(ledger, EmbeddedLedger) and ledger.routes and not is_wildcard(address.rpartition(":")[0]):
         if address not in ledger.routes:
             update_ledger_section(folder / NODE_FILE, {"routes": [*ledger.routes, address]})
         _reload(settings)
@@ -139,6 +165,7 @@ def _wait_until_caught_up(settings: NodeSettings, act: AdmitMember, sequence: in
     if not is_running(settings.data_folder):
         raise SetupError(f"{sp} must catch up with this node before the deciding vote: start the node")
     trust_candidate(settings.data_folder, act.member)
+    print_prose(f"Waiting until the node of {sp} has read the ledger.", stderr=True)
     report = asyncio.run(wait_for_candidate(settings, act.member, sequence, max(seconds, ASK_SECONDS_MIN)))
     if report is None:
         raise SetupError(

@@ -109,10 +109,13 @@ def _lines(found: NodeStatus, clock: MarketClock) -> list[tuple[str, str]]:
 
 
 def _redundancy(found: NodeStatus) -> str:
-    if found.guard is None or (count := found.guard.failures_survived) is None:
-        return "unknown while this node does not reach the ledger"
-    replicas = "1 replica" if found.guard.replicas == 1 else f"{found.guard.replicas} replicas"
-    return f"{replicas}, the ledger survives {count or 'no'} host {'failures' if count > 1 else 'failure'}"
+    measured = found.guard.failures_survived if found.guard else None
+    replicas = (found.guard.replicas if found.guard else None) or found.replicas
+    if replicas == 1:
+        return "1 replica, the ledger survives no host failure"
+    count = replicas // 2 if measured is None else measured
+    failures = f"{count or 'no'} host {'failures' if count > 1 else 'failure'}"
+    return f"{replicas} replicas, the ledger survives {'at most ' if measured is None else ''}{failures}"
 
 
 def _disk(disk: DiskStatus) -> str:

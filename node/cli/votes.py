@@ -6,8 +6,9 @@ from typing import Annotated
 import typer
 
 from node.cli.governance_submit import submit_and_exit
-from node.cli.invite import prepare_admission
+from node.cli.invite import prepare_admission, repeat_admission
 from node.cli.options import HERE, PATIENCE, AsJson, Folder, NoWait, Wait, load_node_settings
+from node.cli.prose import print_prose
 from node.consortium.network.act import AdmitMember, RemoveMember, ReplaceMemberKey
 from node.consortium.setup.cards import load_card, validate_sp_name
 
@@ -33,6 +34,9 @@ def admit(
     """
     candidate = load_card(card)
     act = AdmitMember(member=candidate.member)
+    if candidate.address and (text := repeat_admission(folder, act, candidate.address)) and not as_json:
+        print_prose(text)
+        return
     prepare_admission(folder, act, candidate.address, 0 if no_wait else wait)
     submit_and_exit(load_node_settings(folder), act, 0 if no_wait else wait, as_json=as_json)
 

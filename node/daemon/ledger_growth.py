@@ -61,7 +61,7 @@ class LedgerGrowth:
                     trouble = str(error)
                 await asyncio.sleep(POLL_SECONDS)
 
-    async def measure(self, members: Sequence[str]) -> Mapping[str, Any] | None:
+    async def _measure(self, members: Sequence[str]) -> Mapping[str, Any] | None:
         """Update the figures, and return the stream's STREAM.INFO; None if no leader responds."""
         try:
             info = await self._ledger.stream_info()
@@ -85,7 +85,7 @@ class LedgerGrowth:
                 address=server.settings.address,
                 signing_keys=routes.own_keys,
                 sequence=store.read(read_ledger_head).sequence,
-                can_store=server.ready and server.settings.has_replica,
+                can_store=server.ready and await _count_voting_servers(server.monitoring) > 0,
             )
             return found.model_dump_json().encode()
 
@@ -93,7 +93,7 @@ class LedgerGrowth:
 
     async def _step(self, state: NetworkState) -> None:
         members = [member.sp for member in state.now.members]
-        info, routes = await self.measure(members), self._routes
+        info, routes = await self._measure(members), self._routes
         if routes is None or not routes.server.ready:
             return
         server, chosen = routes.server.settings, routes.settings.ledger
@@ -103,30 +103,45 @@ class LedgerGrowth:
         elif info is None or server.name not in members or len(members) < GROWN_REPLICAS:
             return
         elif not server.has_replica:
-            if not holds_stream(info, server.name):  # else its store is lost, which the start check repairs
-                files = NatsStoreFiles(server.directory, info["config"]["name"])
-                files.root.mkdir(mode=0o700, parents=True, exist_ok=True)
-            await routes.reconfigure(replace(server, has_replica=True))
+            await self._add_store(routes, info, members)
         elif self.replicas == 1 and state.genesis.lone_founder and holds_stream(info, server.name):
             await self._add_replicas(members, routes.server.monitoring)
 
-    async def _add_replicas(self, members: Sequence[str], monitoring: str) -> None:
-        """Raise the count if exactly the members' servers could get a replica.
+    async def _add_store(self, routes: RouteTlsManager, info: Mapping[str, Any], members: list[str]) -> None:
+        """Restart the server with a store.
 
-        A node of an older release, which would reject the new count, sends no report.
+        Beside a single replica, servers do so in turn: two empty ones could outvote the one with the ledger.
         """
-        for sp in members:
-            report = ServerReport.model_validate_json(await self._ledger.ask(report_address(sp), b""))
-            if not report.can_store:
-                return
-        if await _count_voting_servers(monitoring) == len(members):
+        server = routes.server.settings
+        if self.replicas == 1 and await self._find_next_store(members) != server.name:
+            return
+        if not holds_stream(info, server.name):  # else its store is lost, which the start check repairs
+            files = NatsStoreFiles(server.directory, info["config"]["name"])
+            files.root.mkdir(mode=0o700, parents=True, exist_ok=True)
+        await routes.reconfigure(replace(server, has_replica=True))
+
+    async def _add_replicas(self, members: Sequence[str], monitoring: str) -> None:
+        """Raise the count if exactly the members' servers could get a replica."""
+        is_ready = await self._find_next_store(members) is None
+        if is_ready and await _count_voting_servers(monitoring) == len(members):
             await self._ledger.set_replicas(GROWN_REPLICAS)
             log.info("the ledger is copied to other members' servers", replicas=GROWN_REPLICAS)
 
+    async def _find_next_store(self, members: Sequence[str]) -> str | None:
+        """Return the first member whose server cannot take a replica yet.
+
+        Raises LedgerUnavailableError unless all report. An older release, which rejects growth, does not.
+        """
+        reports = {sp: await self._ledger.ask(report_address(sp), b"") for sp in members}
+        return next(
+            (sp for sp in members if not ServerReport.model_validate_json(reports[sp]).can_store), None
+        )
+
 
 async def _count_voting_servers(monitoring: str) -> int:
-    """Return the size of JetStream's cluster; 0 if this server is not part of it or does not respond."""
+    """Return the size of JetStream's cluster; 0 if this server knows no leader of it, or does not respond."""
     try:
-        return int((await fetch_monitoring(monitoring, "/jsz"))["meta_cluster"]["cluster_size"])
+        cluster = (await fetch_monitoring(monitoring, "/jsz"))["meta_cluster"]
+        return int(cluster["cluster_size"]) if cluster["leader"] else 0
     except (OSError, ValueError, KeyError):
         return 0

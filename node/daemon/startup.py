@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from adapters.secret_files import read_secret_text
 from canonical.contracts import CONTRACTS
 from node.consortium.nats.config import NatsServerSettings
-from node.consortium.nats.jetstream import JetStreamLedger, LedgerSettings
+from node.consortium.nats.jetstream import WAIT_SECONDS, JetStreamLedger, LedgerSettings
 from node.consortium.nats.server import EmbeddedServer
 from node.consortium.nats.stream_settings import GROWN_REPLICAS
 from node.consortium.network.network_file import Network
@@ -27,10 +27,17 @@ from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.store import STORE_FILE, Store, read_store
 from node.daemon.ledger_growth import LedgerGrowth
 from node.daemon.route_tls import RouteTlsManager
-from node.operations.recovery.generation import Generation, load_current_generation, name_for_generation
+from node.operations.recovery.generation import (
+    Generation,
+    load_current_generation,
+    members_at,
+    name_for_generation,
+)
 from node.operations.recovery.stream_refill import may_create_stream, prepare_stream
 from node.pipeline.contracts.determinism import are_sources_checked, lint_versions
 from node.pipeline.replica.replica import read_ledger_head
+
+CANDIDATE_WAIT_SECONDS = 24 * 3600.0  # an invited node cannot connect before a member types `admit`
 
 
 class IntakeGate:
@@ -90,9 +97,9 @@ async def attach_ledger(
         routes: RouteTlsManager | None = None
         if isinstance(chosen, EmbeddedLedger):
             is_new = read_ledger_head(archive).sequence == 0
-            own, guarded = _choose_role(
-                settings, chosen, network, guarded, is_rebuilt=may_make and not is_new
-            )
+            own = _choose_role(server_settings(settings, chosen, network), chosen, network, generation)
+            is_alone = may_make and _is_only_store(own, network, generation, is_new=is_new)
+            guarded = replace(guarded, may_form_cluster=is_alone)
             guard = EmbeddedWatchdog(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
             routes = RouteTlsManager(settings, network, guard.server, ring.signing)
             routes.prepare(load_network_state(archive, network), is_new=is_new)
@@ -107,33 +114,34 @@ async def attach_ledger(
         await _entered(ledger, routes, stack, store)
         await prepare_stream(ledger, path, generation)
         is_there.set()
-        growth = LedgerGrowth(ledger, routes)
-        await growth.measure(members())
-        yield LedgerAttachment(ledger, guard, gate, routes, growth)
+        yield LedgerAttachment(ledger, guard, gate, routes, LedgerGrowth(ledger, routes))
 
 
 def _choose_role(
-    settings: NodeSettings,
-    chosen: EmbeddedLedger,
-    network: Network,
-    guarded: WatchdogSettings,
-    *,
-    is_rebuilt: bool,
-) -> tuple[NatsServerSettings, WatchdogSettings]:
-    """Decide whether the server starts with a store, and may form a cluster alone. Raises SettingsError.
-
-    is_rebuilt: a new generation begins, so no server has a store yet.
-    """
-    own = server_settings(settings, chosen, network)
+    own: NatsServerSettings, chosen: EmbeddedLedger, network: Network, generation: Generation | None
+) -> NatsServerSettings:
+    """Decide whether the server starts with a store; if not, LedgerGrowth adds it. Raises SettingsError."""
     if network.lone_founder is not None and (problem := find_routes_problem(own, network)):
         raise SettingsError(problem)
-    members = guarded.members() if is_rebuilt else ()
-    is_grown = len(members) >= GROWN_REPLICAS
-    has_store = NatsStoreFiles(own.directory, guarded.stream).exists
-    if chosen.invited and not has_store and not (is_grown and own.name in members):
-        own = replace(own, has_replica=False)
-    is_only_store = not is_grown if is_rebuilt else own.routes == (own.address,)
-    return own, replace(guarded, may_form_cluster=is_only_store)
+    if not chosen.invited or NatsStoreFiles(own.directory, own.stream or STREAM).exists:
+        return own
+    return replace(own, has_replica=own.name in _list_first_stores(network, generation))
+
+
+def _is_only_store(
+    own: NatsServerSettings, network: Network, generation: Generation | None, *, is_new: bool
+) -> bool:
+    """Return whether no other server can have a store. A node that has read nothing may be out of date."""
+    if generation is None:
+        return own.routes == (own.address,)
+    return not is_new and _list_first_stores(network, generation) == [own.name]
+
+
+def _list_first_stores(network: Network, generation: Generation | None) -> list[str]:
+    """List the members whose servers have a store when a generation begins."""
+    members = list(members_at(generation, network) if generation else network.signing_keys)
+    founder = network.lone_founder
+    return [founder] if founder and founder in members and len(members) < GROWN_REPLICAS else members
 
 
 def find_routes_problem(server: NatsServerSettings, network: Network) -> str | None:
@@ -156,6 +164,7 @@ class _Access:
 def _ledger(
     settings: NodeSettings, network: Network, access: _Access, stream: str, *, create: bool
 ) -> JetStreamLedger:
+    is_candidate = create and isinstance(settings.ledger, EmbeddedLedger) and settings.ledger.invited
     return JetStreamLedger(
         LedgerSettings(
             servers=access.servers,
@@ -167,6 +176,7 @@ def _ledger(
             monitoring=access.monitoring,
             has_replica=access.has_replica,
             create=create,
+            wait_seconds=CANDIDATE_WAIT_SECONDS if is_candidate else WAIT_SECONDS,
         )
     )
 

@@ -45,6 +45,7 @@ APPEND_SECONDS = 3.0
 RESEND_SECONDS = (0.5, 1.0)  # a leader that steps down drops blocks that are not yet ordered
 IN_PROCESS_SECONDS = 0.05
 REQUEST_SECONDS = 1.0
+WAIT_SECONDS = 120.0
 REWIND_SECONDS = 15.0  # how long a new leader may take to learn of its last block
 RECONNECT_SECONDS = 0.2
 RESUME_SECONDS_MAX = 2.0
@@ -90,7 +91,7 @@ class LedgerSettings:
     replicas: int
     monitoring: str | None = None
     create: bool = True
-    wait_seconds: float = 120.0
+    wait_seconds: float = WAIT_SECONDS
     has_replica: bool = True
 
 

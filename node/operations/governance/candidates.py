@@ -49,8 +49,13 @@ def report_address(server: str) -> str:
 
 def is_deciding_vote(state: NetworkState, act: AdmitMember, voter: str) -> bool:
     """Return whether this member's vote would complete the majority."""
+    return len({voter, *list_voters(state, act)}) >= state.needed_for(act)
+
+
+def list_voters(state: NetworkState, act: AdmitMember) -> list[str]:
+    """List the members that have voted for a pending admission."""
     pending = state.pending.get(proposal_id(act) or "")
-    return len({voter, *(pending[1] if pending else ())}) >= state.needed_for(act)
+    return list(pending[1]) if pending else []
 
 
 def trust_candidate(data_folder: Path, member: Member) -> None:

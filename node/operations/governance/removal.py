@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from node.consortium.network.act import RemoveMember
 from node.consortium.network.network_file import Network
+from node.reporting.inspection.replicas import count_replicas
 from node.reporting.inspection.store_reader import StoreReader
 
 BOTH = 2
@@ -28,6 +29,10 @@ def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]
             "for its clients, and reads nothing new of their trades."
         )
     servers = len(view.register.now.members)
+    if view.network.lone_founder and servers == BOTH and count_replicas(view.settings, view.register) == 1:
+        if act.sp == view.network.lone_founder:
+            yield f"{act.sp} holds the ledger's only replica. Admit another member first: see `yakujo invite`."
+        return
     left, majority = servers - 1, servers // 2 + 1
     if left < majority:
         needs = "the ledger stops when its server does"

@@ -72,6 +72,7 @@ from node.reporting.inspection.members import (
 )
 from node.reporting.inspection.possible_loss import find_possible_loss
 from node.reporting.inspection.processes import NodeProcess, list_processes
+from node.reporting.inspection.replicas import count_replicas
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.unknown_codes import AwaitedCode, find_missing_securities, list_awaited_codes
 
@@ -134,6 +135,7 @@ class NodeStatus(OutputModel):
     need attention; empty if all is well. coded_findings: the findings with their codes.
     host: its role, if it runs with [standby]. archive_disk: the
     disk of archived days, if it is not that of the data folder. unknown_codes: those for which messages wait.
+    replicas: of the ledger, by this node's files; `guard` has the measured count.
     """
 
     sp: str
@@ -160,6 +162,7 @@ class NodeStatus(OutputModel):
     archive_disk: DiskStatus | None = None
     archived_days: ArchivedDaysStatus | None = None
     guard: WatchdogState | None
+    replicas: int = 1
     reading: CatchUpProgress | None = None
     host: HostStatus | None = None
     last_scrub: ScrubReport | None
@@ -254,6 +257,7 @@ def _of_disks(view: StoreReader) -> dict[str, Any]:
         "archived_days": read_archived_days(view),
         "disk": read_data_disk(settings),
         "archive_disk": read_archive_disk(settings),
+        "replicas": count_replicas(settings, view.register),
         "last_scrub": read_report(settings.data_folder),
     }
 
