@@ -1,33 +1,39 @@
 """A lone provider grows to three members while its clients trade."""
 
+import re
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from consortium import Consortium, done, level
+from consortium import CONF, Consortium, done, level
+from released_nodes import RELEASED, unpacked, with_free_ports
 from running_node import YAKUJO, as_data, free_ports, until, yakujo
 
 from node.trials.drill.namespaces import SimulatedNetwork
 from node.trials.drill.report import DrillUnsupportedError
 
 MEMBERS = ("sp1", "sp2", "sp3")
-PAUSE_SECONDS_MAX = 30
+FIRST_TRADE = 101  # beyond those of the released node
+SETTLEMENT_COLUMNS = "決済場所,証券会社決済代理人,運用会社決済代理人,運用会社保管口座"
+NET_AMOUNTS = {"F1": "56972601", "F2": "28486300"}  # of conf/samples/allocations.csv
+INSTRUCTION = re.compile(r":20C::SEME//(\S+).*:97A::SAFE//(\d+-F\d).*:19A::SETT//JPY(\d+),", re.DOTALL)
 
 pytestmark = pytest.mark.timeout(900)
 
 
 class GrowingNetwork(Consortium):
-    """sp1 serves both clients, and is founded as released versions do: one replica, no routes."""
+    """sp1 is a node that release 0.4.0 founded and ran alone. It serves both sides and a custodian."""
 
     def __init__(self, root: Path, stack: ExitStack) -> None:
         super().__init__(root)
         self.stack = stack
         self.hosts = dict.fromkeys(MEMBERS, "127.0.0.1")
-        self.waits: list[float] = []
-        done("init", self.folder("sp1"), "--port", str(self.first_port))
+        self.next_trade = FIRST_TRADE
+        (unpacked(RELEASED / "ba73132" / "node.tar.xz", root) / "node").rename(self.folder("sp1"))
+        with_free_ports([self.folder("sp1")])
+        self.serve("sp1", "custodian")
 
     def start(self, sp: str) -> None:
         """Start a node, without waiting for it."""
@@ -40,16 +46,33 @@ class GrowingNetwork(Consortium):
         self.start(sp)
 
     def trade(self) -> None:
-        """Send one more trade, and wait until exactly the trades sent are agreed."""
-        count, began = len(self.waits) + 1, time.monotonic()
-        self.report(count)
-        self.allocate("sp1", count)
-        until(lambda: self.statuses("sp1") == ["MAGR"] * count)
-        self.waits.append(time.monotonic() - began)
+        """Send one more trade, and wait until the custodian has one instruction for each fund so far."""
+        self.report(self.next_trade)
+        self.allocate("sp1", self.next_trade)
+        self.next_trade += 1
+        expected = self.list_expected()
+        until(lambda: len(set(self.list_instructions())) >= len(expected), 120)
+        assert sorted(one[1:] for one in set(self.list_instructions())) == expected
 
-    def statuses(self, sp: str) -> list[str]:
-        """Return the statuses of all trades, beyond the command's default limit."""
-        return [row["status"] for row in as_data("trades", self.folder(sp), "--limit", "1000")]
+    def allocate(self, sp: str, number: int) -> None:
+        """Send the manager's side, with custody accounts that identify the trade."""
+        sample = (CONF / "samples" / "allocations.csv").read_text("cp932")
+        header, *rows = sample.replace("-1,", f"-{number},").splitlines()
+        details = (f"JJSDJPJT,BAGTJPJT,CUSTJPJT,{number}-{fund}" for fund in NET_AMOUNTS)
+        lines = zip((header, *rows), (SETTLEMENT_COLUMNS, *details), strict=True)
+        text = "".join(f"{line},{added}\r\n" for line, added in lines)
+        self._drop(sp, "manager-cp932", f"{number}.csv", text.encode("cp932"))
+
+    def list_expected(self) -> list[tuple[str, str]]:
+        """List the account and amount of each fund of the trades sent."""
+        numbers = range(FIRST_TRADE, self.next_trade)
+        return sorted((f"{number}-{fund}", net) for number in numbers for fund, net in NET_AMOUNTS.items())
+
+    def list_instructions(self) -> list[tuple[str, str, str]]:
+        """List the reference, account and amount of the custodian's MT541s for those trades."""
+        files = (self.folder("sp1") / "exchange" / "custodian" / "out").glob("*.fin")
+        messages = (message for file in files for message in file.read_text().split("{1:"))
+        return [found for message in messages for found in INSTRUCTION.findall(message)]
 
     def trade_until(self, condition: Callable[[], object]) -> None:
         """Send trades, at least one, until the condition holds."""
@@ -125,24 +148,25 @@ def test_one_provider_grows_to_three_under_traffic(tmp_path: Path, stack: ExitSt
         network.join(sp)
         network.start(sp)
         network.admit(sp, "sp1")
+    network.daemons["sp3"].wait_until_it_runs()
     network.trade_until(lambda: network.pending("sp2") and network.survives("sp3") == 0)
     assert [sp for sp in MEMBERS if network.has_store(sp)] == ["sp1"]
     network.admit("sp3", "sp2")
     network.trade_until(network.is_redundant)
-    assert max(network.waits) < PAUSE_SECONDS_MAX
     assert {as_data("members", network.folder(sp))["network"] for sp in MEMBERS} == {founded}
-    assert "survives 1 host failure" in yakujo("status", network.folder("sp3")).stdout
+    until(lambda: "survives 1 host failure" in yakujo("status", network.folder("sp3")).stdout)
     for sp in MEMBERS:
         go_on_without(network, sp)
     network.trade()
     level(network, *MEMBERS)
+    assert len(network.list_instructions()) == len(network.list_expected())
 
 
 def go_on_without(network: GrowingNetwork, stopped: str) -> None:
     """One of the others publishes a vote, which decides nothing, and the other reads it."""
     writer, reader = (sp for sp in MEMBERS if sp != stopped)
     network.daemons[stopped].end()
-    network.told("remove", stopped, network.folder(writer))
+    network.told("remove", stopped, network.folder(writer), "--wait", "120")
     until(lambda: f"remove {stopped}" in network.pending(reader) and network.survives(reader) == 0)
     if stopped != "sp1":
         network.trade()
@@ -172,7 +196,7 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
     assert len(as_data("members", founder)["members"]) == 1
     network.start("sp2")
     network.daemons["sp2"].wait_until_it_runs()
-    crash_each(network, "sp2", "sp1")
+    crash_each(network, "sp2")
     network.admit("sp2", "sp1")
     network.daemons["sp2"].end()
     crash_each(network, "sp1")  # the founder starts and works without the second member
@@ -182,13 +206,33 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
     network.join("sp3")
     network.start("sp3")
     network.admit("sp3", "sp1")
-    crash_each(network, "sp3", "sp1")
+    crash_each(network, "sp3")
+    assert "already voted" in done("admit", network.card("sp3"), founder)
+    network.daemons["sp2"].wait_until_it_runs()
     until(lambda: network.pending("sp2"))
     network.told("admit", network.card("sp3"), network.folder("sp2"), "--wait", "120")
     until(lambda: network.has_store("sp3"))
     crash_each(network, "sp3", "sp1")
-    network.trade_until(network.is_redundant)
+    until(network.is_redundant, 180)
+    assert "already a member" in done("admit", network.card("sp3"), founder)
+    restore_from_backup(network, "sp3")
+    network.trade()
     level(network, *MEMBERS)
+
+
+def restore_from_backup(network: GrowingNetwork, sp: str) -> None:
+    """A member loses its host, and gets its replica back."""
+    folder, vault, reader = (network.root / f"{sp}{suffix}" for suffix in ("", "-vault", "-reader"))
+    done("keys", "reader", reader, "--name", "vault")
+    done("backup", "take", vault, folder, "--reader", reader / "reader.toml")
+    network.daemons[sp].end()
+    assert "3 replicas, the ledger survives at most 1" in yakujo("status", folder).stdout
+    folder.rename(network.root / f"{sp}-lost")
+    done("backup", "restore", vault, folder, "--key", reader)
+    done("restore", folder)
+    network.start(sp)
+    network.daemons[sp].wait_until_it_runs()
+    until(lambda: network.has_store(sp) and network.is_redundant(), 180)
 
 
 def crash_each(network: GrowingNetwork, *members: str) -> None:

@@ -31,7 +31,7 @@ def list_removal_warnings(view: StoreReader, act: RemoveMember) -> Iterator[str]
     servers = len(view.register.now.members)
     if view.network.lone_founder and servers == BOTH and count_replicas(view.settings, view.register) == 1:
         if act.sp == view.network.lone_founder:
-            yield f"{act.sp} holds the ledger's only replica. Admit another member first: see `yakujo invite`."
+            yield f"{act.sp} holds the only replica. Admit another member first: see `yakujo invite`."
         return
     left, majority = servers - 1, servers // 2 + 1
     if left < majority:
