@@ -27,6 +27,7 @@ NEVER_LOW = DiskThresholds(full_percent=101, low_bytes=0)
 class FakeServer:
     """A server that runs, and remembers how often it was stopped."""
 
+    settings: NatsServerSettings
     ready: bool = True
     trouble: str | None = None
     monitoring: str = "http://127.0.0.1:1"
@@ -65,7 +66,7 @@ async def scene(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterato
         monkeypatch.setattr(guarding, f"{name}_SECONDS", 0.02)
     server = NatsServerSettings("sp1", tmp_path / "nats", 1, 2, 3, "test", "x" * 16, ("127.0.0.1:9",))
     settings = WatchdogSettings("LEDGER", 3, lambda: made.members, tmp_path, NEVER_LOW)
-    fake = FakeServer()
+    fake = FakeServer(server)
     made = Scene(EmbeddedWatchdog(server, settings, archived=lambda: 10, is_gone=lambda: made.is_gone), fake)
     monkeypatch.setattr(made.guard, "server", fake)
 
