@@ -9,9 +9,10 @@ from node.consortium.setup.settings import NodeSettings
 from node.core.base.identity import is_same_person
 from node.core.base.list_files import read_list_rows
 from node.operations.governance.act_submission import submit_entries
-from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, build_ssi_entry, supports_chains
+from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal, build_ssi_entry
 from node.pipeline.settlement.ssi_input import COLUMNS, SsiFieldsError, parse_ssi_rows
 from node.pipeline.settlement.ssi_merge import SsiFunds
+from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import open_reader
 from node.web.users.roster import Roster
 
@@ -30,8 +31,10 @@ def propose_details(
     with open_reader(settings) as view:
         if institution not in view.register.now.served_by(view.settings.sp):
             raise SetupError(f"{settings.sp} does not act for {institution}: an SP that does must do this")
-        if any(one.has_chain for one in details) and not supports_chains(view.connection, view.register):
-            raise SetupError(f"{file}: a chain needs matching/6: until then, state one agent and one account")
+        has_chain = any(one.has_chain for one in details)
+        if has_chain and not supports_chains(view.connection, view.register, institution):
+            text = "a chain needs matching/6, in force and installed at all the firm's SPs"
+            raise SetupError(f"{file}: {text}: until then, state one agent and one account")
         if unknown := SsiFunds(view.register, institution).list_unknown(details):
             make_console(stderr=True).print(
                 f"warning: nobody can approve this until these are codes of funds: {', '.join(unknown)}"

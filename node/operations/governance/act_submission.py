@@ -19,6 +19,7 @@ from node.consortium.network.act import (
     ActivateContract,
     AdmitInstitution,
     AdmitMember,
+    Delegate,
     DestroyDay,
     GovernanceAct,
     InstitutionStatement,
@@ -48,6 +49,7 @@ from node.operations.governance.version_rollback import find_rollback_problem
 from node.pipeline.publishing.host_state import check_active
 from node.pipeline.publishing.outbox import is_queued, queue_public
 from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.settlement.ssi_readers import find_unreadable_ssis
 from node.reporting.inspection.store_reader import StoreReader, open_reader
 
 ATTEMPTS = 3
@@ -174,6 +176,8 @@ def _check(view: StoreReader, acts: Sequence[GovernanceAct]) -> None:
             raise IneffectiveActError(f"it would have no effect: {error}{_remedy(register, act)}") from error
         _check_rules(register, act, position)
         _check_consent(view, act)
+        if isinstance(act, Delegate):
+            _check_new_provider(view, register, act)
         if isinstance(act, SetCalendar):
             _check_no_queued_calendar(view, act)
 
@@ -190,6 +194,14 @@ def _check_consent(view: StoreReader, act: GovernanceAct) -> None:
     if isinstance(act, AdmitInstitution) and (text := find_admission_problem(act)):
         raise ActSubmissionError(text)
     if isinstance(act, ActivateContract) and (text := find_rollback_problem(view, act)):
+        raise ActSubmissionError(text)
+
+
+def _check_new_provider(view: StoreReader, after: NetworkState, act: Delegate) -> None:
+    """Raise if a firm would get a provider that cannot read its SSIs. A renewal changes nothing in that."""
+    firm, sp = act.institution, act.delegation.sp
+    is_new = firm not in view.register.served_by(sp)
+    if is_new and (text := find_unreadable_ssis(view.connection, after, firm, sp)):
         raise ActSubmissionError(text)
 
 

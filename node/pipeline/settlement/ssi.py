@@ -15,7 +15,6 @@ import structlog
 from pydantic import Field, TypeAdapter, ValidationError, model_validator
 
 from canonical.base import WHOLE_NUMBER_MAX, Canonical
-from canonical.contracts import WITH_AGREED_TRADE
 from canonical.encoding import canonical_bytes
 from canonical.settlement.standing_details import Keys, StandingDetail
 from node.consortium.encryption.document import DocumentKind, PrivateDocument, encrypt_document, new_document
@@ -23,7 +22,6 @@ from node.consortium.encryption.document_store import long_lived_readers
 from node.consortium.network_state.state import NetworkState
 from node.core.base.identity import is_same_person
 from node.core.ledger.entry import DocumentEntry
-from node.core.store.archive_table import count_entries
 from node.core.store.store import fetch_all
 from node.pipeline.funds.records import FundChange, FundRecord
 from node.pipeline.funds.table import read_last_number, store_record
@@ -213,12 +211,6 @@ def build_ssi_entry(
     sides = (institution, institution)
     document = new_document(register.id, *sides, DocumentKind.STANDING_DETAILS, canonical_bytes(said))
     return encrypt_document(document, long_lived_readers(register, *sides))
-
-
-def supports_chains(connection: sqlite3.Connection, register: NetworkState) -> bool:
-    """Return whether SSIs may have chains. An earlier release would skip them, and use the SSIs before."""
-    contract = register.contracts.at(count_entries(connection)).contract
-    return (contract or "").partition(":")[0] in WITH_AGREED_TRADE
 
 
 def list_ssi_changes(connection: sqlite3.Connection, institution: str) -> tuple[SsiChange, ...]:

@@ -42,6 +42,7 @@ from node.pipeline.inbound.large_files import FileProgress, list_file_progress
 from node.pipeline.publishing.host_state import is_following
 from node.pipeline.publishing.unconfirmed_blocks import list_block_rows
 from node.pipeline.replica.replica import read_ledger_head
+from node.pipeline.settlement.ssi_readers import list_ssi_findings
 from node.reporting.audit.nightly import read_report
 from node.reporting.audit.scrub import ScrubReport
 from node.reporting.inspection.archive_status import (
@@ -364,6 +365,7 @@ def _store_findings(view: StoreReader, queues: tuple[DeliveryQueue, ...]) -> Ite
     connection, now = view.connection, current_time()
     yield from find_backup_failure(view.settings.data_folder, view.network.time_zone)
     yield from list_unsigned_rules(view.register, view.settings.sp)
+    yield from list_ssi_findings(connection, view.register, view.settings.sp)
     yield from find_possible_loss(view.settings.data_folder, view.network.time_zone)
     query = "SELECT MIN(received) FROM raw WHERE state = 'stored'"
     row = connection.execute(declare(query, "raw")).fetchone()

@@ -21,7 +21,7 @@ from node.pipeline.funds.checks import check_change, read_current
 from node.pipeline.funds.custodians import select_holders
 from node.pipeline.funds.directory import FundDirectory
 from node.pipeline.funds.records import ALIASES_MAX, Fund, FundChange
-from node.pipeline.settlement.ssi import supports_chains
+from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.action_handlers.ssi_changes import may_change, propose_change
@@ -88,7 +88,9 @@ def draft_change(view: StoreReader, firm: str, request: FundRequest) -> FundDraf
         errors = dict(_check_request(firm, request, change)) | errors
         if firm == investor and (text := _check_custodian(custodians, request, fund)):
             errors["custodian"] = text
-        if any(one.has_chain for one in request.ssis) and not supports_chains(view.connection, view.register):
+        if any(one.has_chain for one in request.ssis) and not supports_chains(
+            view.connection, view.register, firm
+        ):
             errors[""] = CodedText("funds_no_chains")
     if not errors and fund == before and not request.ssis:
         errors[""] = CodedText("funds_unchanged")

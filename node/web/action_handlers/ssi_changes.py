@@ -30,9 +30,9 @@ from node.pipeline.settlement.ssi import (
     find_change,
     list_pending_changes,
     next_decision_number,
-    supports_chains,
 )
 from node.pipeline.settlement.ssi_merge import SsiFunds
+from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
 from node.web.users.user import User
@@ -61,7 +61,9 @@ async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping
         with tools.view() as view:
             has_chain = any(one.has_chain for one in details)
             unknown = SsiFunds(view.register, person.rights.institution).list_unknown(details)
-            return not unknown and (not has_chain or supports_chains(view.connection, view.register))
+            return not unknown and (
+                not has_chain or supports_chains(view.connection, view.register, person.rights.institution)
+            )
 
     if not await asyncio.to_thread(is_supported):
         return ActionResponse(ActionStatus.FORBIDDEN)

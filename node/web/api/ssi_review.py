@@ -10,10 +10,11 @@ from canonical.settlement.standing_details import StandingDetail, Traded, TwoFit
 from node.core.base.list_files import ListRow
 from node.core.base.output_model import OutputModel
 from node.pipeline.settlement.contradictions import differs_from_ssi, was_sent
-from node.pipeline.settlement.ssi import list_ssis, supports_chains
+from node.pipeline.settlement.ssi import list_ssis
 from node.pipeline.settlement.ssi_enrichment import choose_ssi
 from node.pipeline.settlement.ssi_input import KEYS, VALUES, format_ssi
 from node.pipeline.settlement.ssi_merge import MergedSsis, SsiBook, SsiFunds, merge_ssi_rows
+from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import TradeSummary, read_trade
 from node.reporting.trade_index.cash_flows import read_funds
@@ -68,7 +69,7 @@ class SsiReviewer:
         self._view, self._lei, self._today = view, lei, today
         self.current = list_ssis(view.connection, lei)
         self.funds = SsiFunds(view.register, lei)
-        self.has_chains = supports_chains(view.connection, view.register)
+        self.has_chains = supports_chains(view.connection, view.register, lei)
         self._before = SsiBook(self.current)
 
     def merge(self, rows: Iterable[ListRow], normalize: Callable[[str], str] = str) -> MergedSsis:

@@ -17,8 +17,9 @@ from node.pipeline.funds.checks import check_change, find_obstacle, read_current
 from node.pipeline.funds.directory import FundDirectory, is_counterparty, list_investors
 from node.pipeline.funds.records import format_code
 from node.pipeline.funds.shared_lists import list_outdated_providers
-from node.pipeline.settlement.ssi import find_change, supports_chains
+from node.pipeline.settlement.ssi import find_change
 from node.pipeline.settlement.ssi_input import CHAIN
+from node.pipeline.settlement.ssi_readers import supports_chains
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
 from node.web.action_handlers.protocol import ActionStatus
@@ -122,7 +123,7 @@ def _show_form(view: StoreReader, reader: Viewer, typed: Mapping[str, str], **mo
         "schemes": tuple(AccountScheme),
         "custodians": list_custodians(view, reader.rights.institution),
         "ssi_fields": [name for name in SSI_FIELDS if name not in CHAIN],
-        "chain": CHAIN if supports_chains(view.connection, view.register) else (),
+        "chain": CHAIN if supports_chains(view.connection, view.register, reader.rights.institution) else (),
         "is_still": True,
     }
     values |= {"errors": dict[str, str](), "effect": None, "alias": "", "today": ""}
