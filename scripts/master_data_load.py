@@ -15,25 +15,32 @@ from pathlib import Path
 import psutil
 from stdnum import isin
 
+from canonical.identifiers import FundAccount
 from node.consortium.setup.settings import load_settings
 from node.core.base.garbage_collection import rare_collections
+from node.core.ledger.entry import Entry
 from node.onboarding.fix_tools.trial_parser import TrialParser
+from node.operations.governance.act_submission import submit_entries
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.message_parser import ParsedSubmission
+from node.pipeline.funds.records import Fund, FundChange
+from node.pipeline.settlement.ssi import DETAILS_MAX, SsiDecision, SsiProposal, build_ssi_entry
 from node.reporting.inspection.store_reader import load_current_state
 
 YAKUJO = str(Path(sys.executable).with_name("yakujo"))
 INVESTOR = "YAKUJOTRIALFUNDS0017"
-SIZES = ((5_000, 0, 50), (500_000, 0, 20_000), (0, 24_400, 50))  # imported, voted, funds
-_MESSAGES, _VOTED_AT_ONCE = 500, 20_000
+SIZES = ((5_000, 0, 50, 0), (500_000, 0, 20_000, 0), (500_000, 0, 50, 20_000), (0, 24_400, 50, 0))
+"""Imported and voted securities, public and private funds."""
+_MESSAGES, _VOTED_AT_ONCE, _RUNS = 500, 20_000, 3
 _REPORT = (
     "35=AS|49=A|56=B|34=1|52=20261120-07:00:00|755=B1|71=0|794=3|87=3|857=0|54=1|55=7203|53=100|6=50|15=JPY|"
-    "453=1|448=EXAMJPJT|447=B|452=13|75=20261120|64=20261125|78=1|79=FUND7|80=100|154=5000|"
+    "453=1|448=EXAMJPJT|447=B|452=13|75=20261120|64=20261125|78=1|79={fund}|80=100|154=5000|"
 )
 
 
-def measure(node: Path, port: str, imported: int, voted: int, funds: int) -> dict[str, float]:
-    """Fill a new node, and return the cost of each step."""
+def measure(node: Path, port: str, size: tuple[int, int, int, int]) -> dict[str, float]:
+    """Fill a new node, and return the lowest cost of each step."""
+    imported, voted, funds, private = size
     _run("init", node, "--port", port)
     costs, identity, signed = dict[str, float](), node / "institutions" / INVESTOR, node / "funds.json"
     (node / "funds.csv").write_text("account\n" + "".join(f"FUND{one}\n" for one in range(funds)))
@@ -42,15 +49,37 @@ def measure(node: Path, port: str, imported: int, voted: int, funds: int) -> dic
     add = ("propose", "master-data") if voted else ("securities", "import")
     with _running(node):
         _run("submit", signed, node, "--wait", 300)
+        if private:
+            _approve_funds(node, identity, private)
         for first in range(0, voted, _VOTED_AT_ONCE):
             numbers = range(first, min(voted, first + _VOTED_AT_ONCE))
             _run(*add, _write_list(node, numbers, has_codes=False), node, "--wait", 300)
         if imported:
             costs["import"] = _run(*add, _write_list(node, range(imported), has_codes=True), node)
-    with _running(node) as costs["start"]:
-        costs["trades"] = _run("trades", node)
-        costs["add one"] = _run(*add, _write_list(node, range(10**6, 10**6 + 1), has_codes=not voted), node)
-    return costs | {"read 1,000 messages": _read_messages(node) * 1000 / _MESSAGES}
+    for new in range(10**6, 10**6 + _RUNS):
+        with _running(node) as start:
+            run = {"start": start, "trades": _run("trades", node)}
+            run["add one"] = _run(*add, _write_list(node, range(new, new + 1), has_codes=not voted), node)
+        run["read 1,000 messages"] = _read_messages(node, "OWN7" if private else "FUND7") * 1000 / _MESSAGES
+        costs |= {name: min(cost, costs.get(name, cost)) for name, cost in run.items()}
+    return costs
+
+
+def _approve_funds(node: Path, identity: Path, count: int) -> None:
+    """Publish private funds as the investor's staff would, but many in each change."""
+    _run("propose", "fund-management", identity, "--network", node, "--output", node / "grant.json")
+    _run("submit", node / "grant.json", node)
+    settings = load_settings(node / "node.toml")
+    state, entries = load_current_state(settings), list[Entry]()
+    for first in range(0, count, DETAILS_MAX):
+        codes = (FundAccount(code=f"OWN{one}") for one in range(first, min(count, first + DETAILS_MAX)))
+        funds = tuple(FundChange(fund=Fund(investor=INVESTOR, account=one)) for one in codes)
+        proposal = SsiProposal(person="a", full_name="A", at=0, details=(), funds=funds)
+        entry = build_ssi_entry(state, INVESTOR, proposal)
+        about = entry.document_id.hex()
+        approval = SsiDecision(person="b", full_name="B", at=0, about=about, approves=True, number=first + 10)
+        entries += (entry, build_ssi_entry(state, INVESTOR, approval))
+    assert submit_entries(settings, entries, 300)
 
 
 def _write_list(node: Path, numbers: range, *, has_codes: bool) -> Path:
@@ -85,11 +114,12 @@ def _running(node: Path) -> Iterator[float]:
 
 
 @rare_collections()  # as in a node
-def _read_messages(node: Path) -> float:
+def _read_messages(node: Path, fund: str) -> float:
     settings = load_settings(node / "node.toml")
     state, own = load_current_state(settings), next(c for c in settings.clients if c.name == "broker-files")
     parser = TrialParser(build_client(own, state.now, settings.provider_bic), state, master_data=True)
-    raw = f"8=FIX.4.4|9={len(_REPORT)}|{_REPORT}".replace("|", "\x01").encode()
+    body = _REPORT.format(fund=fund)
+    raw = f"8=FIX.4.4|9={len(body)}|{body}".replace("|", "\x01").encode()
     raw += b"10=%03d\x01" % (sum(raw) % 256)
     [first] = parser.items(raw)
     assert isinstance(first, ParsedSubmission), first
@@ -102,7 +132,7 @@ def _read_messages(node: Path) -> float:
 if __name__ == "__main__":
     for size in SIZES:
         with tempfile.TemporaryDirectory() as folder:
-            found = measure(Path(folder) / "node", (*sys.argv, "24222")[1], *size)
-        title = "{:,} imported, {:,} voted, {:,} funds".format(*size)
+            found = measure(Path(folder) / "node", (*sys.argv, "24222")[1], size)
+        title = "{:,} imported, {:,} voted, {:,} public and {:,} private funds".format(*size)
         sys.stdout.write(f"{title}: {', '.join(f'{name} {cost:.2f}' for name, cost in found.items())}\n")
         sys.stdout.flush()
