@@ -3,6 +3,7 @@
 import gc
 import sys
 
+from node.core.base.garbage_collection import THRESHOLDS
 from node.core.base.version import describe_version
 
 
@@ -16,6 +17,7 @@ def main() -> None:
 
     commands = build_cli_for(sys.argv[1:])
     gc.freeze()
+    gc.set_threshold(*THRESHOLDS)  # long lists of master data are no garbage either
     gc.enable()
     app(sys.argv[1:], commands)
 

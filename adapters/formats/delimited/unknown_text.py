@@ -46,7 +46,7 @@ def decode_text(raw: bytes) -> tuple[str, str]:
             text = raw.removesuffix(b"\x1a").decode(encoding)
         except UnicodeDecodeError:
             continue
-        found.append((_rare(text), encoding, text))
+        found.append((0 if text.isascii() else _rare(text), encoding, text))
         if encoding == "utf-8-sig":
             break
     if not found:
