@@ -13,7 +13,10 @@ YEARS: Final = range(1970, 2100)
 """The plausible years of a trade; any other is treated as a typo."""
 
 DITTO_MARKS: Final = frozenset(
-    ("〃", "′′", '"', "”", "''", "々", "↓", "同上", "同じ", "上に同じ", "ditto", "sameasabove", "same")
+    (
+        *("〃", "′′", '"', "”", "''", "々", "↓"),
+        *("同", "同上", "同じ", "上に同じ", "ditto", "do.", "sameasabove", "same"),
+    )
 )
 """Ditto marks, without spaces and in small letters."""
 

@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from adapters.formats.delimited.columns import FileHeader, may_have_moved
 from adapters.formats.delimited.dialect import REMARKS, plain_name
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.non_trade_rows import is_note, is_total
+from adapters.formats.delimited.non_trade_rows import is_note
+from adapters.formats.delimited.row_labels import is_total
 from adapters.formats.delimited.rows import DelimitedRow
 from adapters.formats.delimited.shared_values import find_shared_value
 from adapters.mapping.human_input import is_ditto

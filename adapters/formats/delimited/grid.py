@@ -37,7 +37,7 @@ from adapters.formats.delimited.workbook_file import WorkbookFile, Worksheet
 from adapters.formats.delimited.wrong_file_types import reject_wrong_file_type
 from canonical.problems import Rule
 
-__all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_sheet"]
+__all__ = ["Grid", "GridCell", "GridRow", "decode_table", "read_grid", "read_grids", "read_sheet"]
 
 _RAW_COLUMNS_MAX: Final = 1_000  # including empty columns
 _TRADE_COLUMNS: Final = ("date", "side", "security", "fund", "quantity", "price")
@@ -66,9 +66,17 @@ def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:
     rows_max: rows beside one header row. Cells keep their column's position, unless a stray cell far to the
     right makes the grid wider than 200: then the empty columns are dropped. Raises FileRejectedError.
     """
+    grids = read_grids(raw, bytes_max=bytes_max, rows_max=rows_max)
+    if len(grids) > 1:
+        raise FileRejectedError(report_several_sheets([grid.sheet for grid in grids]))
+    return grids[0]
+
+
+def read_grids(raw: bytes, *, bytes_max: int, rows_max: int) -> list[Grid]:
+    """Like `read_grid`, but return a grid for each visible sheet with trades; always at least one."""
     limits = DelimitedLimits(bytes_max=bytes_max, rows_max=rows_max, columns_max=_RAW_COLUMNS_MAX)
     layout = DelimitedLayout(name="grid", columns=_TRADE_COLUMNS, required=_TRADE_COLUMNS, limits=limits)
-    return _read_workbook(raw, layout) if is_workbook(raw) else _read_text(raw, layout)
+    return _read_workbook(raw, layout) if is_workbook(raw) else [_read_text(raw, layout)]
 
 
 def _read_text(raw: bytes, layout: DelimitedLayout) -> Grid:
@@ -121,20 +129,23 @@ class _SheetPreview:
     cells: int
 
 
-def _read_workbook(raw: bytes, layout: DelimitedLayout) -> Grid:
+def _read_workbook(raw: bytes, layout: DelimitedLayout) -> list[Grid]:
     with open_workbook(raw, layout.limits.bytes_max) as book:
         previews = [_preview(book, sheet, layout) for sheet in book.sheets]
         visible = [one for one in previews if one.cells and not one.sheet.is_hidden]
-        with_trades = [one.sheet.name for one in visible if one.has_trades]
-        if len(with_trades) > 1:
-            raise FileRejectedError(report_several_sheets(with_trades))
+        with_trades = [one for one in visible if one.has_trades]
         if not with_trades and (hidden := next((one for one in previews if one.has_trades), None)):
             raise FileRejectedError(report_hidden_sheet(hidden.sheet.name))
         if not visible:
-            return Grid(())
-        chosen = max(visible, key=lambda one: (one.has_trades, one.names, one.cells))
-        others = tuple(one.sheet.name for one in visible if one is not chosen)
-        return Grid(read_sheet(book, chosen.sheet, layout), sheet=chosen.sheet.name, other_sheets=others)
+            return [Grid(())]
+        chosen = with_trades or [max(visible, key=lambda one: (one.names, one.cells))]
+        others = tuple(one.sheet.name for one in visible if one not in chosen)
+        grids: list[Grid] = []
+        for one in chosen:
+            grids.append(Grid(read_sheet(book, one.sheet, layout), sheet=one.sheet.name, other_sheets=others))
+            if sum(len(grid.rows) - 1 for grid in grids) > layout.limits.rows_max:
+                raise FileRejectedError(report_too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
+        return grids
 
 
 def read_sheet(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> tuple[GridRow, ...]:

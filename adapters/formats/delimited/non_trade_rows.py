@@ -16,17 +16,14 @@ from adapters.control_totals import parse_summand
 from adapters.formats.delimited.cells import normalize_cell
 from adapters.formats.delimited.columns import FileHeader
 from adapters.formats.delimited.dialect import index_columns, match_column, plain_name
+from adapters.formats.delimited.hints import find_hints
 from adapters.formats.delimited.layout import DelimitedLayout
+from adapters.formats.delimited.leftovers import find_title_leftover
+from adapters.formats.delimited.row_labels import is_total
 from adapters.formats.delimited.rows import WHOLE_FILE, DelimitedRow, FileRejectedError
 from adapters.mapping.human_input import normalize_number
 from canonical.problems import Problem, Rule, shortened
 
-_TOTALS: Final = frozenset(
-    (
-        *("合計", "総計", "小計", "計", "総合計", "total", "totals", "grandtotal", "subtotal", "sum"),
-        *("平均", "平均値", "総平均", "加重平均", "average", "grandaverage", "avg", "avg."),
-    )
-)
 _ABOUT_COLUMNS: Final = frozenset(  # column descriptions found below the header or the last row
     (
         *("円", "株", "口", "%", "jpy", "usd", "eur", "yen", "shares", "units"),
@@ -89,11 +86,6 @@ def _has_digits(row: DelimitedRow) -> bool:
     return any(map(str.isdecimal, "".join(row.cells)))
 
 
-def is_total(cell: str) -> bool:
-    """Return whether a cell labels its row as a total or an average."""
-    return plain_name(cell) in _TOTALS
-
-
 def parse_row_count(cells: list[str]) -> int | None:
     """Return the row count that a trailer line states, or None if the line states none."""
     return _counted(DelimitedRow(0, cells))
@@ -107,13 +99,18 @@ def has_only_numbers(cells: list[str]) -> bool:
 def reject_scaled_figures(row: DelimitedRow) -> None:
     """Raise FileRejectedError if a row states that figures are in thousands or larger units."""
     for cell in row.cells:
-        if _SCALED.fullmatch(name := plain_name(cell)) or _SCALED_AMONG_UNITS.search(name):
+        if _SCALED.fullmatch(name := plain_name(cell)) or _SCALED_AMONG_UNITS.search(name) or _is_scale(cell):
             text = "The file gives figures in thousands or more, which rounds them: write all their digits."
             value = shortened(cell.strip())
             problem = build_problem(
                 field=WHOLE_FILE, value=value, rule=Rule.UNSUPPORTED, text=text, line=row.line
             )
             raise FileRejectedError(problem)
+
+
+def _is_scale(cell: str) -> bool:
+    """Return whether a cell states a multiple and nothing else, such as "Amounts in USD 000s"."""
+    return any(find_hints(cell).scales) and not find_title_leftover(cell)
 
 
 def check_title_rows(rows: Iterable[DelimitedRow], header: FileHeader, below: Sequence[DelimitedRow]) -> None:
@@ -245,7 +242,7 @@ def _is_header(row: DelimitedRow, header: FileHeader) -> bool:
 
 def _is_around(row: DelimitedRow, header: FileHeader) -> bool:
     """Return whether an incomplete row is a total, a row of units or a note."""
-    if any(plain_name(cell) in _TOTALS for cell in row.cells if cell):
+    if any(is_total(cell) for cell in row.cells if cell):
         return True
     if row.problem is not None:
         return False
@@ -257,7 +254,7 @@ def _is_about_columns(row: DelimitedRow) -> bool:
     """Return whether every filled cell is a unit, a similar column note or punctuation."""
     for cell in row.cells:
         name = plain_name(cell)
-        if _SCALED.fullmatch(name):
+        if _SCALED.fullmatch(name) or (_BRACKETED.fullmatch(name) and _is_scale(cell)):
             reject_scaled_figures(row)
         if not (name in _ABOUT_COLUMNS or not any(map(str.isalnum, name)) or _BRACKETED.fullmatch(name)):
             return False

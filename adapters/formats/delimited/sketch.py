@@ -10,11 +10,12 @@ from adapters.formats.delimited.ambiguous_numbers import (
     to_decimal_point,
 )
 from adapters.formats.delimited.cells import normalize_cell
-from adapters.formats.delimited.grid import GridCell, read_sheet
+from adapters.formats.delimited.grid import GridCell, GridRow, read_sheet
 from adapters.formats.delimited.header import is_counter
 from adapters.formats.delimited.layout import LINE, ROWS, DelimitedLayout
+from adapters.formats.delimited.leftovers import find_title_leftover
 from adapters.formats.delimited.rows import FileRejectedError, replace_illegible
-from adapters.formats.delimited.sample_table import ROWS_MAX, Row, SampleTable, split_table
+from adapters.formats.delimited.sample_table import ROWS_MAX, SampleTable, split_table
 from adapters.formats.delimited.unknown_text import decode_text, find_delimiter, normalize_quotes
 from adapters.formats.delimited.workbook import is_workbook, open_workbook, read_sheets
 from adapters.layout import FieldSpecification, LayoutFields, LayoutSketch, SampleColumn
@@ -38,6 +39,7 @@ _USUAL: Final = (  # column names that identify a sheet of trades or a field spe
 )
 _WIDTH_MAX: Final = 16_384  # columns, as in Excel
 _COUNTED_BESIDES_MAX: Final = 2  # the header and the line itself
+_TITLES_SHOWN_MAX: Final = 5
 _WIDTH_MIN: Final = 2  # columns
 
 
@@ -53,7 +55,7 @@ def sketch(raw: bytes, _: FieldSpecification) -> LayoutSketch | None:
             return None
         sheet_names, rows = [], _of_text(text, delimiter)
         layout |= {"delimiter": delimiter} if delimiter != "," else {}
-    width = max(map(len, rows), default=0)
+    width = max((len(row.cells) for row in rows), default=0)
     if not _WIDTH_MIN <= width <= _WIDTH_MAX:
         return None
     layout["encoding"] = "utf-8" if encoding.startswith("utf") else "cp932"
@@ -122,17 +124,20 @@ def _list_unread(table: SampleTable, names: Sequence[str], named: Collection[int
             cause = f"the name of an earlier one, '{name}'" if name else "no name"
             said = f"column {at + 1} has values such as {shortened(replace_illegible(value))!r} and {cause}"
             yield f"{said}, so it cannot be read: ask for another name, or confirm that it is not needed"
+    if unknown := [shortened(replace_illegible(one)) for one in table.titles if find_title_leftover(one)]:
+        shown = ", ".join(map(repr, unknown[:_TITLES_SHOWN_MAX]))
+        yield f"the text {shown} is not understood: confirm that no text outside the table states a unit"
     if table.is_cut:
         yield f"only the first {ROWS_MAX:,} rows were examined: confirm that the others are like them"
 
 
-def _of_text(text: str, delimiter: str) -> list[Row]:
+def _of_text(text: str, delimiter: str) -> list[GridRow]:
     """Return the rows that are not empty; none where a field is longer than the csv module takes."""
     lines = csv.reader(normalize_quotes(text, delimiter), delimiter=delimiter)
     try:
         return [
-            [GridCell(normalize_cell(cell)) for cell in row]
-            for row in lines
+            GridRow(line, tuple(GridCell(normalize_cell(cell)) for cell in row))
+            for line, row in enumerate(lines, start=1)
             if any(cell.strip() for cell in row)
         ]
     except csv.Error:
@@ -156,7 +161,7 @@ def places(layout: DelimitedLayout) -> LayoutFields:
     return LayoutFields(frozenset((*layout.group_by, *layout.shared, LINE, ROWS)), every)
 
 
-def _of_workbook(raw: bytes) -> tuple[list[str], list[Row]]:
+def _of_workbook(raw: bytes) -> tuple[list[str], list[GridRow]]:
     """Return the name of the sheet with the most usual columns, and its rows."""
     layout = DelimitedLayout(name="sample", columns=_USUAL)
     try:
@@ -165,7 +170,7 @@ def _of_workbook(raw: bytes) -> tuple[list[str], list[Row]]:
             return [], []
         at = max(range(len(sheets)), key=lambda at: (not sheets[at].is_hidden, sheets[at].names))
         with open_workbook(raw, layout.limits.bytes_max) as book:
-            return [sheets[at].name], [row.cells for row in read_sheet(book, book.sheets[at], layout)]
+            return [sheets[at].name], list(read_sheet(book, book.sheets[at], layout))
     except FileRejectedError:
         return [], []
 

@@ -85,10 +85,8 @@ def read_sheets(raw: bytes, layout: DelimitedLayout) -> list[SheetContents]:
 def open_workbook(raw: bytes, bytes_max: int) -> Iterator[WorkbookFile]:
     """Open a workbook. Raises FileRejectedError, also for damage that is found while its sheets are read."""
     check_size(raw, bytes_max)
-    if raw.startswith(_OLD):
-        raise FileRejectedError(_unreadable("has a password, or is of Excel 2003 or older"))
     try:
-        with open_archive(raw) as packed:
+        with open_archive(upgrade_xls(raw)) as packed:
             size = sum(part.file_size for part in packed.infolist())
             if size > UNPACKED_BYTES_MAX:
                 held = f"{size:,} bytes unpacked, and the limit is {UNPACKED_BYTES_MAX:,}"
@@ -100,6 +98,18 @@ def open_workbook(raw: bytes, bytes_max: int) -> Iterator[WorkbookFile]:
         raise FileRejectedError(_unreadable(str(error))) from error
     except ExpatError as error:
         raise FileRejectedError(_unreadable(DAMAGED)) from error
+
+
+def upgrade_xls(raw: bytes) -> bytes:
+    """Return an .xls workbook as .xlsx, and any other file as it is. Raises FileRejectedError."""
+    if not raw.startswith(_OLD):
+        return raw
+    from adapters.formats.delimited.workbook_xls import convert_xls  # noqa: PLC0415 - slow to import
+
+    try:
+        return convert_xls(raw)
+    except WorkbookUnreadableError as error:
+        raise FileRejectedError(_unreadable(str(error))) from error
 
 
 def _rows(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> list[SheetRow]:

@@ -1,7 +1,6 @@
 """Guess the canonical meaning of a sample's columns from their names and values."""
 
 import re
-import unicodedata
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
@@ -9,18 +8,23 @@ from functools import lru_cache
 
 from stdnum import isin, lei
 
-from adapters.layout import SampleColumn
-from adapters.mapping.human_input import is_dash, is_ditto, normalize_number, parse_typed_date
-from canonical.currencies import MINOR_UNITS
-from node.onboarding.mapping_tools.column_names import (
+from adapters.formats.delimited.cell_values import is_date
+from adapters.formats.delimited.column_names import (
     NAMES,
     OTHER_DATES,
     OTHER_FIGURES,
     PEOPLE,
     ROW_NUMBERS,
     WHOLE_ONLY,
+    list_spellings,
+    normalize_name,
+    simplify_name,
+    without_accents,
 )
-from node.onboarding.mapping_tools.hints import find_hints, strip_hints
+from adapters.formats.delimited.hints import find_hints
+from adapters.layout import SampleColumn
+from adapters.mapping.human_input import is_dash, is_ditto, normalize_number, parse_typed_date
+from canonical.currencies import MINOR_UNITS
 
 ACTION, EARLIER, CURRENCY, SECURITY = "action", "earlier", "currency", "terms/instrument"
 COUNTERPARTY = "counterparty"  # the broker or the asset manager, whichever the client is not
@@ -36,13 +40,6 @@ _SHOWN_CHARACTERS_MAX = 30
 _MIC = re.compile(r"X[A-Z]{3}")
 _NUMBER = re.compile(r"-?[0-9]+(\.[0-9]+)?|-?\.[0-9]+")
 _LETTERS_MIN, _KANJI_MIN = 3, 2  # shortest meaningful part of a name
-_ENDINGS = {  # common abbreviations of name endings
-    **dict.fromkeys(("num", "number", "nbr", "nr", "no", "id", "ref"), ("no", "id", "ref", "番号")),
-    **dict.fromkeys(("cd", "code", "コード"), ("code", "コード")),
-    **dict.fromkeys(("dt", "date"), ("date",)),
-    **dict.fromkeys(("amt", "amount"), ("amount",)),
-    "等": ("",),
-}
 _ATTRIBUTE = ".@"  # prefix of an XML attribute's name
 _NAMES_OF_THINGS = ("name", "名", "名称", "description", "desc")  # labels that accompany codes
 _SAYS_LITTLE = (
@@ -53,7 +50,6 @@ _SAYS_LITTLE = (
 _NAMED_WHOLLY, _NAMED_PARTLY, _PART_ALONE = 3.0, 1.0, 0.5
 _NAMED_AS_ROW_NUMBER = 2.2
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\W_A-Za-z0-9]+")
-_ACCENTS = re.compile("[\u0300-\u036f]")
 _WORDS_MAX = 12  # of a name
 _ODD_SHARE = 5  # one value in this many may be an outlier
 _FITTING_MIN = 3  # values needed to outweigh an outlier if the column's name is no help
@@ -81,15 +77,6 @@ def is_number(text: str) -> bool:
         _NUMBER.fullmatch(normalize_number(text, "JPY")) is not None
         or _NUMBER.fullmatch(normalize_number(text)) is not None
     )
-
-
-def is_date(text: str) -> bool:
-    """Return whether a text is a date, even an ambiguous one."""
-    try:
-        parse_typed_date(text)
-    except ValueError as error:
-        return "not a date" not in str(error)
-    return True
 
 
 def is_bic(text: str) -> bool:
@@ -214,7 +201,7 @@ def is_blank(text: str) -> bool:
 def _may_be(column: SampleColumn, to: str) -> bool:
     """Return whether a column's name allows a meaning: an order's date or limit is not the trade's."""
     if to in (_TRADED, _SETTLEMENT):
-        return normalize_name(_without_accents(column.name)) not in OTHER_DATES.split()
+        return normalize_name(without_accents(column.name)) not in OTHER_DATES.split()
     if _has_word(column.name, PEOPLE):
         return to == "remarks"
     if FITS.get(to) is not is_number:
@@ -235,12 +222,8 @@ def _contains(name: str, known: str) -> bool:
 @lru_cache(maxsize=1024)
 def _join_words(name: str) -> frozenset[str]:
     """Return each run of a name's words: "avg", "px" and "avgpx" for "AvgPx"."""
-    words = [word.casefold() for word in _WORD.findall(_without_accents(name))[:_WORDS_MAX]]
+    words = [word.casefold() for word in _WORD.findall(without_accents(name))[:_WORDS_MAX]]
     return frozenset("".join(words[start:end]) for end in range(len(words) + 1) for start in range(end))
-
-
-def _without_accents(name: str) -> str:
-    return unicodedata.normalize("NFC", _ACCENTS.sub("", unicodedata.normalize("NFKD", name)))
 
 
 def _is_never_before(column: SampleColumn, other: SampleColumn) -> bool:
@@ -260,11 +243,6 @@ def _day(text: str) -> str:
         return ""
 
 
-def normalize_name(name: str) -> str:
-    """Normalize a column name: drop spaces and punctuation, and fold width and letter case."""
-    return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
-
-
 def _score(column: SampleColumn, known: str) -> float:
     """Score a column's name against known names: a whole match, or one that covers most of it."""
     *_, part, own = ["", *column.place.split("/")]
@@ -282,10 +260,10 @@ def _score(column: SampleColumn, known: str) -> float:
 
 
 def _score_of(name: str, known: str) -> float:
-    name, said = _simplify(name)
+    name, said = simplify_name(name)
     if not said:
         return 0
-    if not {said, *_spelt_otherwise(said)}.isdisjoint(known.split()):
+    if not {said, *list_spellings(said)}.isdisjoint(known.split()):
         return _NAMED_AS_ROW_NUMBER if said in ROW_NUMBERS.split() else _NAMED_WHOLLY
     inside = [one for one in known.split() if one in said and 2 * len(one) >= len(said)]
     inside = [
@@ -294,23 +272,6 @@ def _score_of(name: str, known: str) -> float:
     parts = [len(one) for one in inside if len(one) >= (_LETTERS_MIN if one.isascii() else _KANJI_MIN)]
     is_beside = said.endswith(_NAMES_OF_THINGS)
     return (_NAMED_PARTLY + max(parts) / len(said)) / (1 + is_beside) if parts else 0
-
-
-@lru_cache(maxsize=1024)
-def _simplify(name: str) -> tuple[str, str]:
-    """Return a name without units and accents: as words, and in the form of NAMES."""
-    words = _without_accents(strip_hints(name))
-    return words, normalize_name(words)
-
-
-def _spelt_otherwise(said: str) -> set[str]:
-    """Return the name with synonymous endings: 約定番号 for 約定no."""
-    return {
-        said.removesuffix(ending) + other
-        for ending, others in _ENDINGS.items()
-        if said.endswith(ending) and said != ending
-        for other in others
-    }
 
 
 def _all(column: SampleColumn, fits: Callable[[str], bool]) -> bool:

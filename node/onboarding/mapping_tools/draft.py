@@ -51,7 +51,8 @@ from node.onboarding.mapping_tools.review import (
 )
 from node.onboarding.mapping_tools.signs import SIDE, infer_sign_convention
 
-_FIGURES = (FUND + "commission", FUND + "consumption_tax", FUND + "net")
+_FIGURES = (FUND + "commission", FUND + "net")
+_REQUIRED_FIGURES = (*_FIGURES, FUND + "consumption_tax")
 _QUANTITY, _PRICE = "block/quantity", "block/price"
 _TRADED = (SECURITY, "terms/instrument/isin", SIDE, "terms/trade_date", _PRICE, "broker", "investor")
 _BROKERS_CODE = 5  # digits in an exchange member code
@@ -160,7 +161,7 @@ class MappingDraft:
     @property
     def _names_funds(self) -> bool:
         """Whether the records are per fund: they have fund accounts or net amounts."""
-        return FUND + "account/code" in self._found or all(to in self._found for to in _FIGURES)
+        return FUND + "account/code" in self._found or all(to in self._found for to in _REQUIRED_FIGURES)
 
     def _of(self, to: str) -> SampleColumn | None:
         """Return the column for a meaning; None if a trade-level field would vary within a trade."""
@@ -180,7 +181,7 @@ class MappingDraft:
             for trade, value in zip(trades, column.values, strict=False):
                 if seen.setdefault((trade, column.place), value) != value:
                     varying.add(column.place)
-        if "reference" not in self._found and ACCOUNT in self._found and FUND + "quantity" in self._found:
+        if ACCOUNT in self._found and FUND + "quantity" in self._found:
             varying.add(self._found[FUND + "quantity"].column.place)  # may vary in other files
         return varying
 
@@ -262,7 +263,7 @@ class MappingDraft:
 
     @property
     def _has_figures(self) -> bool:
-        return all(to in self._found for to in _FIGURES)
+        return self.has_funds and all(to in self._found for to in _FIGURES)
 
     def _rule(self, to: str, column: SampleColumn | None, why: str = "", **settings: Any) -> DraftRule:
         """Build a rule for a column; without one, a placeholder rule to complete by hand."""
@@ -404,7 +405,7 @@ class MappingDraft:
             yield self._rule("price", column, "of the trade", convert=self._price, required=True)
         for name in SINGLE_AMOUNTS:
             if FUND + name in self._found:
-                needed = {"required": True} if FUND + name in _FIGURES else {}
+                needed = {"required": True} if FUND + name in _REQUIRED_FIGURES else {}
                 yield self._guessed(FUND + name, name, convert="grouped_money", **needed)
 
     def _fee(self, to: str) -> DraftGroup:

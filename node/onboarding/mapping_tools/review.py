@@ -8,23 +8,16 @@ from datetime import date
 from decimal import Decimal
 from typing import Final
 
-from adapters.layout import LayoutSketch, SampleColumn
-from adapters.mapping.human_input import DateOrder, is_ordered_date, parse_ordered_date, parse_typed_date
-from canonical.currencies import MINOR_UNITS
-from node.onboarding.mapping_tools.column_guess import (
-    ACTION,
-    CURRENCY,
-    FUND,
-    ColumnGuess,
-    format_examples,
-    guess_columns,
-    is_blank,
-    is_number,
+from adapters.formats.delimited.cell_values import is_date
+from adapters.formats.delimited.column_names import (
+    INFORMATIVE_FIGURES,
+    OTHER_DATES,
+    ROW_NUMBERS,
+    find_meaning,
+    is_named,
     normalize_name,
-    parse_numbers,
 )
-from node.onboarding.mapping_tools.column_names import OTHER_DATES, ROW_NUMBERS
-from node.onboarding.mapping_tools.hints import (
+from adapters.formats.delimited.hints import (
     DOLLAR,
     DOLLARS,
     PENCE,
@@ -37,6 +30,21 @@ from node.onboarding.mapping_tools.hints import (
     is_ordinary_status,
     is_status_name,
     strip_hints,
+)
+from adapters.formats.delimited.leftovers import find_format_leftover, find_header_leftover
+from adapters.layout import LayoutSketch, SampleColumn
+from adapters.mapping.human_input import DateOrder, is_ordered_date, parse_ordered_date, parse_typed_date
+from canonical.currencies import MINOR_UNITS
+from node.onboarding.mapping_tools.column_guess import (
+    ACTION,
+    CURRENCY,
+    FUND,
+    ColumnGuess,
+    format_examples,
+    guess_columns,
+    is_blank,
+    is_number,
+    parse_numbers,
 )
 from node.onboarding.mapping_tools.prices import choose_price_converter
 from node.onboarding.mapping_tools.signs import SIDE
@@ -91,16 +99,18 @@ def list_undecided(reading: DraftInterpretation) -> list[str]:
     """List what the sample states and the draft may read wrongly, each with what to do."""
     statements = list(find_sample_hints(reading))
     columns = {to: guess.column for to, guess in reading.read.items()}
+    is_table = "columns" in reading.sketch.layout
     found = (
         *reading.sketch.doubts,
         *_check_currency(statements, columns.get(CURRENCY)),
         *(text for one in statements for text in _check_units(one, choose_price_converter(columns))),
         *(column.doubt for to, column in columns.items() if column.doubt and _is_figure(to)),
+        *(text for to, column in columns.items() if is_table for text in _check_leftover(column, to)),
         *_check_date_order(columns, has_order=reading.has_date_order),
         *(text for note in reading.sketch.notes for text in _check_dates_in_note(note, columns)),
         *_check_cancellations(reading),
         *_check_codes(columns),
-        *(text for column in reading.unused for text in _check_unused(column, columns)),
+        *(text for column in reading.unused for text in _check_unused(column, columns, is_table=is_table)),
     )
     return list(dict.fromkeys(found))
 
@@ -176,7 +186,7 @@ def _name_currency(code: str) -> str:
 
 def _check_units(one: SampleHint, price_converter: str) -> Iterator[str]:
     hints = one.hints
-    for scale in {hints.scale, hints.quantity_scale, hints.money_scale} - {1}:
+    for scale in hints.scales:
         unit = f"units of {scale:,}" if scale else "lots or another unit"
         yield f"{one.where} gives figures in {unit}, and the node does not multiply: ask for whole figures"
     if hints.includes_tax and one.to not in (_NET, _TAX):
@@ -187,6 +197,27 @@ def _check_units(one: SampleHint, price_converter: str) -> Iterator[str]:
     is_read_as_percent = one.to == PRICE and one.is_in_name and price_converter == "percent_price"
     if hints.is_percent and one.to and not is_read_as_percent:
         yield f"{one.where} says percent or a ratio: check the rule's `convert`, or ask for the figure itself"
+
+
+def _check_leftover(column: SampleColumn, to: str) -> Iterator[str]:
+    """Report text in the header or cell formats of a table's figure that may state a unit."""
+    in_header = find_header_leftover((column.name, column.second_name), is_price=to == PRICE)
+    leftovers = (in_header, *map(find_format_leftover, column.number_formats))
+    if any(leftovers) and _is_figure(to):
+        yield (
+            f"{_quote(column.place)} is read as {to}, and {_quote(max(leftovers, key=len))} in its header or "
+            "cell format is not understood: confirm that it holds the whole figure, in no other unit"
+        )
+
+
+def _is_unknown_figure(column: SampleColumn) -> bool:
+    """Return whether a named column has numbers that may be a charge, a ratio or a multiplier."""
+    is_numeric = all(is_blank(one) or (is_number(one) and not is_date(one)) for one in column.values)
+    is_informative = not normalize_name(column.name) or is_named(
+        column.name, INFORMATIVE_FIGURES, ROW_NUMBERS
+    )
+    is_rate = find_meaning(column.name) == FUND + "commission"  # the rules give it, or the amount is read
+    return not is_rate and is_numeric and any(parse_numbers(column)) and not is_informative
 
 
 def _check_date_order(columns: Mapping[str, SampleColumn], *, has_order: bool) -> Iterator[str]:
@@ -282,12 +313,19 @@ def _check_codes(columns: Mapping[str, SampleColumn]) -> Iterator[str]:
         )
 
 
-def _check_unused(column: SampleColumn, columns: Mapping[str, SampleColumn]) -> Iterator[str]:
+def _check_unused(
+    column: SampleColumn, columns: Mapping[str, SampleColumn], *, is_table: bool
+) -> Iterator[str]:
     """Report an unread column whose name says quantity, money, currency or side.
 
     Amounts that follow from the trade's terms are only listed as unused, if they agree with the terms.
     """
     to = _guess_by_name(column.name)
+    if not to and is_table and _is_unknown_figure(column):
+        yield (
+            f"{_quote(column.place)} ({format_examples(column.values)}) has numbers that no rule reads: "
+            "write one, or confirm that the trade is right without them"
+        )
     if to == _ACCRUED or not (_is_figure(to) or to in (CURRENCY, SIDE, ACTION)):
         return
     is_zero = all(is_blank(value) or is_number(value) for value in column.values) and not any(

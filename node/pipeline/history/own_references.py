@@ -47,6 +47,11 @@ def find_booked_references(
     return find_own_references(connection, trade, author, booked or every)
 
 
+def find_original_reference(connection: sqlite3.Connection, sender: str, message: Message) -> str:
+    """Return the firm's own reference that a message replaces or cancels; empty if there is none."""
+    return next((one.reference for one in _originals(connection, sender, message)), "")
+
+
 def _booked(
     connection: sqlite3.Connection, trade: str, author: Role, reference: str, digest: str
 ) -> Iterator[tuple[str, str]]:

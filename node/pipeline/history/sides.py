@@ -28,6 +28,7 @@ from canonical.contracts.facade import (
 from canonical.identifiers import LinkKind
 from canonical.message import ExecutionNotice, Message, Role
 from canonical.result import Source
+from canonical.trade import Terms
 from node.core.store import decrypted_table
 from node.core.store.statements import declare
 
@@ -87,6 +88,17 @@ def find_similar_sides(connection: sqlite3.Connection, message: ExecutionNotice)
         for card in Index.model_validate_json(kept).cards if kept is not None else ():
             if (found := load_side(connection, half_of(card))) is not None:
                 yield found
+
+
+def find_sides_of_day(connection: sqlite3.Connection, message: Message, terms: Terms) -> Iterator[Half]:
+    """Yield the unarchived sides between a message's parties with this side, security and trade date."""
+    broker, investor = message.broker.lei or "", message.investor.lei or ""
+    alike = Half(id="", role=Role.BROKER, broker=broker, investor=investor, opened=0, terms=terms)
+    query = declare("SELECT value FROM state WHERE key > ? AND key < ?", "state")
+    for prefix in economics_keys(alike, {"quantity": ""})[:1]:
+        for (kept,) in connection.execute(query, (prefix, f"{prefix}:")).fetchall():  # ":" follows the digits
+            cards = Index.model_validate_json(kept).cards
+            yield from filter(None, (load_side(connection, half_of(card)) for card in cards))
 
 
 def find_message_records(

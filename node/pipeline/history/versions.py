@@ -1,13 +1,19 @@
-"""Finds the versions of a trade that a firm has sent under one number: A1, then A1-2, A1-3 and so on."""
+"""Finds the versions of a trade that a firm has sent under one number.
+
+Later versions have generated references, like those of actions on the page, so that views and exports go on
+showing the firm's number. Releases before 0.5.0 called them A1-2, A1-3 and so on.
+"""
 
 import sqlite3
-from itertools import count
+from base64 import b32encode
+from collections.abc import Iterable
+from hashlib import sha256
 from typing import Final, NamedTuple
 
 from canonical.contracts.facade import relationship
 from canonical.message import Cancellation, Message, Role
 from node.pipeline.history.by_reference import find_ledger_submissions, find_pending_submissions
-from node.pipeline.history.sides import find_message_records, is_replaceable
+from node.pipeline.history.sides import find_message_records, find_sides_by_reference, is_replaceable
 
 _STEM_CHARACTERS: Final = 59  # leaves room for "-1000"
 
@@ -18,11 +24,13 @@ class SentVersions(NamedTuple):
     """The versions of a trade that a firm has sent under one number.
 
     sent: oldest first. in_force: the latest that still holds. free: the next version's reference.
+    is_cancelled: nothing holds of the trade, also under other references.
     """
 
     sent: tuple[Messages, ...]
     in_force: Messages
     free: str
+    is_cancelled: bool = False
 
     @property
     def latest(self) -> Messages:
@@ -36,19 +44,29 @@ def find_versions(
     """Return what a firm has sent to a counterparty under a number, including what waits for the ledger."""
     parties = (sender, counterparty) if role is Role.BROKER else (counterparty, sender)
 
-    def named(candidates: list[Messages]) -> Messages:
+    between = relationship(*parties)
+
+    def named(name: str, candidates: Iterable[Messages]) -> Messages:
         own = (one for one in candidates if (one[0].broker.lei, one[0].investor.lei) == parties)
         return next((one for one in own if one[0].reference == name), ())
 
-    name, sent = number, list[Messages]()
+    def pending(name: str) -> Messages:
+        return named(name, find_pending_submissions(connection, name, sender))
+
+    def is_used(name: str) -> bool:
+        return bool(pending(name) or find_message_records(connection, between, role, name))
+
+    names, sent, last = [number], list[Messages](), ""
     in_force: Messages = ()
-    for version in count(2):
-        waiting = named([*find_pending_submissions(connection, name, sender)])
-        records = find_message_records(connection, relationship(*parties), role, name)
-        if not waiting and not records:
-            break
-        sent.append(waiting or named([*find_ledger_submissions(connection, name, sender)]))
+    while name := next(filter(is_used, names), ""):
+        waiting, last = pending(name), name
+        sent.append(waiting or named(name, find_ledger_submissions(connection, name, sender)))
+        records = find_message_records(connection, between, role, name)
         if waiting or any(is_replaceable(connection, record) for record in records):
             in_force = () if any(isinstance(one, Cancellation) for one in sent[-1]) else sent[-1]
-        name = f"{number[:_STEM_CHARACTERS]}-{version}"
-    return SentVersions(tuple(sent), in_force, name)
+        version = len(sent) + 1
+        digest = b32encode(sha256(f"{between} {role} {number} {version}".encode()).digest()).decode()
+        names = [f"P{digest[:15]}", f"{number[:_STEM_CHARACTERS]}-{version}"]
+    sides = find_sides_by_reference(connection, between, role, last)
+    is_cancelled = bool(sent) and not in_force and not any(side.statements for side in sides)
+    return SentVersions(tuple(sent), in_force, names[0], is_cancelled)

@@ -54,6 +54,7 @@ HANDLERS: Final[Mapping[str, tuple[ActionHandler, LockScope | None]]] = {
     "propose fund": (fund_changes.handle_fund_proposal, LockScope.DETAILS),
     "propose people": (people_requests.handle_proposal, LockScope.PEOPLE),
     "request rules": (rule_changes.handle_signing_request, None),
+    "reset layout": (uploads.handle_layout_reset, None),
     "submit rules": (rule_changes.handle_signed_rules, None),
     "word": (notes.handle_note, LockScope.NOTES),
 }

@@ -11,7 +11,7 @@ from typing import Any
 
 import structlog
 
-from node.pipeline.trade_notes.user_action import UserAction, UserActionKind
+from node.pipeline.trade_notes.user_action import UserAction, UserActionKind, queue_user_action
 from node.web.action_handlers.approval_gate import PreparedAction, submit, wait_for_intake
 from node.web.action_handlers.audit_records import build_user_action
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus, HandlerContext
@@ -19,6 +19,7 @@ from node.web.trade_actions.available_actions import is_served_here, may_act
 from node.web.uploads.approval import UPLOAD_ACTION, WHOLE_UPLOAD, encode_upload
 from node.web.uploads.arrivals import NAME_CHARACTERS, build_upload_arrival
 from node.web.uploads.preview import Preview, preview_upload
+from node.web.uploads.saved_layouts import RESET_ACTION, LayoutFolder
 from node.web.uploads.storage import load_upload
 from node.web.users.user import User
 
@@ -81,3 +82,24 @@ def _build_proposal(record: UserAction, preview: Preview) -> UserAction:
         "messages": encode_upload(preview.raw),
     }
     return record.model_copy(update={"did": UserActionKind.PROPOSED, **proposed})
+
+
+async def handle_layout_reset(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
+    """Record who resets a saved layout, and then delete it. what: {"layout": its id}."""
+    if not may_act(person.rights):
+        return ActionResponse(ActionStatus.FORBIDDEN)
+    folder = LayoutFolder(tools.settings.data_folder, person.rights.institution)
+    if layout := await asyncio.to_thread(folder.load, str(what["layout"])):
+        record = build_user_action(
+            person,
+            UserActionKind.ACTED,
+            id=f"{RESET_ACTION}:{layout.id}:{layout.at.isoformat()}",
+            trade=WHOLE_UPLOAD,
+            position=0,
+            act=RESET_ACTION,
+            offer=layout.file[:NAME_CHARACTERS],
+        )
+        await tools.store.write(lambda connection: queue_user_action(connection, record))
+        tools.queued.set()
+        await asyncio.to_thread(folder.reset, layout.id)
+    return ActionResponse(ActionStatus.DONE)

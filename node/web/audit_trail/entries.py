@@ -9,6 +9,7 @@ from canonical.message import Cancellation
 from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.ledger_time import from_microseconds
 from node.core.store.store import fetch_all
+from node.pipeline.history.own_references import find_original_reference, is_generated
 from node.pipeline.history.pending_submissions import find_pending_by_name
 from node.pipeline.settlement.on_hold import is_release
 from node.pipeline.settlement.ssi import SsiDecision, SsiProposal
@@ -36,6 +37,7 @@ from node.web.audit_trail.records import AuditRecord, SsiRecord, iter_records
 from node.web.trade_actions.approval import DAYS_BACK, find_proposal
 from node.web.trade_actions.restatement import Group
 from node.web.uploads.approval import WHOLE_UPLOAD
+from node.web.uploads.saved_layouts import RESET_ACTION
 
 CHANGES_MAX: Final = 5_000  # a page ends after the entry that exceeds them
 _CLIENT: Final = "client "  # begins the login of a system that acts through the API
@@ -68,6 +70,8 @@ def _build_entry(view: StoreReader, institution: str, found: AuditRecord) -> Aud
             ),
             **_describe_trade(view, institution, record.trade),
         )
+    if record.act == RESET_ACTION:
+        return _reset_entry(view, record, position)
     build = {ASSIGN: _queue_item_entry, DISMISSAL: _queue_item_entry, RULE_CHANGE: _rule_change_entry}.get(
         record.act, _action_entry
     )
@@ -103,6 +107,13 @@ def _queue_item_entry(view: StoreReader, action: UserAction, position: int | Non
     )
 
 
+def _reset_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
+    step = _step(view, action, position)
+    return AuditEntry(
+        action=action.act, outcome=AuditOutcome.DONE, channel="page", by=step, file=action.offer
+    )
+
+
 def _rule_change_entry(view: StoreReader, action: UserAction, position: int | None) -> AuditEntry:
     """Describe the upload of a signed rule change. It is done once the ledger has accepted the signature."""
     signed = AgreeRules.model_validate_json(action.messages)
@@ -132,7 +143,10 @@ def _action_entry(view: StoreReader, action: UserAction, position: int | None) -
     )
     sent = tuple(one.messages for one in list_sent(view.connection, action)) if may_be_sent else ()
     groups, answer = sent or list_proposed(action), _step(view, *decided) if decided is not None else None
-    about: dict[str, Any] = {"file": action.words, "references": tuple(map(_reference, groups))}
+    about: dict[str, Any] = {
+        "file": action.words,
+        "references": tuple(_reference(view, action, one) for one in groups),
+    }
     return AuditEntry(
         action="upload" if is_upload else action.act,
         outcome=AuditOutcome.DONE if sent else _unsent_outcome(view, action, decision, position),
@@ -180,7 +194,11 @@ def _list_changes(
     view: StoreReader, action: UserAction, groups: tuple[Group, ...], *, is_sent: bool
 ) -> list[AuditChange]:
     if action.trade == WHOLE_UPLOAD:
-        found = (one for group in groups for one in compare_messages(view, action, group, _reference(group)))
+        found = (
+            one
+            for group in groups
+            for one in compare_messages(view, action, group, _reference(view, action, group))
+        )
         # Until an upload is sent, it lacks the settlement details that the node adds from SSIs.
         return [one for one in found if is_sent or one.after or not one.field.startswith(SETTLEMENT_PREFIXES)]
     if not groups:
@@ -188,10 +206,13 @@ def _list_changes(
     return compare_messages(view, action, [one for group in groups for one in group])
 
 
-def _reference(group: Group) -> str:
+def _reference(view: StoreReader, action: UserAction, group: Group) -> str:
     """Name an upload's trade by the reference that the firm had used for it, if it had."""
     first = group[0]
-    return first.cancels if isinstance(first, Cancellation) else first.replaces or first.reference
+    named = first.cancels if isinstance(first, Cancellation) else first.replaces or first.reference
+    return (
+        is_generated(named) and find_original_reference(view.connection, action.institution, first)
+    ) or named
 
 
 def _describe_trade(view: StoreReader, institution: str, name: str) -> dict[str, Any]:

@@ -8,7 +8,9 @@ from zoneinfo import ZoneInfo
 
 from adapters.links.http.call import HttpRequest, HttpResponse, Route
 from node.pipeline.clients.permissions import Permission
+from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess
+from node.web.page.node_client import ActionClient
 from node.web.page.sources import PageData
 from node.web.page.views import PageView, Viewer, ViewResult
 from node.web.uploads.saved_layouts import LayoutFolder
@@ -21,18 +23,23 @@ def views(sources: PageData) -> tuple[PageView, ...]:
     return (PageView(PATH, Permission.ACT, partial(_list, sources)),)
 
 
-def routes(guard: PageAccess, sources: PageData) -> tuple[Route, ...]:
+def routes(guard: PageAccess, asking: ActionClient | None) -> tuple[Route, ...]:
     """Return the route of the Reset button."""
-    return (guard.act(f"{PATH}/{{name}}/reset", Permission.ACT, partial(_reset, sources)),)
+    return (guard.act(f"{PATH}/{{name}}/reset", Permission.ACT, partial(_reset, asking)),)
 
 
-async def _list(sources: PageData, _: HttpRequest, reader: Viewer) -> ViewResult:
+async def _list(sources: PageData, call: HttpRequest, reader: Viewer) -> ViewResult:
     folder = LayoutFolder(sources.settings.data_folder, reader.rights.institution)
     layouts = await asyncio.to_thread(folder.list)
-    return ViewResult("layouts.html", {"layouts": layouts, "zone": ZoneInfo(sources.time_zone)})
+    return ViewResult(
+        "layouts.html",
+        {"layouts": layouts, "zone": ZoneInfo(sources.time_zone), "has_failed": "failed" in call.query},
+    )
 
 
-async def _reset(sources: PageData, call: HttpRequest, reader: Viewer, _: Form) -> HttpResponse:
-    folder = LayoutFolder(sources.settings.data_folder, reader.rights.institution)
-    await asyncio.to_thread(folder.reset, call.names["name"])
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": PATH})
+async def _reset(asking: ActionClient | None, call: HttpRequest, reader: Viewer, _form: Form) -> HttpResponse:
+    result: str = ActionStatus.LATER
+    if asking is not None:
+        result, _ = await asking.ask(reader.person.name, "reset layout", {"layout": call.names["name"]})
+    place = PATH if result == ActionStatus.DONE else f"{PATH}?failed=1"
+    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": place})

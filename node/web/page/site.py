@@ -105,7 +105,7 @@ class PageSite:
             *actions_view.routes(self._guard, self._asking),
             *approvals_view.routes(self._guard, self._asking),
             *upload_view.routes(self._guard, self._sources, self._asking),
-            *layouts_view.routes(self._guard, self._sources),
+            *layouts_view.routes(self._guard, self._asking),
             *proposed_uploads_view.routes(self._guard, self._asking),
             *accept_view.routes(self._guard, self._asking),
             *bulk_view.routes(self._guard, self._asking, self._sources, self.render_in_frame),

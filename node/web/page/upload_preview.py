@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from zoneinfo import ZoneInfo
 
 from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.table import TableColumn, column_letter
 from canonical.amounts import plain
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.problems import Problem
@@ -37,7 +38,7 @@ from node.web.uploads.plausibility import (
 from node.web.uploads.preview import Preview
 from node.web.uploads.questions import Question, Scope
 from node.web.uploads.summary import FundSummary, Total, UploadedTrade, sum_by_side
-from node.web.uploads.table import TableColumn, column_letter
+from node.web.uploads.worked_rows import WorkedRow
 
 QUESTIONS_SHOWN_MAX: Final = 500  # the rest follow on the next screen
 _INDEX_SECONDS: Final = 0.5
@@ -97,6 +98,18 @@ class PreviewPage:
         """Yield each column with the question for its meaning."""
         asked = (one for one in self.preview.form.questions.values() if one.scope is Scope.COLUMN)
         yield from zip(self.preview.layout.table.columns if self.preview.layout else (), asked, strict=True)
+
+    def unit_question(self, index: int) -> Question | None:
+        """Return the question for a column's unit; None unless the column is numeric."""
+        return next((one for one in self.preview.form.questions.values() if one.column == index), None)
+
+    @staticmethod
+    def describe_amounts(say: Translator, row: WorkedRow) -> str:
+        """List the amounts of a worked row, as they follow from their columns' units."""
+        return " · ".join(
+            f"{say(label_of(name))} {say.money(plain(one), row.currency)}"
+            for name, one in row.amounts.items()
+        )
 
     def questions(self, *, answered: bool) -> Sequence[Question]:
         """Return the questions about notation and rows that are answered, or else those that are open."""

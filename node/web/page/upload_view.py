@@ -95,7 +95,8 @@ async def _show_upload(sources: PageData, call: HttpRequest, reader: Viewer) -> 
     name, institution = call.names["name"], reader.rights.institution
 
     def build(store: StoreReader, index: TradeIndex) -> PreviewPage | None:
-        preview = _preview(store, institution, name)
+        tried = dict(call.query) if "layout" in call.query else None  # answers that are not confirmed yet
+        preview = _preview(store, institution, name, tried)
         return build_page(store, index, institution, preview, sources.now()) if preview else None
 
     page = await sources.ask(build, reader.language)

@@ -4,23 +4,47 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final
 
+from adapters.formats.delimited.cell_values import read_thirty_seconds
+from adapters.formats.delimited.grid import GridCell
 from adapters.mapping.paths import Tree
 from node.onboarding.mapping_tools.column_guess import CURRENCY, SECURITY
 from node.pipeline.clients.bonds import PriceEvidence
 from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
-from node.web.uploads.layout import PERCENT, Layout
-from node.web.uploads.meanings import ACCRUED, AMOUNTS, DAYS_ACCRUED, FACTOR, NET, PRICE
+from node.web.uploads.layout import Layout
+from node.web.uploads.meanings import (
+    ACCRUED,
+    AMOUNTS,
+    BLOCK_QUANTITY,
+    DAYS_ACCRUED,
+    FACTOR,
+    GROSS,
+    NET,
+    PRICE,
+    QUANTITY,
+)
 from node.web.uploads.questions import Option, Question, Scope, options_of
+from node.web.uploads.units import PERCENT, is_hundredth
 
 _UNITS: Final = (Option(str(PERCENT), "answer_price_unit_percent"), Option("1", "answer_price_unit_unit"))
 
 
-def ask_price_unit(layout: Layout, isin: str) -> Decimal:
-    """Return the factor for a bond's price in a column without a unit, which may also hold shares."""
-    kind = layout.known.kind_of(isin)
-    if kind is None or not kind.is_bond or layout.unit(layout.columns[PRICE][0]) != 1:
-        return Decimal(1)
-    return Decimal(layout.form.ask(Question("bond_price_unit", "", _UNITS, Scope.LAYOUT, str(PERCENT))))
+def ask_price_unit(layout: Layout, values: Mapping[str, Any], cell: GridCell) -> Decimal:
+    """Return the factor for a row's price. Percent belongs to the security: a column may also hold shares."""
+    index, isin = layout.columns[PRICE][0], values.get(SECURITY, "")
+    factor, kind = layout.units[index].factor, layout.known.kind_of(isin)
+    if factor not in (1, PERCENT) or (factor == PERCENT and layout.hints(index).is_percent) or not isin:
+        return factor
+    if kind is not None and kind.is_bond and factor == 1:
+        return Decimal(layout.form.ask(Question("bond_price_unit", "", _UNITS, Scope.LAYOUT, str(PERCENT))))
+    is_in_32nds = read_thirty_seconds(cell.text) is not None
+    if kind is not None or not (layout.suggests_bonds or factor == PERCENT or is_in_32nds):
+        return factor
+    product = values.get(QUANTITY, values.get(BLOCK_QUANTITY, 0)) * values[PRICE]
+    is_shown = is_hundredth(values.get(GROSS, values.get(NET, 0)), product)
+    may_be_pence = values.get(CURRENCY) in QUOTED_IN_MINOR_UNITS and not values.get(ACCRUED)
+    proposed = str(PERCENT) if is_in_32nds or (is_shown and not may_be_pence) else ""
+    question = Question("price_unit", layout.known.describe_security(isin), _UNITS, proposed=proposed)
+    return Decimal(layout.form.ask(question) or 1)
 
 
 def bond_terms(layout: Layout, terms: Mapping[str, Any], price_unit: Decimal) -> Tree | None:

@@ -5,10 +5,12 @@ so themselves, so the node has nothing to infer when they arrive.
 """
 
 import hashlib
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from functools import partial
+from functools import cached_property, partial
+from typing import Final
 
 from canonical.encoding import canonical_bytes
 from canonical.identifiers import Party
@@ -21,6 +23,7 @@ from node.pipeline.clients.direct_replies import DirectReply
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission
 from node.pipeline.clients.staff import build_staff_client, encode_staff_messages
 from node.pipeline.clients.upload_defaults import generate_reference
+from node.pipeline.history.own_references import is_generated
 from node.pipeline.history.versions import SentVersions, find_versions
 from node.pipeline.inbound.steps.rewrites import RewriteContext, apply_rewrites
 from node.pipeline.settlement.ssi import has_ssis
@@ -28,9 +31,13 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.web.uploads.drafts import Draft
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
+from node.web.uploads.meanings import REFERENCE
+from node.web.uploads.overlaps import OverlapFinder, is_covered
 from node.web.uploads.questions import Question, Scope, options_of
 from node.web.uploads.summary import UploadedTrade, summarise
 from node.web.uploads.unread import AMEND, CANCEL, SKIP
+
+_UNNUMBERED: Final = re.compile(r"S[A-Z2-7]{15}")  # see generate_reference
 
 
 class Outcome(StrEnum):
@@ -59,11 +66,18 @@ class PreviewedTrade:
     messages: tuple[Message, ...] = ()
     question: Question | None = None
 
+    @property
+    def reference(self) -> str:
+        """The reference under which the firm finds the trade."""
+        sent = (self.after or self.before or self.draft).reference
+        return self.draft.reference if is_generated(sent) else sent
+
 
 class ChangeFinder:
     """Reads drafts as the node will read them, against the store as it is now."""
 
-    def __init__(self, view: StoreReader, layout: Layout) -> None:
+    def __init__(self, view: StoreReader, layout: Layout, drafts: Sequence[Draft]) -> None:
+        self._drafts, self._overlaps = drafts, OverlapFinder(view.connection, layout.known.own)
         self._connection, self._layout, self._own = view.connection, layout, layout.known.own
         contract = view.register.contracts.at(count_entries(view.connection)).contract
         self._parser = MessageParser(layout.known.directory, contract=lambda: contract)
@@ -85,20 +99,49 @@ class ChangeFinder:
         separate = self._versions(draft, _separate_reference(draft, stated))
         for versions in (own, separate):
             latest = versions.in_force or versions.latest
-            if latest and (summary := self._summarise(latest)) == stated:
+            if latest and not versions.is_cancelled and (summary := self._summarise(latest)) == stated:
                 return PreviewedTrade(draft, Outcome.SENT, summary)
         is_correction = draft.terms[ACTION] == AMEND or EARLIER in draft.terms
         if not own.sent and not is_correction:
-            return self._sending(PreviewedTrade(draft, Outcome.NEW), draft.messages)
+            return self._unsent(draft, stated, own)
         return self._replacement(
             PreviewedTrade(draft, Outcome.UNDECIDED, stated, before), own, earlier, separate
         )
 
+    def _unsent(self, draft: Draft, stated: UploadedTrade, own: SentVersions) -> PreviewedTrade:
+        """Preview a trade whose reference is new. Its fund rows may have been sent under others."""
+        found = self._overlaps.find(stated, draft.messages[0], self._claimed)
+        if REFERENCE in draft.terms:  # two numbers are two trades
+            found = [one for one in found if _UNNUMBERED.fullmatch(one[1].reference)]
+        if not found:
+            return self._sending(PreviewedTrade(draft, Outcome.NEW), draft.messages)
+        messages, before = found[0]
+        trade = PreviewedTrade(draft, Outcome.UNDECIDED, stated, before)
+        if len(found) == 1 and len({one.reference for one in messages}) == 1:
+            return self._replacement(trade, own, SentVersions((messages,), messages, ""), own, "same_funds")
+        is_sent = is_covered(stated, [summary for _, summary in found])
+        trade = self._ask(trade, "funds_sent" if is_sent else "several_earlier", (SKIP, Outcome.NEW))
+        return self._sending(trade, draft.messages) if trade.outcome is Outcome.NEW else trade
+
+    @cached_property
+    def _claimed(self) -> set[str]:
+        """The references of the sent trades that the file names."""
+        drafts = (one for one in self._drafts if not one.errors)
+        versions = (self._versions(one, one.terms.get(EARLIER, one.reference)) for one in drafts)
+        return {message.reference for one in versions for message in one.in_force}
+
     def _replacement(
-        self, trade: PreviewedTrade, own: SentVersions, earlier: SentVersions, separate: SentVersions
+        self,
+        trade: PreviewedTrade,
+        own: SentVersions,
+        earlier: SentVersions,
+        separate: SentVersions,
+        topic: str = "replace",
     ) -> PreviewedTrade:
         choices = (Outcome.REPLACE, Outcome.NEW, SKIP) if trade.before else (Outcome.NEW, SKIP)
-        topic = "replace" if trade.before else "no_longer_open" if earlier.sent else "nothing_to_correct"
+        if not trade.before:
+            closed = "was_cancelled" if earlier.is_cancelled else "no_longer_open"
+            topic = closed if earlier.sent else "nothing_to_correct"
         trade = self._ask(trade, topic, choices)
         if trade.outcome is Outcome.REPLACE:
             name, kinds = earlier.in_force[0].reference, {message.kind for message in earlier.in_force}

@@ -11,11 +11,11 @@ from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import add_up_net
 from canonical.message import Role
 from canonical.trade import Side
-from node.onboarding.mapping_tools.column_guess import CURRENCY
+from node.onboarding.mapping_tools.column_guess import CURRENCY, SECURITY
 from node.pipeline.clients.trade_rules import TradeRules
 from node.web.uploads.bonds import confirms_deduction, may_deduct_interest
 from node.web.uploads.findings import Finding
-from node.web.uploads.layout import NO_TAX, PERCENT, TAX_ADDED, TAX_INCLUDED, Layout
+from node.web.uploads.layout import NO_TAX, TAX_INCLUDED, Layout
 from node.web.uploads.meanings import (
     ACCOUNT,
     ACCRUED,
@@ -33,6 +33,7 @@ from node.web.uploads.meanings import (
 )
 from node.web.uploads.questions import Question, options_of
 from node.web.uploads.rows import Row
+from node.web.uploads.units import PERCENT
 
 _ZERO: Final = Decimal(0)
 _EXACT_DECIMALS: Final = 2  # a price with fewer is taken as exact; with more, as a rounded average
@@ -135,7 +136,12 @@ def check_derivable(layout: Layout, row: Row, figures: RowBasis, *, is_bond: boo
     if NET in row.values or NET in layout.columns:
         return
     is_open = figures.covering.tax_rate is None or figures.covering.unusable
-    if is_open and row.values.get(COMMISSION) and TAX not in row.values and layout.tax_treatment == TAX_ADDED:
+    if (
+        is_open
+        and row.values.get(COMMISSION)
+        and TAX not in row.values
+        and _ask_tax(layout, figures) != NO_TAX
+    ):
         yield Finding("tax_unknown", row.line, layout.column(COMMISSION))
     if is_bond and ACCRUED not in layout.columns:
         yield Finding("interest_unknown", row.line)
@@ -162,9 +168,16 @@ def _check_cells(layout: Layout, row: Row, *, is_deducted: bool) -> list[Finding
     return found
 
 
+def _ask_tax(layout: Layout, figures: RowBasis) -> str:
+    """Return how a row's commission is taxed. A market without the tax needs no answer."""
+    if TAX not in layout.columns and figures.covering.tax_rate == 0 and not figures.covering.unusable:
+        return NO_TAX
+    return layout.tax_treatment(f"({figures.terms[SECURITY][:2]}, {figures.terms[CURRENCY]})")
+
+
 def _split_tax(layout: Layout, figures: RowBasis, stated: Mapping[str, Decimal]) -> dict[str, Decimal]:
     """Return the commission without tax, and the tax."""
-    commission, treatment = stated[COMMISSION], layout.tax_treatment
+    commission, treatment = stated[COMMISSION], _ask_tax(layout, figures)
     if treatment != TAX_INCLUDED:
         return {TAX: stated.get(TAX, _ZERO if treatment == NO_TAX else figures.tax_on(commission))}
     if TAX in stated:

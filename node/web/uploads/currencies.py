@@ -3,20 +3,23 @@
 from collections.abc import Iterator
 from typing import Final
 
+from adapters.formats.delimited.cell_values import is_blank, read_number
 from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.hints import DOLLAR, PENCE, SEVERAL, find_format_hints, find_hints
 from adapters.mapping.currency import MINOR_PRICE_UNITS
 from canonical.currencies import MINOR_UNITS
 from canonical.problems import shortened
+from canonical.security import SecurityKind
 from node.onboarding.mapping_tools.column_guess import CURRENCY
-from node.onboarding.mapping_tools.hints import DOLLAR, PENCE, SEVERAL, find_format_hints, find_hints
+from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
-from node.web.uploads.meanings import AMOUNTS, PRICE, SETTLEMENT_AMOUNT, SETTLEMENT_CURRENCY
-from node.web.uploads.questions import Option, Question, Scope
-from node.web.uploads.values import is_blank, read_number
+from node.web.uploads.meanings import AMOUNTS, PRICE, SETTLEMENT_AMOUNT, SETTLEMENT_CURRENCY, is_quantity
+from node.web.uploads.questions import Option, Question, Scope, options_of
+from node.web.uploads.units import AS_WRITTEN, MINOR
 
 _COMMON: Final = ("JPY", "USD", "EUR", "GBP")
-_ONE_CURRENCY: Final = ("JP", "US")  # other countries' ISINs are traded in several
+_ONE_CURRENCY: Final = {"JP": "JPY", "US": "USD"}  # other countries' ISINs are traded in several
 _OPTIONS: Final = tuple(Option(code, "", code) for code in dict.fromkeys((*_COMMON, *sorted(MINOR_UNITS))))
 
 
@@ -28,17 +31,23 @@ def currency_of(layout: Layout, row: GridRow, isin: str) -> str | Finding:
     for index, code in exact:
         if code not in MINOR_UNITS:
             return Finding("pence" if code in MINOR_PRICE_UNITS else "unknown_currency", row.line, index)
-    in_minor_unit = is_price_in_minor_unit(layout, row)
+    is_stated_minor = _states_minor_unit(layout, row)
+    in_minor_unit = is_stated_minor or layout.units[layout.columns[PRICE][0]].is_minor
     of_price = (code for index, code in _stated_in(layout, row) if layout.meanings[index] == PRICE)
-    if (PENCE in titles and not exact) or (in_minor_unit and any(code in MINOR_UNITS for code in of_price)):
+    if (PENCE in titles and not exact and not in_minor_unit) or (
+        is_stated_minor and any(code in MINOR_UNITS for code in of_price)
+    ):
         return Finding("pence", row.line, layout.column(PRICE))
     if in_minor_unit:
         titles = {MINOR_PRICE_UNITS.get(code, code): text for code, text in titles.items()}
     currency = exact[0][1] if exact else ""
     if not currency:
         marks = {*titles, *(code for _, code in stated)}
-        issuer = isin[:2] if isin.startswith(_ONE_CURRENCY) else isin
-        currency = _ask(layout, marks, next(iter(titles.values()), ""), issuer)
+        title, home = next(iter(titles.values()), ""), _ONE_CURRENCY.get(isin[:2])
+        by_country = home and layout.known.kind_of(isin) is not SecurityKind.CORPORATE_BOND
+        currency = _ask(layout, marks, title, isin[:2] if by_country else isin)
+        if by_country and currency not in ("", home):  # a foreign currency is never a whole country's
+            currency = _ask(layout, marks, title, isin)
     elif titles and currency not in titles:
         options = (Option(currency, "answer_currency_of_rows", currency),)
         example = shortened(next(iter(titles.values())))
@@ -50,9 +59,23 @@ def currency_of(layout: Layout, row: GridRow, isin: str) -> str | Finding:
     return currency
 
 
-def is_price_in_minor_unit(layout: Layout, row: GridRow) -> bool:
-    """Tell whether a row's price is in pence or cents. Its amounts never are."""
-    return any(code != _major(layout, index, code) for index, code in _stated_in(layout, row))
+def is_price_in_minor_unit(layout: Layout, row: GridRow, currency: str, *, is_bond: bool) -> bool:
+    """Tell whether a row's price is in pence or cents. One column may hold the prices of several markets."""
+    if _states_minor_unit(layout, row):
+        return True
+    if is_bond or not currency:
+        return False
+    is_chosen, is_usual = layout.units[layout.columns[PRICE][0]].is_minor, currency in QUOTED_IN_MINOR_UNITS
+    is_stated = any(_stated_in(layout, row)) or any(note.hints.currency for note in layout.notes)
+    if is_chosen == is_usual or (is_usual and is_stated):
+        return is_chosen
+    options = (Option(AS_WRITTEN, "", currency), *options_of("price_unit", MINOR))
+    return layout.form.ask(Question("price_unit", currency, options)) == MINOR
+
+
+def _states_minor_unit(layout: Layout, row: GridRow) -> bool:
+    codes = (code for index, code in _stated_in(layout, row) if layout.meanings[index] in (CURRENCY, PRICE))
+    return any(code in MINOR_PRICE_UNITS for code in codes)
 
 
 def settlement_currency_of(layout: Layout, row: GridRow) -> str | Finding:
@@ -76,7 +99,8 @@ def settlement_currency_of(layout: Layout, row: GridRow) -> str | Finding:
 
 def _major(layout: Layout, index: int, code: str) -> str:
     """Return the currency of a minor unit, in a column that may name one."""
-    return MINOR_PRICE_UNITS.get(code, code) if layout.meanings[index] in (CURRENCY, PRICE) else code
+    may_be_minor = layout.meanings[index] in (CURRENCY, PRICE) or layout.units[index].is_minor
+    return MINOR_PRICE_UNITS.get(code, code) if may_be_minor else code
 
 
 def _read_code(text: str) -> str:
@@ -97,7 +121,7 @@ def _stated_in(layout: Layout, row: GridRow) -> Iterator[tuple[int, str]]:
     if (index := layout.column(CURRENCY)) is not None and (text := row.cells[index].text):
         yield index, _read_code(text)
     for index, meaning in layout.meanings.items():
-        if row.cells[index].text and (meaning == PRICE or meaning in AMOUNTS):
+        if row.cells[index].text and (meaning == PRICE or meaning in AMOUNTS or is_quantity(meaning)):
             yield from ((index, code) for code in _beside_number(layout, row, index))
 
 

@@ -49,7 +49,9 @@ from node.web.uploads.meanings import (
     label_of,
 )
 from node.web.uploads.questions import Question, Scope, options_of
+from node.web.uploads.rates import apply_rates
 from node.web.uploads.rows import Row
+from node.web.uploads.units import OF_BLOCK
 from node.web.uploads.unread import CANCEL
 
 _REQUIRED: Final = (COUNTERPARTY, SECURITY, SIDE, TRADE_DATE, PRICE, CURRENCY)
@@ -166,6 +168,8 @@ def _collect_shares(layout: Layout, draft: Draft) -> None:
 
 def _are_ratios(layout: Layout, drafts: Sequence[Draft]) -> bool:
     """Ask whether the funds' figures are ratios, where they add up to 1 or 100 and not to the block."""
+    if any(unit.basis == OF_BLOCK for unit in layout.units.values()):
+        return True
     for draft in drafts:
         figures = [quantity for _, _, quantity in draft.shares]
         block = draft.terms.get(BLOCK_QUANTITY)
@@ -294,10 +298,14 @@ def _add_shares(layout: Layout, draft: Draft, document: Tree, rules: TradeRules)
         document["allocations"] = [
             {**one, "settlement_currency": currency} for one, currency in zip(shares, currencies, strict=True)
         ]
-    amounts = list[Tree]()
+    amounts, funds = list[Tree](), list[tuple[Row, RowBasis]]()
     for row in draft.rows if not draft.cancels else ():
         own = [quantity for one, _, quantity in draft.shares if one is row] if len(draft.rows) > 1 else ()
-        figures = RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent)
+        funds.append(
+            (row, RowBasis(total(own) or document["block"]["quantity"], draft.terms, rules, is_sent))
+        )
+    apply_rates(layout, funds, draft.errors, draft.warnings)
+    for row, figures in funds:
         found = check_amounts(layout, row, figures, draft.errors, draft.warnings)
         if is_sent:
             draft.errors += check_derivable(layout, row, figures, is_bond="bond" in document["terms"])

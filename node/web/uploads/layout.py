@@ -3,19 +3,38 @@
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import date
-from decimal import Decimal
 from functools import cached_property, partial
 from typing import Final
 
+from adapters.formats.delimited.cell_values import (
+    COMMA,
+    DAY_FIRST,
+    MONTH_FIRST,
+    POINT,
+    YEAR_FIRST,
+    is_date,
+    read_date,
+    read_number_text,
+)
+from adapters.formats.delimited.column_names import SIDED_QUANTITIES, find_meaning
+from adapters.formats.delimited.hints import (
+    FigureHints,
+    find_format_hints,
+    find_header_hints,
+    is_status_name,
+)
+from adapters.formats.delimited.leftovers import find_header_leftover
+from adapters.formats.delimited.table import Table, column_letter
 from canonical.message import Role
 from canonical.problems import shortened
-from node.onboarding.mapping_tools.column_guess import SECURITY, format_examples, is_date
-from node.onboarding.mapping_tools.hints import FigureHints, find_format_hints, find_hints, is_status_name
+from node.onboarding.mapping_tools.column_guess import SECURITY, format_examples
 from node.web.uploads.findings import Finding
 from node.web.uploads.master_data import MasterDataLookup
 from node.web.uploads.meanings import (
     ACCOUNT,
+    ACCRUED,
     BLOCK_QUANTITY,
     COMMISSION,
     IGNORED,
@@ -23,7 +42,6 @@ from node.web.uploads.meanings import (
     PRICE,
     QUANTITY,
     QUANTITY_OF,
-    RATIOS,
     REPEATABLE,
     SECURITY_NAME,
     SETTLEMENT_DATE,
@@ -34,27 +52,15 @@ from node.web.uploads.meanings import (
     is_quantity,
     label_of,
 )
-from node.web.uploads.notes import Note, read_notes
+from node.web.uploads.notes import Note, mask_numbers, read_notes
 from node.web.uploads.proposals import propose_meanings
 from node.web.uploads.questions import Option, Question, Questionnaire, Scope, options_of
-from node.web.uploads.table import Table, column_letter
-from node.web.uploads.values import (
-    COMMA,
-    DAY_FIRST,
-    MONTH_FIRST,
-    POINT,
-    YEAR_FIRST,
-    read_date,
-    read_number_text,
-)
+from node.web.uploads.sheets import sheet_of
+from node.web.uploads.units import FACE_WORDS, OTHER, UnitFinder
 
 TAX_ADDED, TAX_INCLUDED, NO_TAX = "added", "included", "none"
-PERCENT: Final = Decimal("0.01")
-"""The unit of a price in percent of the face amount."""
 
-_SCALES: Final = ("1", "100", "1000", "10000", "1000000", "100000000")
-_PRICE_UNITS: Final = {"1": "unit", "0.01": "percent", "0.0001": "per_10000", "1000": "thousands"}
-_FACE_WORDS: Final = ("額面", "face", "nominal", "par amount", "par value", "clean price")
+_STATES_UNIT, _MATTERS = "unit", "matters"
 _THREE_DECIMALS: Final = re.compile(r"-?[1-9]\d{0,2}([.,])\d{3}")  # as a quantity, more likely thousands
 _TAX_WORD: Final = re.compile(r"税|\b(?:tax(?:es)?|vat|jct|gst|mwst)\b", re.IGNORECASE)
 _BROKERS_SIDE: Final = re.compile(r"broker|dealer|street|counterparty|証券会社|業者|相手", re.IGNORECASE)
@@ -70,13 +76,23 @@ class Layout:
     ) -> None:
         self.table, self.known, self.form, self.uploaded = table, known, form, uploaded
         sheet = Note(0, table.grid.sheet)
-        self.notes = (*read_notes(table.notes), *([sheet] if sheet.states_terms else []))
+        notes = (*read_notes(table.notes), *([sheet] if sheet.states_terms else []))
+        self.notes = tuple(replace(note, names=self._find_names(note)) for note in notes)
         self.meanings = self._ask_meanings()
         self.columns: dict[str, list[int]] = defaultdict(list)
         for index, meaning in self.meanings.items():
             self.columns[meaning or IGNORED].append(index)
         self.columns = dict(self.columns)
-        self._units: dict[int, Decimal] = {}
+        self.note_effects = {
+            note: self._ask_about_note(note) for note in self.notes if note.line and note.leftover
+        }
+        unit_notes = [note for note, effect in self.note_effects.items() if effect == _STATES_UNIT]
+        finder = UnitFinder(table, self.meanings, known, self.notes, unit_notes)
+        self.units = {
+            index: finder.ask(form, index) for index, one in self.meanings.items() if is_numeric(one)
+        }
+        self.quantity_sides = self._ask_quantity_sides()
+        self._tax_treatments: dict[str, str] = {}
 
     def column(self, meaning: str) -> int | None:
         """Return the first column with a meaning; None where there is none."""
@@ -104,8 +120,48 @@ class Layout:
         if self.fund_columns and has & {ACCOUNT, QUANTITY}:
             yield Finding("funds_twice")
         for meaning, columns in self.columns.items():
-            if len(columns) > 1 and meaning not in REPEATABLE:
+            is_by_side = meaning == QUANTITY and self.quantity_sides
+            if len(columns) > 1 and meaning not in REPEATABLE and not is_by_side:
                 yield Finding("column_twice", values={"columns": ", ".join(map(column_letter, columns))})
+        for index in (index for index, unit in self.units.items() if unit.basis == OTHER):
+            yield Finding("other_unit", values={"column": column_letter(index)})
+
+    def check_notes(self) -> Iterator[Finding]:
+        """Yield an error for text outside the table that changes the trades, and cannot be applied."""
+        sheets = {sheet_of(row.line) for row in self.table.trade_rows}
+        for note, effect in self.note_effects.items():
+            is_in_all = sheets == {sheet_of(one.line) for one in self.note_effects if one.text == note.text}
+            if effect == _MATTERS or (effect == _STATES_UNIT and not is_in_all):
+                yield Finding("unread", note.line)
+
+    def _find_names(self, note: Note) -> tuple[str, ...]:
+        known = self.known
+        texts = (*note.firms, *note.codes, *re.split(r"\s*[\t:]\s*", note.text))
+        found = (one for one in texts if known.party(one) or known.is_own_name(one) or known.fund(one))
+        return (*found, *known.own.names)
+
+    def _ask_about_note(self, note: Note) -> str:
+        options = (*options_of("unread", "irrelevant"), *options_of("title_text", _STATES_UNIT, _MATTERS))
+        masked = " ".join(mask_numbers(note.text).split())
+        example = note.text if shortened(masked) != note.text else ""
+        return self.form.ask(
+            Question("title_text", shortened(masked), options, example=example, evidence=masked)
+        )
+
+    def _ask_quantity_sides(self) -> dict[int, str]:
+        """Ask which side each quantity column holds, where purchases and sales have one each."""
+        columns = [one for one in self.table.columns if self.meanings[one.index] == QUANTITY]
+        rows = zip(*(one.values for one in columns), strict=True)
+        take_turns = len(columns) > 1 and all(sum(bool(one.strip("0.")) for one in row) <= 1 for row in rows)
+        found: dict[int, str] = {}
+        for column in columns:
+            side = next((one for one in map(find_meaning, column.names) if one in SIDED_QUANTITIES), "")
+            proposed = side if self.known.own.role is Role.INVESTOR else ""
+            options = options_of("side", "buy", "sell")
+            question = Question("column_side", column.name or column.letter, options, proposed=proposed)
+            if side or take_turns or self.form.known_answer(question):
+                found[column.index] = self.form.ask(question)
+        return found if len(found) == len(columns) else {}
 
     def _ask_meanings(self) -> dict[int, str]:
         def question(index: int, name: str, proposed: str = "") -> Question:
@@ -116,7 +172,8 @@ class Layout:
         options: tuple[Option, ...] = ()
         columns = self.table.columns
         chosen = {one.index: self.form.known_answer(question(one.index, one.name)) for one in columns}
-        proposed = chosen if all(chosen.values()) else propose_meanings(columns, self.known)
+        is_settled = all(chosen.values()) and not self.form.outdated
+        proposed = chosen if is_settled else propose_meanings(columns, self.known)
         found = {}
         for column in columns:
             likely = {chosen[column.index], proposed[column.index]}
@@ -124,7 +181,10 @@ class Layout:
                 code for code in funds if len(funds) <= _FUND_OPTIONS_MAX or QUANTITY_OF + code in likely
             )
             options = (*common, *(Option(QUANTITY_OF + code, "means_quantity_of", code) for code in offered))
-            found[column.index] = self.form.ask(question(column.index, column.name, proposed[column.index]))
+            asked = question(column.index, column.name, proposed[column.index])
+            is_doubtful = asked.key in self.form.outdated and self.form.saved[asked.key] != asked.proposed
+            asked = replace(asked, proposed="") if is_doubtful else asked
+            found[column.index] = self.form.ask(asked, is_contradicted=is_doubtful)
         return found
 
     @cached_property
@@ -190,8 +250,7 @@ class Layout:
 
     @cached_property
     def _hints(self) -> list[FigureHints]:
-        headers = ((*names[:1], *(f"({name})" for name in names[1:])) for names in self.table.names)
-        return [find_hints(" ".join(names)) for names in headers]
+        return [find_header_hints(names) for names in self.table.names]
 
     def _statements(self, index: int) -> Iterator[tuple[str, FigureHints]]:
         """Yield what may apply to a column, the nearest first: header, cell formats, then the titles."""
@@ -200,54 +259,26 @@ class Layout:
         yield from ((code, find_format_hints(code)) for code in formats if code)
         yield from ((note.text, note.hints) for note in self.notes)
 
-    def unit(self, index: int) -> Decimal:
-        """Return the factor by which the numbers of a column are multiplied."""
-        if index not in self._units and self.meanings[index] not in RATIOS:
-            meaning = self.meanings[index]
-            answer = self._ask_price_unit(index) if meaning == PRICE else self._ask_scale(index, meaning)
-            self._units[index] = Decimal(answer or 1)
-        return self._units.get(index, Decimal(1))
-
-    def _ask_scale(self, index: int, meaning: str) -> str:
-        topic = "quantity_unit" if is_quantity(meaning) else "amount_unit"
-        stated = {
-            scale: text
-            for text, hints in reversed([*self._statements(index)])
-            for scale in (hints.scale, hints.quantity_scale if is_quantity(meaning) else hints.money_scale)
-            if scale != 1
-        }
-        if not stated:
-            return ""
-        scales = sorted({*_SCALES, *map(str, filter(None, stated))}, key=int)
-        options = tuple(Option(scale, "answer_times", f"{int(scale):,}") for scale in scales)
-        proposed = str(min(stated)) if len(stated) == 1 and min(stated) else ""
-        example = shortened(" · ".join(stated.values()))
-        return self.form.ask(
-            Question(topic, "", options, Scope.LAYOUT, proposed, example, evidence=str(sorted(stated)))
-        )
-
-    def _ask_price_unit(self, index: int) -> str:
-        """Ask for the unit of prices where the file speaks of percent, face amounts or thousands."""
-        (name, own), *others = self._statements(index)
-        quantities = (i for i, meaning in self.meanings.items() if is_quantity(meaning))
-        names = " ".join(" ".join(self.table.names[i]) for i in (index, *quantities)).casefold()
-        scaled = [text for text, hints in others if hints.scale != 1 or hints.money_scale != 1]
-        if own.is_percent or any(word in names for word in _FACE_WORDS):
-            evidence, proposed, example = "percent", str(PERCENT), name
-        elif {own.scale, own.quantity_scale, own.money_scale} != {1}:
-            evidence, proposed, example = "own", "", name
-        elif scaled:
-            evidence, proposed, example = "title", "", scaled[0]
-        else:
-            return ""
-        options = tuple(Option(value, f"answer_price_unit_{word}") for value, word in _PRICE_UNITS.items())
-        return self.form.ask(
-            Question("price_unit", "", options, Scope.LAYOUT, proposed, shortened(example), evidence)
-        )
-
     @cached_property
-    def tax_treatment(self) -> str:
-        """Whether consumption tax is added to the commission, is included in it, or is not charged."""
+    def suggests_bonds(self) -> bool:
+        """Whether the columns speak of face amounts or accrued interest."""
+        columns = (
+            index for index, meaning in self.meanings.items() if is_quantity(meaning) or meaning == PRICE
+        )
+        names = " ".join(name for index in columns for name in self.table.names[index])
+        return ACCRUED in self.columns or FACE_WORDS.search(names) is not None
+
+    def tax_treatment(self, market: str) -> str:
+        """Return whether a market's consumption tax is added to the commission, included, or not charged.
+
+        With a tax column, the answer describes the layout, and holds for all markets.
+        """
+        market = "" if TAX in self.columns else market
+        if market not in self._tax_treatments:
+            self._tax_treatments[market] = self._ask_tax(market)
+        return self._tax_treatments[market]
+
+    def _ask_tax(self, market: str) -> str:
         index = self.column(COMMISSION)
         if index is None:
             return TAX_ADDED
@@ -259,14 +290,15 @@ class Layout:
         unclear = [
             one.text for one in self.notes if _TAX_WORD.search(one.text) and one.hints.includes_tax is None
         ]
-        usual = TAX_ADDED if TAX in self.columns else ""
+        is_plain = not find_header_leftover(self.table.names[index], is_price=False)
+        usual = TAX_ADDED if TAX in self.columns and is_plain else ""
         proposed = {(True,): TAX_INCLUDED, (False,): TAX_ADDED, (): "" if unclear else usual}.get(
             (*stated,), ""
         )
         options = options_of("tax", TAX_ADDED, TAX_INCLUDED, *([] if TAX in self.columns else [NO_TAX]))
         evidence = re.sub(r"\d+", "#", f"{sorted(stated)} {TAX in self.columns} {unclear}")
         example = shortened(" · ".join((*stated.values(), *unclear)))
-        return self.form.ask(Question("tax", "", options, Scope.LAYOUT, proposed, example, evidence))
+        return self.form.ask(Question("tax", market, options, Scope.LAYOUT, proposed, example, evidence))
 
     @cached_property
     def reverses_side(self) -> bool:

@@ -72,6 +72,7 @@ class MasterDataLookup:
         self._securities = directory.securities
         self._network = network
         self._parties: dict[str, str] = {}
+        self._fund_labels: dict[str, dict[str, str]] = {}
         self._funds: dict[str, str] = {}
         self.funds = tuple(one.account.code for one in directory.funds.search(institution))
         in_markets = network.markets and all(
@@ -215,6 +216,20 @@ class MasterDataLookup:
             )
             self._funds[text] = text.strip() if is_known else ""
         return self._funds[text]
+
+    def fund_named(self, name: str, investor: str) -> str:
+        """Return the code of an investor's fund with this whole name; empty if the firm knows none."""
+        found = self.directory.funds.find_by_name(investor, name) if investor else None
+        return found.account.code if found and found.account.code in self.list_funds(investor) else ""
+
+    def list_funds(self, investor: str) -> dict[str, str]:
+        """Return the labels of an investor's funds that the institution may see, by code."""
+        if investor not in self._fund_labels:
+            funds = self.directory.funds.search(investor, viewer=self.own.lei)
+            self._fund_labels[investor] = {
+                one.account.code: f"{one.account.code} {one.name or ''}".strip() for one in funds
+            }
+        return self._fund_labels[investor]
 
     def own_fund(self, text: str) -> str:
         """Return the ledger's code for one of the institution's own funds; empty for none."""

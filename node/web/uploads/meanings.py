@@ -1,6 +1,6 @@
 """The meanings that a column of an upload can have.
 
-Most are the names of node.onboarding.mapping_tools.column_names.
+Most are the names of adapters.formats.delimited.column_names.
 """
 
 import re
@@ -70,6 +70,8 @@ REPEATABLE: Final = frozenset((IGNORED, SECURITY, SECURITY_NAME, REMARKS, *FEES)
 """The meanings that several columns can have."""
 SIDES: Final = {**dict.fromkeys(BUY, "buy"), **dict.fromkeys(SELL, "sell")}
 """The words for the sides, in capitals."""
+TOTAL_NAMES: Final = ("合計", "総計", "計", "total", "sum", "grandtotal")
+"""The names of the block quantity beside a column for each fund."""
 OPPOSITE: Final = {"buy": "sell", "sell": "buy"}
 
 

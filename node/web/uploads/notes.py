@@ -8,16 +8,12 @@ from functools import cached_property
 from typing import Final
 
 from adapters.formats.delimited.grid import GridRow
-from node.onboarding.mapping_tools.hints import FigureHints, find_cancel_word, find_hints
+from adapters.formats.delimited.hints import FigureHints, find_cancel_word, find_hints, find_status_word
+from adapters.formats.delimited.leftovers import DATE, find_title_leftover, without_dates
+from adapters.formats.delimited.table import texts_of
 from node.web.uploads.meanings import SETTLEMENT_DATE, TRADE_DATE
-from node.web.uploads.table import texts_of
 
 _CHARACTERS_MAX: Final = 500  # longer rows are disclaimers, and are not searched
-_DATE: Final = (
-    r"(?:(?:令和|平成|[RH]) ?(?:元|\d{1,2})|\d{4}) ?[年./-] ?\d{1,2} ?[月./-] ?\d{1,2} ?日?"
-    r"|\d{1,2}[./-]\d{1,2}[./-](?:\d{4}|\d\d)|\d{1,2}(?:st|nd|rd|th)?[ -][A-Za-z]{3,9}[ ,-]+\d{4}"
-    r"|[A-Za-z]{3,9}\.? \d{1,2}(?:st|nd|rd|th)?,? \d{4}|20\d{6}|\d{1,2}月\d{1,2}日|\d{1,2}/\d{1,2}"
-)
 _LABELS: Final = {
     TRADE_DATE: r"約定(?:年月)?日|取引日|売買日|\btrade ?date|\bdeal date|\btraded on|\bT/D"
     r"|handelstag|schlusstag",
@@ -54,15 +50,17 @@ _TOTAL: Final = re.compile(
     r"(?:合計|総計|総株数|総数量|\btotal)[^\d\t]{0,25}\t?[^\d\t]{0,5}?(\d(?:[\d,.]*\d)?)(?![\d/年月件-])",
     re.IGNORECASE,
 )
+_KNOWN_TOTAL: Final = re.compile(rf"(?:代金|金額|数量|株数)?{_TOTAL.pattern}", re.IGNORECASE)
 _CYCLE: Final = re.compile(r"\bT ?\+ ?(\d)\b")
 
 
 @dataclass(frozen=True)
 class Note:
-    """A row of text outside the table, with a tab between its cells."""
+    """A row of text outside the table, with a tab between its cells. names: known firms and funds."""
 
     line: int
     text: str
+    names: tuple[str, ...] = ()
 
     @cached_property
     def hints(self) -> FigureHints:
@@ -74,10 +72,23 @@ class Note:
         """A word such as VOID in it; empty where there is none."""
         return find_cancel_word(self.text)
 
+    @cached_property
+    def status_word(self) -> str:
+        """A word in it that cancels trades or says that they are no ordinary ones; else empty."""
+        return self.cancel_word or find_status_word(self.text)
+
+    @cached_property
+    def leftover(self) -> str:
+        """The words in it that nothing reads, so that they may state anything."""
+        figures = (
+            one[0] for pattern in (_COUNT, _KNOWN_TOTAL, _CYCLE) for one in pattern.finditer(self.text)
+        )
+        return find_title_leftover(self.text, (*self.names, *figures, self.status_word))
+
     def dates(self, meaning: str) -> list[str]:
         """Return the texts of the dates that it calls trade date or settlement date."""
-        before = rf"(?:{_LABELS[meaning]})[\s:=\]】)]*({_DATE}){_RANGE}"
-        behind = rf"(?<![\d~〜])({_DATE})(?:\(\w\))? ?(?:{_SUFFIXES[meaning]})(?!日|年)"
+        before = rf"(?:{_LABELS[meaning]})[\s:=\]】)]*({DATE}){_RANGE}"
+        behind = rf"(?<![\d~〜])({DATE})(?:\(\w\))? ?(?:{_SUFFIXES[meaning]})(?!日|年)"
         found = re.findall(before, self.text, re.IGNORECASE)
         return found or re.findall(behind, self.text)
 
@@ -85,7 +96,7 @@ class Note:
     def other_dates(self) -> list[str]:
         """The texts of its dates, unless it says that they are the settlement's or the report's."""
         is_labelled = _OTHER_DATE.search(self.text) or self.dates(SETTLEMENT_DATE)
-        return [] if is_labelled else re.findall(rf"(?<!\d)(?:{_DATE})(?!\d)", self.text)
+        return [] if is_labelled else re.findall(rf"(?<!\d)(?:{DATE})(?!\d)", self.text)
 
     @cached_property
     def firms(self) -> list[str]:
@@ -125,6 +136,13 @@ class Note:
         """Whether it states anything that would change the trades."""
         dates = self.dates(TRADE_DATE) or self.dates(SETTLEMENT_DATE) or self.other_dates
         return bool(self.hints != FigureHints() or dates or self.firms or self.side or self.cancel_word)
+
+
+def mask_numbers(text: str) -> str:
+    """Mask the numbers that change from day to day. A power of ten may be a unit, so it stays."""
+    return re.sub(
+        r"\d[\d,]*", lambda one: one[0] if re.fullmatch("1?[0,]+", one[0]) else "#", without_dates(text)
+    )
 
 
 def read_notes(rows: Sequence[GridRow]) -> Iterator[Note]:

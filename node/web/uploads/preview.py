@@ -13,10 +13,12 @@ from io import BytesIO
 from typing import NamedTuple
 from zipfile import BadZipFile, ZipFile
 
-from adapters.formats.delimited.grid import read_grid
+from adapters.formats.delimited.grid import read_grids
 from adapters.formats.delimited.rows import FileRejectedError
+from adapters.formats.delimited.table import Table, find_table
+from adapters.formats.delimited.workbook import upgrade_xls
 from canonical.encoding import canonical_bytes
-from canonical.problems import Problem
+from canonical.problems import Problem, shortened
 from node.core.store.archive_table import count_entries
 from node.pipeline.clients.known_fields import supports_bonds, supports_itemised
 from node.pipeline.clients.staff import encode_staff_messages
@@ -25,16 +27,18 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.web.uploads.changes import ChangeFinder, Outcome, PreviewedTrade
 from node.web.uploads.drafts import build_drafts
 from node.web.uploads.findings import Finding
-from node.web.uploads.layout import PERCENT, Layout
+from node.web.uploads.layout import Layout
 from node.web.uploads.limits import BYTES_MAX, ROWS_MAX, UNPACKED_BYTES_MAX
 from node.web.uploads.master_data import MasterDataLookup
 from node.web.uploads.questions import Question, Questionnaire, Scope
 from node.web.uploads.rows import RowReader
 from node.web.uploads.saved_layouts import LayoutFolder
 from node.web.uploads.selection import select_rows
-from node.web.uploads.table import Table, find_table
+from node.web.uploads.sheets import join_sheets
 from node.web.uploads.totals import check_totals
+from node.web.uploads.units import PERCENT
 from node.web.uploads.unread import ask_about_comments
+from node.web.uploads.worked_rows import WorkedRow, work_rows
 
 _OTHER_ROWS_MAX = 200  # titles, headers, totals and notes
 
@@ -60,6 +64,7 @@ class Preview:
     trades: tuple[PreviewedTrade, ...] = ()
     skipped: tuple[int, ...] = ()
     form: Questionnaire = field(default_factory=lambda: Questionnaire({}))
+    worked: tuple[WorkedRow, ...] = ()
 
     def count(self, outcome: str) -> int:
         """Return the number of trades with an outcome."""
@@ -152,7 +157,7 @@ def preview_upload(
     table = _read_table(upload.file, known)
     if not isinstance(table, Table):
         return Preview(upload, table)
-    form = Questionnaire(answers, layouts.answers(table.layout_id) if layouts else {})
+    form = layouts.start_form(table.layout_id, answers) if layouts else Questionnaire(answers)
     layout = Layout(table, known, form, upload.day)
     preview = Preview(upload, tuple(layout.faults()), layout, form=form)
     if preview.errors:
@@ -160,11 +165,12 @@ def preview_upload(
     selection, reader = select_rows(layout), RowReader(layout)
     rows = [reader.read(row, selection.actions.get(row.line, "")) for row in selection.trades]
     drafts = build_drafts(layout, rows)
-    ask_about_comments(layout, upload.file)
+    ask_about_comments(layout, upgrade_xls(upload.file))
+    preview = replace(preview, worked=work_rows(layout, drafts))
     if form.open:
         return preview
-    errors = (*selection.findings, *check_totals(layout, selection, drafts))
-    trades = tuple(map(ChangeFinder(view, layout).preview, drafts))
+    errors = (*layout.check_notes(), *selection.findings, *check_totals(layout, selection, drafts))
+    trades = tuple(map(ChangeFinder(view, layout, drafts).preview, drafts))
     skipped = tuple(row.line for row in selection.skipped)
     return replace(preview, errors=(*errors, *_find_clashes(trades)), trades=trades, skipped=skipped)
 
@@ -175,12 +181,17 @@ def _read_table(file: bytes, known: MasterDataLookup) -> Table | tuple[Finding, 
     if (size := _unpacked_size(file)) > UNPACKED_BYTES_MAX:
         return (Finding("too_large_unpacked", values={"size": size, "limit": UNPACKED_BYTES_MAX}),)
     try:
-        grid = read_grid(file, bytes_max=BYTES_MAX, rows_max=ROWS_MAX + _OTHER_ROWS_MAX)
+        grids = read_grids(file, bytes_max=BYTES_MAX, rows_max=ROWS_MAX + _OTHER_ROWS_MAX)
     except FileRejectedError as refused:
         return tuple(map(_file_error, refused.problems))
-    table = find_table(grid, known.fund)
-    if table is None:
+    tables = [find_table(grid, known.fund) for grid in grids]
+    if not all(one.has_trades for one in tables):
         return (Finding("no_table"),)
+    table = join_sheets(tables, known)
+    if table is None:
+        return (
+            Finding("sheets_differ", values={"sheets": shortened(", ".join(one.sheet for one in grids))}),
+        )
     return (
         (Finding("too_many_rows", values={"limit": ROWS_MAX}),) if len(table.trade_rows) > ROWS_MAX else table
     )

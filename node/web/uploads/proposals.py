@@ -5,6 +5,28 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from adapters.formats.delimited.cell_values import (
+    COMMA,
+    POINT,
+    is_date,
+    looks_numeric,
+    read_number_text,
+    read_thirty_seconds,
+)
+from adapters.formats.delimited.column_names import (
+    CONVERSION_NAMES,
+    FUND_NAMES,
+    INFORMATIVE_FIGURES,
+    OTHER_DATES,
+    ROW_NUMBERS,
+    SIDED_QUANTITIES,
+    UPLOAD_NAMES,
+    find_meaning,
+    is_named,
+    normalize_name,
+)
+from adapters.formats.delimited.hints import find_hints, strip_hints
+from adapters.formats.delimited.table import TableColumn
 from adapters.layout import SampleColumn
 from canonical.message import Role
 from node.onboarding.mapping_tools.column_guess import (
@@ -14,19 +36,14 @@ from node.onboarding.mapping_tools.column_guess import (
     FITS,
     SECURITY,
     guess_columns,
-    normalize_name,
 )
-from node.onboarding.mapping_tools.hints import find_hints, strip_hints
 from node.web.uploads.amounts import infer_amount_columns
 from node.web.uploads.master_data import MasterDataLookup
 from node.web.uploads.meanings import (
     ACCOUNT,
     BLOCK_QUANTITY,
     CHARGES,
-    DAYS_ACCRUED,
     EXCHANGE_RATE,
-    FACTOR,
-    FEES,
     IGNORED,
     MEANINGS,
     NET,
@@ -37,44 +54,19 @@ from node.web.uploads.meanings import (
     SECURITY_NAME,
     SETTLEMENT_AMOUNT,
     SETTLEMENT_CURRENCY,
+    SETTLEMENT_DATE,
     SIDE,
     SIDES,
+    TOTAL_NAMES,
+    TRADE_DATE,
     VENUE,
     is_numeric,
     is_quantity,
 )
-from node.web.uploads.table import TableColumn
-from node.web.uploads.values import COMMA, POINT, looks_numeric, read_number_text
+from node.web.uploads.sheets import SHEET_COLUMN
 
 _ISIN: Final = "terms/instrument/isin"
-_FEE_OF_KIND: Final = {kind: meaning for meaning, kind in FEES.items()}
-_NAMES: Final = {
-    SECURITY_NAME: (
-        "銘柄名 銘柄名称 銘柄略称 securityname securitydescription stockname instrumentname issuename "
-        "description name issuer company companyname wertpapiername bezeichnung"
-    ),
-    BLOCK_QUANTITY: "wholequantity",
-    REFERENCE: "number",
-    _FEE_OF_KIND["stamp"]: "印紙税 stamp stampduty stamptax sdrt",
-    _FEE_OF_KIND["levy"]: "賦課金 levy ptmlevy",
-    _FEE_OF_KIND["transaction_tax"]: "取引税 有価証券取引税 transactiontax ftt",
-    FACTOR: "ファクター 連動係数 factor poolfactor currentfactor indexratio",
-    DAYS_ACCRUED: "経過日数 daysaccrued accrueddays",
-}
-_CONVERSION_NAMES: Final = {
-    SETTLEMENT_CURRENCY: "決済通貨 受渡通貨 settlementcurrency settlementccy settlecurrency settleccy",
-    SETTLEMENT_AMOUNT: (
-        "決済金額 決済代金 円貨受渡金額 円貨決済金額 決済通貨建て金額 settlementamount "
-        "settleamount settlementamt amountinsettlementcurrency"
-    ),
-    EXCHANGE_RATE: "為替レート 適用為替 為替 exchangerate fxrate fx",
-}
-_TOTAL_NAMES: Final = ("合計", "総計", "計", "total", "sum", "grandtotal")
-_MONEY: Final = re.compile(
-    r"fee|charge|tax|duty|levy|cost|comm|amount|rebate|interest|料|費|税|金額|代金|利子", re.IGNORECASE
-)
 _CUMULATIVE: Final = re.compile(r"\bcum|累計", re.IGNORECASE)
-_RATE: Final = re.compile(r"rate|率", re.IGNORECASE)
 _COUNTER_SLACK: Final = 50  # how far a file's row numbers may exceed its row count
 
 
@@ -82,6 +74,9 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
     """Return a meaning for each column, by its index; an empty one where the person has to choose."""
     named = [SampleColumn(str(one.index), _best_name(one), _with_points(one.values)) for one in columns]
     found = dict(_by_own_names(named, known)) | _find_conversion(named)
+    found |= {
+        one.place: IGNORED for one in named if one.name == SHEET_COLUMN or is_named(one.name, FUND_NAMES)
+    }
     rest = [one for one in named if one.place not in found]
     by_name = {
         guess.column.place: _meaning(guess.to, known)
@@ -95,11 +90,12 @@ def propose_meanings(columns: Sequence[TableColumn], known: MasterDataLookup) ->
         if meaning and is_free and column.place not in found and _fits(column, meaning):
             found[column.place] = meaning
     found |= dict(_by_values([one for one in named if one.place not in by_name], named, found, known))
+    if not any(meaning == ACCOUNT or meaning.startswith(QUANTITY_OF) for meaning in found.values()):
+        names = [one.place for one in named if one.name == SHEET_COLUMN or is_named(one.name, FUND_NAMES)]
+        found |= dict.fromkeys(names[:1], ACCOUNT)
     _settle_quantities(found)
-    has_fund_columns = any(meaning.startswith(QUANTITY_OF) for meaning in found.values())
     return {
-        int(one.place): found.get(one.place)
-        or ("" if _may_matter(one, has_fund_columns=has_fund_columns) else IGNORED)
+        int(one.place): found.get(one.place, IGNORED) if _is_certain(one, named, found) else ""
         for one in named
     }
 
@@ -128,7 +124,9 @@ def _with_points(values: Sequence[str]) -> tuple[str, ...]:
 
 def _own_meaning(name: str) -> str:
     bare = normalize_name(strip_hints(name))
-    return next((meaning for meaning, names in _NAMES.items() if bare in names.split()), "")
+    if find_meaning(name) in SIDED_QUANTITIES:
+        return QUANTITY
+    return next((meaning for meaning, names in UPLOAD_NAMES.items() if bare in names.split()), "")
 
 
 def _by_own_names(columns: Sequence[SampleColumn], known: MasterDataLookup) -> Iterator[tuple[str, str]]:
@@ -137,24 +135,22 @@ def _by_own_names(columns: Sequence[SampleColumn], known: MasterDataLookup) -> I
     yield from ((place, QUANTITY_OF + code) for place, code in funds.items())
     for column in columns:
         meaning = _own_meaning(column.name)
-        if funds and normalize_name(column.name) in _TOTAL_NAMES:
+        if funds and normalize_name(column.name) in TOTAL_NAMES:
             meaning = BLOCK_QUANTITY
         if meaning and _fits(column, meaning) and column.place not in funds:
             yield column.place, meaning
 
 
 def _find_conversion(columns: Sequence[SampleColumn]) -> dict[str, str]:
-    """Recognise the columns of a second currency. Alone, such names mean the trade's own."""
+    """Recognise the columns of a second currency. Alone, a settlement amount is the net amount."""
     found = {
         meaning: one
         for one in columns
-        for meaning, names in _CONVERSION_NAMES.items()
+        for meaning, names in CONVERSION_NAMES.items()
         if normalize_name(strip_hints(one.name)) in names.split()
     }
     others = [replace(one, values=()) for one in columns if one not in found.values()]
     named = {guess.to for guess in guess_columns(others) if guess.is_sure}
-    if CURRENCY not in named:
-        found.pop(SETTLEMENT_CURRENCY, None)
     if NET not in named and not found.keys() >= {SETTLEMENT_CURRENCY, EXCHANGE_RATE}:
         found.pop(SETTLEMENT_AMOUNT, None)
     if SETTLEMENT_AMOUNT not in found:
@@ -230,7 +226,7 @@ def _fits(column: SampleColumn, meaning: str) -> bool:
         return _mostly(column, FITS[VENUE])
     if meaning == SECURITY_NAME:
         return not _mostly(column, looks_numeric)
-    return not is_numeric(meaning) or len(column.values) == 1 or _mostly(column, looks_numeric)
+    return not is_numeric(meaning) or len(column.values) == 1 or _mostly(column, _is_figure)
 
 
 def _is_row_counter(column: SampleColumn) -> bool:
@@ -257,9 +253,36 @@ def _settle_quantities(found: dict[str, str]) -> None:
     found.update({place: new for place, meaning in found.items() if meaning == old})
 
 
-def _may_matter(column: SampleColumn, *, has_fund_columns: bool) -> bool:
-    """Tell whether an unknown column could hold money or a fund's quantity, so that nothing is proposed."""
-    if not _mostly(column, looks_numeric) or (_is_row_counter(column) and not _MONEY.search(column.name)):
+def _is_certain(column: SampleColumn, every: Sequence[SampleColumn], found: dict[str, str]) -> bool:
+    """Tell whether a meaning may be preselected. Figures, dates and currencies need a wholly known name."""
+    meaning, named = found.get(column.place), find_meaning(column.name)
+    if meaning is None:
+        return not _may_matter(column)
+    if meaning == QUANTITY and len(set(column.values)) < len(column.values) and ACCOUNT in found.values():
+        unknown = (one for one in every if one.place not in found and _may_matter(one))
+        may_be_split = named == BLOCK_QUANTITY or any(_mostly(one, looks_numeric) for one in unknown)
+        if may_be_split and BLOCK_QUANTITY not in found.values():
+            return False  # the block's quantity may stand in each fund's row
+    if meaning.startswith(QUANTITY_OF) or (meaning == BLOCK_QUANTITY and is_named(column.name, *TOTAL_NAMES)):
+        return True
+    needs_name = is_numeric(meaning) or meaning in (CURRENCY, TRADE_DATE, SETTLEMENT_DATE)
+    return not needs_name or bool(named) or not any(one.name for one in every)
+
+
+def _may_matter(column: SampleColumn) -> bool:
+    """Tell whether a column without a meaning could hold a figure, a date or a currency of the trade."""
+    if is_named(column.name, INFORMATIVE_FIGURES, OTHER_DATES, CONVERSION_NAMES[EXCHANGE_RATE]):
         return False
-    is_rate = find_hints(column.name).is_percent or _RATE.search(column.name)
-    return has_fund_columns or not column.name or bool(_MONEY.search(column.name) and not is_rate)
+    if (
+        column.name in ("", "#")
+        or is_named(column.name, ROW_NUMBERS)
+        or find_meaning(column.name) == REFERENCE
+    ):
+        counts = all(one.isdecimal() for one in column.values if one) and _is_row_counter(column)
+        if counts and (column.name or column.place == "0"):
+            return False
+    return any(_mostly(column, test) for test in (_is_figure, is_date, FITS[CURRENCY]))
+
+
+def _is_figure(text: str) -> bool:
+    return looks_numeric(text) or read_thirty_seconds(text) is not None

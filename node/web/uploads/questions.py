@@ -16,6 +16,7 @@ class Scope(StrEnum):
     """The reach of an answer."""
 
     COLUMN = "column"  # saved with the layout
+    UNIT = "unit"  # saved with the layout
     LAYOUT = "layout"  # saved with the layout
     FILE = "file"
     CHANGE = "change"  # one replacement or cancellation, as it was shown
@@ -34,7 +35,7 @@ class Question:
     """A question, whose text is `ask_<topic>` in the page's words. Without options it asks for a date.
 
     subject: the text or name that it is about. proposed: preselected; empty where the file gives no lead.
-    example: cells that show the doubt, which are never saved.
+    example: cells that show the doubt, which are never saved. column: whose unit it asks for.
     """
 
     topic: str
@@ -44,12 +45,14 @@ class Question:
     proposed: str = ""
     example: str = ""
     evidence: str = ""
+    column: int | None = None
 
     @property
     def key(self) -> str:
         """The name of its field in the form, and of its answer in a saved layout."""
         digest = hashlib.sha256(f"{self.subject}\n{self.evidence}".encode(errors="replace")).hexdigest()
-        return f"{self.topic}-{digest[:16]}"
+        column = "" if self.column is None else f"{self.column}x"
+        return f"{self.topic}-{column}{digest[:16]}"
 
     def accepts(self, answer: str) -> bool:
         """Tell whether a text is a valid answer."""
@@ -68,17 +71,22 @@ def options_of(topic: str, *values: str) -> tuple[Option, ...]:
 
 @dataclass(slots=True)
 class Questionnaire:
-    """Collects the questions about one upload. given: answers for this file. saved: those of its layout."""
+    """Collects the questions about one upload. given: answers for this file. saved: those of its layout.
+
+    outdated: the keys of answers that were saved before 0.5.0, which preselected guesses.
+    """
 
     given: Mapping[str, str]
     saved: Mapping[str, str] = field(default_factory=dict)
+    outdated: frozenset[str] = frozenset()
     questions: dict[str, Question] = field(default_factory=dict)
     answers: dict[str, str] = field(default_factory=dict)
 
-    def ask(self, question: Question, *, is_contradicted: bool = False) -> str:
+    def ask(self, question: Question, *, is_contradicted: bool = False, is_implied: bool = False) -> str:
         """Return the answer; the proposal while there is none, so that further questions can be found.
 
         is_contradicted: the file speaks against the saved answer, which then does not count.
+        is_implied: the proposal needs no confirmation.
         """
         key = question.key
         if key not in self.questions:
@@ -86,11 +94,17 @@ class Questionnaire:
             answer = self.given.get(key) or ("" if is_contradicted else self.saved.get(key, ""))
             if question.accepts(answer):
                 self.answers[key] = answer
+            elif is_implied:
+                self.answers[key] = question.proposed
         return self.answers.get(key, self.questions[key].proposed)
 
     def known_answer(self, question: Question) -> str:
         """Return an answer that was given or saved, without asking; empty where there is none."""
         return self.given.get(question.key) or self.saved.get(question.key, "")
+
+    def saved_for_column(self, topic: str, column: int) -> set[str]:
+        """Return the units that were saved for a column, whatever their files stated."""
+        return {answer for key, answer in self.saved.items() if key.startswith(f"{topic}-{column}x")}
 
     @property
     def open(self) -> tuple[Question, ...]:

@@ -1,23 +1,25 @@
 """Reads the cells of an upload's trade rows into values. A cell that cannot be read gets a finding."""
 
+import re
 from dataclasses import dataclass, field
 from datetime import date
 from decimal import Decimal
 from functools import cached_property
 from typing import Any, Final
 
+from adapters.formats.delimited.cell_values import is_blank, read_number, read_thirty_seconds
 from adapters.formats.delimited.grid import GridCell, GridRow
+from adapters.formats.delimited.hints import find_cancel_word, find_format_hints, is_ordinary_status
 from adapters.layout import SampleColumn
 from adapters.mapping.human_input import normalize_code, parse_market_code
 from canonical.problems import shortened
 from node.onboarding.mapping_tools.action_codes import infer_action_codes
 from node.onboarding.mapping_tools.column_guess import ACTION, COUNTERPARTY, CURRENCY, EARLIER, SECURITY
-from node.onboarding.mapping_tools.hints import find_cancel_word, find_format_hints, is_ordinary_status
 from node.pipeline.clients.venues import YEN, find_foreign_sign
 from node.web.uploads.bonds import ask_price_unit
 from node.web.uploads.currencies import currency_of, is_price_in_minor_unit, settlement_currency_of
 from node.web.uploads.findings import Finding
-from node.web.uploads.layout import PERCENT, Layout
+from node.web.uploads.layout import Layout
 from node.web.uploads.master_data import NameCheck
 from node.web.uploads.meanings import (
     ACCOUNT,
@@ -43,13 +45,15 @@ from node.web.uploads.meanings import (
     is_numeric,
     is_quantity,
 )
-from node.web.uploads.questions import Question, options_of
+from node.web.uploads.questions import Option, Question, options_of
 from node.web.uploads.terms import FileTerms
+from node.web.uploads.units import OF_BLOCK, PERCENT
 from node.web.uploads.unread import AMEND, CANCEL, SKIP, check_unread_cells
-from node.web.uploads.values import is_blank, read_number
 
 NEW: Final = "new"
 _ACTIONS: Final = {"": NEW, "NEW": NEW, "新規": NEW, "AMEND": AMEND, "CORRECT": AMEND, "訂正": AMEND}
+_FUND_CODE: Final = re.compile(r"[A-Z_-]*[0-9][0-9A-Z_-]*")  # a mistyped code is an error, and no name
+_NO_FUND: Final = "-"
 _VENUES: Final = {
     "東証": "XTKS",
     "東京": "XTKS",
@@ -65,7 +69,7 @@ class Row:
     """A trade row. values: by meaning; an empty or unreadable cell has none. Amounts keep their sign.
 
     price_unit: the factor by which its price was multiplied, such as PERCENT. in_minor_unit: it was also
-    divided by 100, being in pence or cents.
+    divided by 100, being in pence or cents. rates: by column, charges that are not yet the fund's amount.
     """
 
     source: GridRow
@@ -73,6 +77,7 @@ class Row:
     errors: list[Finding] = field(default_factory=list)
     price_unit: Decimal = Decimal(1)
     in_minor_unit: bool = False
+    rates: dict[int, Decimal] = field(default_factory=dict[int, Decimal])
 
     @property
     def line(self) -> int:
@@ -85,19 +90,20 @@ class RowReader:
 
     def __init__(self, layout: Layout) -> None:
         self._layout, self._known, self._form = layout, layout.known, layout.form
-        self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus))
+        self._terms = FileTerms(layout, signs_tell_side=bool(self._side_of_minus or layout.quantity_sides))
 
     def read(self, source: GridRow, action: str = "") -> Row:
         """Read one row. action: AMEND or CANCEL, where the person has said so of it."""
         row = Row(source)
         for index, meaning in self._layout.meanings.items():
             if (value := self._read_cell(row, index, meaning)) is not None:
-                repeats = meaning in row.values and meaning in FEES
-                row.values[meaning] = row.values[meaning] + value if repeats else value
+                self._store(row, index, meaning, value)
+        self._read_fund(row)
         self._read_security(row)
         remarks = (source.cells[index].text for index in self._layout.columns.get(REMARKS, ()))
         row.values[REMARKS] = " ".join(filter(None, remarks))
         row.values[ACTION] = action or row.values.get(ACTION, NEW)
+        self._apply_column_side(row)
         self._apply_signs(row)
         row.errors += self._terms.apply(row.line, row.values)
         if ACCOUNT in row.values and QUANTITY not in self._layout.columns and BLOCK_QUANTITY in row.values:
@@ -117,14 +123,50 @@ class RowReader:
         row.errors += check_unread_cells(self._layout, source, row.values)
         return row
 
+    def _store(self, row: Row, index: int, meaning: str, value: Any) -> None:
+        if meaning in AMOUNTS and self._layout.units[index].basis:
+            row.rates[index] = value
+        elif meaning in row.values and meaning in (*FEES, QUANTITY):
+            row.values[meaning] += value
+        else:
+            row.values[meaning] = value
+
+    def _apply_column_side(self, row: Row) -> None:
+        """Take the side from the quantity column that is filled, where each side has one."""
+        cells, sides = row.source.cells, self._layout.quantity_sides
+        numbers = {index: read_number(cells[index], self._layout.decimal_mark) for index in sides}
+        for count, index in enumerate(index for index, one in numbers.items() if one and one.value):
+            if count or (sides[index] and row.values.setdefault(SIDE, sides[index]) != sides[index]):
+                row.errors.append(Finding("both_sides", row.line, index))
+
+    def _read_fund(self, row: Row) -> None:
+        """Identify the fund by its code or name. An unregistered name is asked about once."""
+        index = self._layout.column(ACCOUNT)
+        if index is None or is_blank((cell := row.source.cells[index]).text):
+            return
+        investor = self._terms.find_investor(row.values)
+        code = self._known.fund(cell.text) or self._known.fund_named(cell.text, investor)
+        if not code and investor and not _FUND_CODE.fullmatch(cell.text):
+            funds = (Option(code, "", label) for code, label in self._known.list_funds(investor).items())
+            options, evidence = (*funds, Option(_NO_FUND, "answer_unit_other")), f"{investor} {cell.text}"
+            code = self._form.ask(Question("fund_name", shortened(cell.text), options, evidence=evidence))
+        if cell.error or code in ("", _NO_FUND):
+            row.errors.append(Finding("unreliable" if cell.error else "unknown_fund", row.line, index))
+        else:
+            row.values[ACCOUNT] = code
+
     def _scale_price(self, row: Row) -> None:
         """Apply the units that differ from row to row: a bond's percent, and pence."""
         index, isin = self._layout.columns[PRICE][0], row.values.get(SECURITY, "")
-        own = ask_price_unit(self._layout, isin)
-        row.price_unit = self._layout.unit(index) * own
-        row.in_minor_unit = is_price_in_minor_unit(self._layout, row.source)
-        row.values[PRICE] = (row.values[PRICE] * own).scaleb(-2 * row.in_minor_unit)
-        kind = self._known.kind_of(isin)
+        cell, kind = row.source.cells[index], self._known.kind_of(isin)
+        row.price_unit = ask_price_unit(self._layout, row.values, cell)
+        is_bond = row.price_unit == PERCENT or (kind is not None and kind.is_bond)
+        row.in_minor_unit = is_price_in_minor_unit(
+            self._layout, row.source, row.values.get(CURRENCY, ""), is_bond=is_bond
+        )
+        row.values[PRICE] = (row.values[PRICE] * row.price_unit).scaleb(-2 * row.in_minor_unit)
+        if isin and row.price_unit != PERCENT and read_thirty_seconds(cell.text):
+            row.errors.append(Finding("bad_number", row.line, index))
         if row.in_minor_unit and row.price_unit != 1:
             row.errors.append(Finding("pence", row.line, index))
         elif row.price_unit == PERCENT and kind is not None and not kind.is_bond:
@@ -151,7 +193,6 @@ class RowReader:
             SIDE: ("bad_side", self._read_side),
             ACTION: ("bad_action", self._read_action),
             COUNTERPARTY: ("unknown_counterparty", self._terms.read_counterparty),
-            ACCOUNT: ("unknown_fund", self._known.fund),
             VENUE: (
                 "unknown_venue",
                 lambda text: _VENUES.get(text) or parse_market_code(normalize_code(text)),
@@ -160,21 +201,28 @@ class RowReader:
 
     def _read_number(self, row: Row, index: int, meaning: str) -> Decimal | None:
         cell = row.source.cells[index]
-        unit = self._layout.unit(index)
+        unit = self._layout.units[index]
+        if meaning == PRICE and (price := read_thirty_seconds(cell.text)):
+            return price
         if is_blank(cell.text):
             return Decimal(0) if cell.text and meaning in AMOUNTS else None
         number = read_number(cell, self._layout.decimal_mark)
-        is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS)
+        is_of_fund = meaning not in (PRICE, BLOCK_QUANTITY, *RATIOS) and unit.basis in ("", OF_BLOCK)
+        is_fraction = number is not None and (
+            number.is_percent or _shows_percent(cell)
+        )  # 5% is stored as 0.05
+        takes_percent = unit.factor == PERCENT and not unit.is_minor
         if cell.error or number is None or (number.currency and is_quantity(meaning)):
             code = "unreliable" if cell.error else "bad_number"
         elif meaning == DAYS_ACCRUED and number.value % 1:
             code = "bad_number"
         elif cell.merged_from and is_of_fund:
             code = "merged_amount"
-        elif (number.is_percent or _shows_percent(cell)) and not (is_quantity(meaning) and is_of_fund):
+        elif is_fraction and not takes_percent and unit.basis != OF_BLOCK:
             code = "percentage"
         else:
-            return number.value * unit
+            value = number.value.scaleb(2 * is_fraction)
+            return value if meaning == PRICE else value * unit.factor
         row.errors.append(Finding(code, row.line, index))
         return None
 
@@ -264,7 +312,9 @@ class RowReader:
         numbers = ((cell.text, read_number(cell, layout.decimal_mark)) for cell in cells)
         example = next((text for text, number in numbers if number and number.value < 0), "")
         question = Question("minus", "", options_of("minus", "sell", "buy", SKIP), example=example)
-        if not example and (SIDE in layout.columns or not self._form.known_answer(question)):
+        if not example and (
+            SIDE in layout.columns or layout.quantity_sides or not self._form.known_answer(question)
+        ):
             return ""
         answer = self._form.ask(question) or "sell"
         return "" if answer == SKIP else answer
@@ -272,7 +322,7 @@ class RowReader:
     def _apply_signs(self, row: Row) -> None:
         """Take the side from the sign of the quantities, or check it against them, and drop the signs."""
         minus = self._side_of_minus
-        for index, meaning in self._layout.meanings.items():
+        for meaning, (index, *_) in self._layout.columns.items():
             if not is_quantity(meaning) or not (quantity := row.values.get(meaning)):
                 continue
             row.values[meaning] = abs(quantity)

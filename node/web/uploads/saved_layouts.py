@@ -1,6 +1,7 @@
 """The layouts that a firm's people have confirmed: a file for each, in data/layouts."""
 
 import re
+from collections.abc import Mapping
 from datetime import datetime
 from pathlib import Path
 from typing import Final
@@ -12,19 +13,24 @@ from node.core.base.private_file import write_private
 from node.web.uploads.questions import Option, Questionnaire, Scope
 
 FOLDER: Final = "layouts"
+RESET_ACTION: Final = "layout_reset"
+"""The kind of action that is recorded for resetting a layout."""
 LAYOUTS_MAX: Final = 100  # per institution; the least recently confirmed is dropped
 ANSWERS_MAX: Final = 5_000  # per layout; the oldest are dropped
+_VERSION: Final = 2
+_UNITS: Final = ("quantity_unit", "amount_unit", "price_unit")
 _ID: Final = re.compile(r"[0-9a-f]{16}")
 
 log = structlog.get_logger(__name__)
 
 
 class SavedAnswer(BaseModel):
-    """An answer, with what is needed to show its question again."""
+    """An answer, with what is needed to show its question again. version: 1 before release 0.5.0."""
 
     topic: str
     subject: str
     option: Option
+    version: int = 1
 
 
 class SavedLayout(BaseModel):
@@ -35,6 +41,11 @@ class SavedLayout(BaseModel):
     person: str
     at: datetime
     answers: dict[str, SavedAnswer]
+
+    @property
+    def in_force(self) -> list[SavedAnswer]:
+        """The answers, without the units that earlier releases saved: those are asked for again."""
+        return [one for one in self.answers.values() if one.version >= _VERSION or one.topic not in _UNITS]
 
 
 class LayoutFolder:
@@ -54,10 +65,12 @@ class LayoutFolder:
             log.warning("a saved layout is damaged, and is asked for again", file=str(path))
             return None
 
-    def answers(self, layout_id: str) -> dict[str, str]:
-        """Return the saved answers of a layout, by the question's key."""
+    def start_form(self, layout_id: str, given: Mapping[str, str]) -> Questionnaire:
+        """Return a questionnaire with a layout's saved answers, and those given for one file."""
         layout = self.load(layout_id)
-        return {key: answer.option.value for key, answer in layout.answers.items()} if layout else {}
+        saved = layout.answers if layout else {}
+        outdated = frozenset(key for key, one in saved.items() if one.version < _VERSION)
+        return Questionnaire(given, {key: one.option.value for key, one in saved.items()}, outdated)
 
     def list(self) -> tuple[SavedLayout, ...]:
         """Return all layouts, the last confirmed first."""
@@ -88,10 +101,10 @@ def answers_to_save(form: Questionnaire) -> dict[str, SavedAnswer]:
     found = {}
     for key, value in form.answers.items():
         question = form.questions[key]
-        if question.scope in (Scope.COLUMN, Scope.LAYOUT):
+        if question.scope in (Scope.COLUMN, Scope.UNIT, Scope.LAYOUT):
             option = next(one for one in question.options if one.value == value)
             subject = question.subject or (
                 f"#{int(question.evidence) + 1}" if question.scope is Scope.COLUMN else ""
             )
-            found[key] = SavedAnswer(topic=question.topic, subject=subject, option=option)
+            found[key] = SavedAnswer(topic=question.topic, subject=subject, option=option, version=_VERSION)
     return found

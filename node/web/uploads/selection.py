@@ -6,9 +6,12 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from adapters.formats.delimited.grid import GridCell, GridRow
+from adapters.formats.delimited.hints import find_cancel_word
+from adapters.formats.delimited.row_labels import is_average
+from adapters.formats.delimited.table import TOTAL_FILLED_MAX, RowKind, has_total_label, texts_of
+from adapters.mapping.human_input import is_ditto
 from canonical.problems import shortened
 from node.onboarding.mapping_tools.column_guess import ACTION, SECURITY
-from node.onboarding.mapping_tools.hints import find_cancel_word, find_status_word
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
 from node.web.uploads.meanings import (
@@ -23,7 +26,7 @@ from node.web.uploads.meanings import (
 )
 from node.web.uploads.notes import read_notes
 from node.web.uploads.questions import Question, Scope, options_of
-from node.web.uploads.table import TOTAL_FILLED_MAX, RowKind, has_total_label, is_ditto, texts_of
+from node.web.uploads.sheets import sheet_of
 from node.web.uploads.unread import AMEND, CANCEL, SEND, SKIP, ask_about_status
 
 _EXAMPLE_CHARACTERS: Final = 120
@@ -52,10 +55,13 @@ def select_rows(layout: Layout) -> Selection:
         if kind is RowKind.NOTE:
             found.findings += _check_note(layout, row)
         elif kind is RowKind.TOTAL or (kind is RowKind.TRADE and _is_unlabelled_total(layout, row)):
-            found.totals.append(row)
+            found.totals += [] if any(map(is_average, texts_of(row))) else [row]
         elif kind is RowKind.TRADE:
-            above = _fill_in(layout, row, above)
-            decision = _ask_about_row(layout, above, row) or ask_about_status(layout, above)
+            above = _fill_in(
+                layout, row, above if above and sheet_of(above.line) == sheet_of(row.line) else None
+            )
+            decision = _ask_about_sheet(layout, row) or _ask_about_row(layout, above, row)
+            decision = decision or ask_about_status(layout, above)
             decision = for_all if decision == SEND else decision
             (found.skipped if decision == SKIP else found.trades).append(above)
             if decision in (AMEND, CANCEL):
@@ -70,11 +76,21 @@ def _ask_about_file(layout: Layout) -> str:
         names, options = shortened(", ".join(grid.other_sheets)), options_of("sheets", SKIP)
         layout.form.ask(Question("sheets", names, options, example=grid.sheet))
     for note in layout.notes:
-        if note.cancel_word or find_status_word(note.text):
+        if note.status_word:
             options = options_of("status", SEND, AMEND, CANCEL)
             answer = layout.form.ask(Question("title_status", _pattern(note.text), options))
             decision = answer if answer in (AMEND, CANCEL) else decision
     return decision
+
+
+def _ask_about_sheet(layout: Layout, row: GridRow) -> str:
+    """Return SKIP for a row of a sheet that is left out. One that is no fund's may be yesterday's."""
+    sheet, fund = sheet_of(row.line), row.cells[-1].text
+    if not sheet or layout.known.fund(sheet):
+        return ""
+    is_of_fund = layout.meanings.get(len(row.cells) - 1) == ACCOUNT and fund == sheet
+    options, scope = options_of("status", SEND, SKIP), Scope.LAYOUT if is_of_fund else Scope.FILE
+    return "" if layout.form.ask(Question("sheet", sheet, options, scope)) == SEND else SKIP
 
 
 def _check_note(layout: Layout, row: GridRow) -> Iterator[Finding]:

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from io import BytesIO
 from typing import Any, Final
 
+from adapters.formats.delimited.table import column_letter
 from canonical.message import Role
 from node.consortium.network.network_file import Network
 from node.onboarding.mapping_tools.column_guess import COUNTERPARTY, CURRENCY, SECURITY
@@ -22,7 +23,6 @@ from node.web.uploads.meanings import (
     TRADE_DATE,
     label_of,
 )
-from node.web.uploads.table import column_letter
 
 COLUMNS: Final = (
     *(REFERENCE, COUNTERPARTY, TRADE_DATE, SETTLEMENT_DATE, SIDE, SECURITY, PRICE, CURRENCY),

@@ -12,6 +12,7 @@ from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
 from node.web.uploads.meanings import ACCOUNT, SETTLEMENT_DATE, SIDE, TRADE_DATE
 from node.web.uploads.questions import Option, Question, Scope, options_of
+from node.web.uploads.sheets import SHEET_COLUMN
 
 _SATURDAY: Final = 5
 
@@ -51,6 +52,13 @@ class FileTerms:
         question = Question("party", shortened(text), self._partners, proposed=proposed, evidence=text)
         return self._form.ask(question)
 
+    def find_investor(self, values: dict[str, Any]) -> str:
+        """Return the LEI of the asset manager whose fund a row names; empty while that is not known."""
+        if self._known.own.role is Role.INVESTOR:
+            return self._known.own.lei
+        found = (values.get(COUNTERPARTY), self._constants.get(COUNTERPARTY), *self._stated[COUNTERPARTY])
+        return str(next(filter(None, found), ""))
+
     def _identify(self, meaning: str, value: object) -> object:
         return (self._known.own_fund(str(value)) or value) if meaning == ACCOUNT else value
 
@@ -71,7 +79,10 @@ class FileTerms:
         firms = [name for note in layout.notes for name in note.firms if not self._known.is_own_name(name)]
         read = self._known.party if COUNTERPARTY in layout.columns else self.read_counterparty
         found[COUNTERPARTY] = list(map(read, firms))
-        if ACCOUNT in layout.columns or self._needs_fund:
+        is_by_sheet = any(
+            layout.table.names[one] == (SHEET_COLUMN,) for one in layout.columns.get(ACCOUNT, ())
+        )
+        if (ACCOUNT in layout.columns or self._needs_fund) and not is_by_sheet:
             codes = filter(self._known.fund, (code for note in layout.notes for code in note.codes))
             found[ACCOUNT] = [self._identify(ACCOUNT, code) for code in codes]
         return {meaning: list(dict.fromkeys(filter(None, values))) for meaning, values in found.items()}
@@ -112,7 +123,10 @@ class FileTerms:
             yield COUNTERPARTY, Question("counterparty", "", self._partners, Scope.FILE)
         if ACCOUNT in missing:
             funds = tuple(Option(code, "", code) for code in self._known.funds)
-            yield ACCOUNT, Question("fund", "", funds, Scope.FILE)
+            yield (
+                ACCOUNT,
+                Question("fund", "", funds, Scope.FILE, self._known.own_fund(layout.table.grid.sheet)),
+            )
 
 
 def _settles_sooner(values: dict[str, Any], days: int) -> bool:

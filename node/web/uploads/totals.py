@@ -5,7 +5,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from itertools import accumulate
 
+from adapters.formats.delimited.cell_values import COMMA, POINT, read_number, read_number_text
 from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.table import RowKind
 from canonical.amounts import total
 from node.web.uploads.drafts import Draft
 from node.web.uploads.findings import Finding
@@ -13,9 +15,9 @@ from node.web.uploads.layout import Layout
 from node.web.uploads.meanings import AMOUNTS, BLOCK_QUANTITY, PRICE, RATIOS, SIDE, is_numeric
 from node.web.uploads.notes import read_notes
 from node.web.uploads.selection import Selection
+from node.web.uploads.sheets import sheet_of
 from node.web.uploads.summary import UploadedTrade, summarise
-from node.web.uploads.table import RowKind
-from node.web.uploads.values import COMMA, POINT, read_number, read_number_text
+from node.web.uploads.units import OF_GROSS, PER_SHARE, PER_TRADE
 
 _ZERO = Decimal(0)
 
@@ -28,7 +30,11 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
     starts = {row.line: draft.line for draft in drafts for row in draft.rows}
     ends = [bisect_left(lines, row.line) for row in selection.totals]
     for index, meaning in layout.meanings.items() if selection.totals else ():
-        if not is_numeric(meaning) or meaning in (PRICE, *RATIOS):
+        if (
+            not is_numeric(meaning)
+            or meaning in (PRICE, *RATIOS)
+            or layout.units[index].basis in (PER_SHARE, OF_GROSS)
+        ):
             continue
         sums = _running_sums(layout, rows, index, sides, starts)
         for number, (row, end) in enumerate(zip(selection.totals, ends, strict=True)):
@@ -39,6 +45,7 @@ def check_totals(layout: Layout, selection: Selection, drafts: Sequence[Draft]) 
             trade = bisect_left(lines, starts.get(lines[end - 1], lines[end - 1])) if end else 0
             is_subtotal = end < len(rows) or number + 1 < len(ends) or bool(previous)
             ranges = [(0, end or len(rows)), *((start, end) for start in (*previous, trade) if is_subtotal)]
+            ranges.append((sum(sheet_of(one) != sheet_of(row.line) for one in lines[:end]), end or len(rows)))
             if not any(
                 abs(one[stop] - one[start]) == abs(stated.value) for one in sums for start, stop in ranges
             ):
@@ -61,7 +68,7 @@ def _running_sums(
         *([int(sides.get(row.line) == side) for row in rows] for side in ("buy", "sell")),
         [{"buy": 1, "sell": -1}.get(str(sides.get(row.line)), 0) for row in rows],
     ]
-    if layout.meanings[index] == BLOCK_QUANTITY:  # it is repeated in each row of a trade
+    if layout.meanings[index] == BLOCK_QUANTITY or layout.units[index].basis == PER_TRADE:  # in each row
         weights.append([int(starts.get(row.line, row.line) == row.line) for row in rows])
     return [
         list(accumulate((value * weight for value, weight in zip(values, one, strict=True)), initial=_ZERO))
@@ -88,7 +95,7 @@ def _check_stated_totals(layout: Layout, drafts: Sequence[Draft]) -> Iterator[Fi
         for name in {name for _, one in figures for name in one}
         for buy, sell in ((1, 1), (1, 0), (0, 1), (1, -1))
     }
-    units = {Decimal(1), *(layout.unit(i) for i, meaning in layout.meanings.items() if is_numeric(meaning))}
+    units = {Decimal(1), *(unit.factor for unit in layout.units.values())}
     for line, text in stated:
         numbers = filter(None, (read_number_text(text, mark) for mark in (POINT, COMMA)))
         if sums.isdisjoint(number.value * unit for number in numbers for unit in units):
@@ -112,5 +119,6 @@ def _check_counts(layout: Layout, selection: Selection, drafts: Sequence[Draft])
     for note in (*layout.notes, *read_notes(last[-1:])):
         is_by_side = any(word in note.text.casefold() for word in ("買", "売", "buy", "sell"))
         parts = {one.count(side) for one in (sides, by_row) for side in ("buy", "sell") if is_by_side}
+        parts.add(sum(sheet_of(row.line) == sheet_of(note.line) for row in selection.trades))
         if note.count is not None and note.count not in counts | parts:
             yield Finding("count_differs", note.line, None, {"stated": note.count, "rows": rows})

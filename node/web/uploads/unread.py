@@ -11,20 +11,21 @@ from io import BytesIO
 from typing import Any, Final
 from zipfile import BadZipFile, ZipFile
 
+from adapters.formats.delimited.cell_values import is_blank, looks_numeric
 from adapters.formats.delimited.grid import GridRow
+from adapters.formats.delimited.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
+from adapters.formats.delimited.table import column_letter
 from adapters.xml_file import parse_xml
 from canonical.problems import Problem, shortened
 from node.onboarding.mapping_tools.column_guess import CURRENCY
-from node.onboarding.mapping_tools.hints import FigureHints, find_hints, find_status_word, is_ordinary_status
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
 from node.web.uploads.meanings import IGNORED, REMARKS, SETTLEMENT_CURRENCY, SIDE, SIDES
 from node.web.uploads.questions import Question, Scope, options_of
-from node.web.uploads.table import column_letter
-from node.web.uploads.values import is_blank, looks_numeric
 
 SEND, SKIP, AMEND, CANCEL = "send", "skip", "amend", "cancel"
 _PER_SHARE: Final = re.compile(r"\bcps\b|per.?(?:share|unit)|1?株(?:当|あ)", re.IGNORECASE)
+_UNIT_NAME: Final = re.compile(r"単位|unit|uom|scale|multipl|basis|quot|einheit|notier", re.IGNORECASE)
 _COMMENTS: Final = re.compile(r"xl/(?:comments/)?comments?\d*\.xml", re.IGNORECASE)
 
 
@@ -48,7 +49,12 @@ def check_unread_cells(layout: Layout, row: GridRow, values: Mapping[str, Any]) 
             hints = replace(hints, currency="")
         side = SIDES.get(text.upper(), "")
         is_other_side = bool(side) and values.get(SIDE, side) != side
-        if hints != FigureHints() or is_other_side or _PER_SHARE.search(text):
+        if (
+            hints != FigureHints()
+            or is_other_side
+            or _PER_SHARE.search(text)
+            or (_UNIT_NAME.search(name) and not looks_numeric(text))
+        ):
             options = options_of("unread", "irrelevant", "matters")
             question = Question("unread", f"{name}: {shortened(text)}", options)
             if layout.form.ask(question) == "matters":

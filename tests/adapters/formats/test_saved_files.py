@@ -288,7 +288,7 @@ def ungrouped() -> bytes:
     ("raw", "cause"),
     [
         (b"PK\x03\x04 and nothing that belongs to it", "is damaged"),
-        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "has a password, or is of Excel 2003"),
+        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "has a password, or is damaged"),
     ],
 )
 def test_a_workbook_that_cannot_be_read_says_why(raw: bytes, cause: str):

@@ -2,15 +2,15 @@
 
 import pytest
 
-from adapters.layout import SampleColumn
-from node.onboarding.mapping_tools.column_guess import guess_columns
-from node.onboarding.mapping_tools.hints import (
+from adapters.formats.delimited.hints import (
     FigureHints,
     find_cancel_word,
     find_format_hints,
     find_hints,
     strip_hints,
 )
+from adapters.layout import SampleColumn
+from node.onboarding.mapping_tools.column_guess import guess_columns
 
 TEXTS = {
     FigureHints(): "ALL|TOP 10|TRY|Avg Price|千葉銀行|1,000株|1'000|10,000|"

@@ -14,6 +14,7 @@ import saved_sheets as saved
 from network_setup import BROKER, INVESTOR
 from uploading import NETWORK, confirmed, errors, open_topics, read, sent
 
+from adapters.formats.delimited.cell_values import read_date
 from canonical.message import AllocationInstruction, Confirmation, ExecutionNotice, InvestorCalculation
 from canonical.problems import Problem, Rule
 from node.pipeline.clients.code_lookup import MasterDataIndex
@@ -23,7 +24,6 @@ from node.pipeline.clients.stored_upload import unpack_upload
 from node.reporting.breaks.japanese_problems import translate_problem
 from node.web.page.renderer import get_translator
 from node.web.page.upload_preview import describe
-from node.web.uploads.values import read_date
 
 HEAD = ["銘柄コード", "売買", "約定日", "受渡日", "単価", "ファンド", "数量"]
 COMMON = ["7203", "買", "2026/11/20", "2026/11/25"]
@@ -221,7 +221,7 @@ def test_a_file_that_says_too_little_names_the_missing_columns():
     ("file", "why"),
     [
         (b"%PDF-1.7 and more", "a PDF document"),
-        (b"\xd0\xcf\x11\xe0 a workbook of 2003", "has a password, or is of Excel 2003"),
+        (b"\xd0\xcf\x11\xe0 a workbook of 2003", "has a password, or is damaged"),
         (b"PK\x03\x04 no workbook", "is damaged"),
         (packed(b" " * 20_000_000), "the limit is 10,000,000. Delete empty rows"),
         (b"Dear all,\r\nplease find the trades of today below.\r\n", "No table of trades was found"),

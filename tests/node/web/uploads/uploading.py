@@ -10,6 +10,7 @@ from typing import Any
 
 from network_setup import INVESTOR, SERVED, founded
 
+from adapters.formats.delimited.table import column_letter
 from canonical.contracts import NEWEST
 from node.consortium.network.network_file import copy_network
 from node.consortium.network_state.state import NetworkState
@@ -21,7 +22,6 @@ from node.web.page.renderer import get_translator
 from node.web.page.upload_preview import describe
 from node.web.uploads.preview import Preview, Upload, preview_upload
 from node.web.uploads.questions import Question
-from node.web.uploads.table import column_letter
 
 NETWORK = founded(SERVED, also=("F3",))
 UPLOADED = date(2026, 11, 20)

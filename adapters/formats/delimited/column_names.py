@@ -3,10 +3,16 @@
 The names are normalized: no spaces, punctuation or accents, and width and letter case are folded.
 """
 
+import re
+import unicodedata
+from functools import lru_cache
+
+from adapters.formats.delimited.hints import strip_hints
+
 OTHER_DATES = """
     注文日 発注日 受注日 注文年月日 発注年月日 作成日 入力日 登録日 更新日 送信日 処理日 orderdate orddate
     ordereddate created creationdate createdate entrydate inputdate updated updatedate sentdate reportdate
-    orderdatum auftragsdatum dateordre datedordre
+    orderdatum auftragsdatum dateordre datedordre maturity maturitydate 償還日 利払日
 """
 """Names of dates that have no canonical field."""
 
@@ -105,7 +111,7 @@ NAMES: dict[str, str] = {
     "block/price": """
         平均単価 平均約定単価 約定単価 約定値段 単価 averageprice avgprice avgpx price px dealprice
         unitprice tradeprice executionprice cleanprice execprice fillprice kurs preis durchschnittskurs
-        ausfuhrungskurs prix cours prixmoyen coursmoyen prixunitaire
+        ausfuhrungskurs prix cours prixmoyen coursmoyen prixunitaire localprice executedprice 価格 約定価格
     """,
     "remarks": """
         備考 摘要 メモ remarks remark comment comments memo note notes narrative bemerkung kommentar remarque
@@ -121,11 +127,11 @@ NAMES: dict[str, str] = {
         allocatedquantity faceamount facevalue nominalamount nominalvalue paramount 額面 額面金額 allocqty
         allocquantity allocatedqty allocationqty allocationquantity allocshares allocatedshares fundqty
         tradeqty tradequantity 配分数量 配分株数 stuck stueck stuckzahl stueckzahl menge anzahl nominale
-        quantite qte nombre nombredetitres
+        quantite qte nombre nombredetitres face par parvalue noofshares numberofshares
     """,
     "fund/gross": """
         約定代金 約定金額 売買代金 gross grossamount principal principalamount consideration tradeamount
-        kurswert brutto bruttobetrag brut montantbrut
+        kurswert brutto bruttobetrag brut montantbrut grossconsideration grossproceeds
     """,
     "fund/commission": """
         手数料 委託手数料 売買手数料 売買委託手数料 commission comm commissionamount brokerage provision
@@ -139,14 +145,14 @@ NAMES: dict[str, str] = {
         取引所手数料 exchangefee exchangefees
     """,
     "fund/fees[kind=other]": """
-        その他費用 諸費用 otherfee otherfees othercharges charges
+        その他費用 諸費用 otherfee otherfees othercharges charges secfee secfees
     """,
     "fund/accrued": """
         経過利子 経過利息 accruedinterest accrued stuckzinsen stueckzinsen interetscourus couponcouru
     """,
     "fund/net": """
         受渡金額 受渡代金 精算金額 決済金額 差引金額 差引受渡金額 net netamount netmoney settlementamount
-        settleamount netconsideration netproceeds proceeds netcash netsettlementamount netsettlement netamt
+        settleamount netconsideration netproceeds netcash netsettlementamount netsettlement netamt
         settlementamt settlementvalue 受渡額 決済代金 精算代金 netto nettobetrag endbetrag
         ausmachenderbetrag montantnet
     """,
@@ -154,3 +160,115 @@ NAMES: dict[str, str] = {
         明細番号 明細no 行番号 lineno detailno allocationid allocid
     """,
 }
+
+
+UPLOAD_NAMES: dict[str, str] = {
+    "security_name": """
+        銘柄名 銘柄名称 銘柄略称 securityname securitydescription stockname instrumentname issuename
+        description name issuer company companyname wertpapiername bezeichnung
+    """,
+    "block/quantity": "wholequantity",
+    "reference": "number",
+    "fund/fees[kind=stamp]": "印紙税 stamp stampduty stamptax sdrt",
+    "fund/fees[kind=levy]": "賦課金 levy ptmlevy",
+    "fund/fees[kind=transaction_tax]": "取引税 有価証券取引税 transactiontax ftt",
+    "terms/bond/factor": "ファクター 連動係数 factor poolfactor currentfactor indexratio",
+    "terms/bond/days_accrued": "経過日数 daysaccrued accrueddays",
+}
+"""Names for which `map new` drafts no rule."""
+
+CONVERSION_NAMES: dict[str, str] = {
+    "fund/settlement_currency": "決済通貨 受渡通貨 settlementcurrency settlementccy settlecurrency settleccy",
+    "fund/settlement_amount": """
+        決済金額 決済代金 円貨受渡金額 円貨決済金額 決済通貨建て金額 settlementamount settleamount
+        settlementamt amountinsettlementcurrency
+    """,
+    "fund/exchange_rate": "為替レート 適用為替 為替 exchangerate fxrate fx",
+}
+
+SIDED_QUANTITIES: dict[str, str] = {
+    "buy": """
+        買 買付 買数量 買株数 買付数量 買付株数 買額面 buy bought buyqty buyquantity boughtqty qtybought
+        quantitybought sharesbought purchased purchases
+    """,
+    "sell": """
+        売 売付 売数量 売株数 売付数量 売付株数 売額面 sell sold sellqty sellquantity soldqty qtysold
+        quantitysold sharessold sales
+    """,
+}
+"""Names of quantity columns that also state the side."""
+
+FUND_NAMES = "ファンド名 ファンド名称 口座名 fundname accountname portfolioname fondsname"
+
+GROUPS = """
+    約定 約定内容 配分 配分比率 比率 諸経費 費用 金額 受渡 ファンド ファンド別 ファンド別数量 trade execution
+    alloc allocation allocations weight fund funds fees costs amount amounts
+"""
+"""Headings above several figures, which state no unit."""
+
+INFORMATIVE_FIGURES = """
+    注文数量 注文株数 発注数量 発注株数 残数量 指値 終値 利回り 最終利回り 利率 表面利率 約定時刻 時刻 連番
+    項番 行 orderqty orderquantity ordqty orderedqty leavesqty remainingqty limit limitprice limitpx
+    stopprice arrivalprice closingprice yield ytm couponrate coupon time tradetime executiontime row line seq
+    sedol cusip wkn
+"""
+"""Names of numbers that change nothing of an executed trade."""
+
+_ENDINGS = {  # common abbreviations of name endings
+    **dict.fromkeys(("num", "number", "nbr", "nr", "no", "id", "ref"), ("no", "id", "ref", "番号")),
+    **dict.fromkeys(("cd", "code", "コード"), ("code", "コード")),
+    **dict.fromkeys(("dt", "date"), ("date",)),
+    **dict.fromkeys(("amt", "amount"), ("amount",)),
+    "等": ("",),
+}
+_ACCENTS = re.compile("[\u0300-\u036f]")
+_MEANINGS = {
+    name: meaning
+    for table in (SIDED_QUANTITIES, CONVERSION_NAMES, UPLOAD_NAMES, NAMES)
+    for meaning, names in table.items()
+    for name in names.split()
+}
+_FIGURES = ("block/", "fund/", "terms/bond/", *SIDED_QUANTITIES)
+
+
+def find_meaning(name: str) -> str:
+    """Return the meaning of a name that the vocabulary has as a whole, apart from its unit; else ""."""
+    plain = simplify_name(name)[1]
+    return next((_MEANINGS[one] for one in (plain, *sorted(list_spellings(plain))) if one in _MEANINGS), "")
+
+
+def is_figure_name(name: str) -> bool:
+    """Tell whether a name is wholly that of a quantity, price, amount or rate."""
+    return find_meaning(name).startswith(_FIGURES)
+
+
+def is_named(name: str, *vocabularies: str) -> bool:
+    """Tell whether a name, apart from its unit, is in one of this module's lists."""
+    return any(simplify_name(name)[1] in names.split() for names in vocabularies)
+
+
+def normalize_name(name: str) -> str:
+    """Normalize a column name: drop spaces and punctuation, and fold width and letter case."""
+    return re.sub(r"[\W_]", "", unicodedata.normalize("NFKC", name)).casefold()
+
+
+@lru_cache(maxsize=1024)
+def simplify_name(name: str) -> tuple[str, str]:
+    """Return a name without units and accents: as words, and in the form of NAMES."""
+    words = without_accents(strip_hints(name))
+    return words, normalize_name(words)
+
+
+def list_spellings(said: str) -> set[str]:
+    """Return the name with synonymous endings: 約定番号 for 約定no."""
+    return {
+        said.removesuffix(ending) + other
+        for ending, others in _ENDINGS.items()
+        if said.endswith(ending) and said != ending
+        for other in others
+    }
+
+
+def without_accents(name: str) -> str:
+    """Remove the accents from Latin letters."""
+    return unicodedata.normalize("NFC", _ACCENTS.sub("", unicodedata.normalize("NFKD", name)))

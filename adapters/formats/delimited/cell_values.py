@@ -8,9 +8,9 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from adapters.formats.delimited.grid import GridCell
+from adapters.formats.delimited.hints import find_hints
 from adapters.mapping.human_input import is_dash, normalize_number, parse_ordered_date, parse_typed_date
 from canonical.amounts import DIGITS_MAX
-from node.onboarding.mapping_tools.hints import find_hints
 
 POINT, COMMA = "point", "comma"
 MONTH_FIRST, DAY_FIRST, YEAR_FIRST = "month", "day", "year"
@@ -22,6 +22,7 @@ _SPACED: Final = re.compile(r"(?<!\d)\d{1,3}(?: \d{3})+(?!\d)")
 _BROKEN: Final = re.compile(r"\d\s+\d|^\D*0\d*,|\d['’]\d{3}(?![\d.'’])$")
 """Digits that spaces split, a zero before a thousands mark, or 32nds such as 110'165."""
 _PLAIN: Final = re.compile(r"-?(?:\d+\.?\d*|\.\d+)", re.ASCII)
+_THIRTY_SECONDS: Final = re.compile(r"([1-9]\d{1,2})-([0-2]\d|3[01])(?:([+0-7])| ?([1-7])[/⁄]([248]))?")
 _SWAPPED: Final = str.maketrans(",.", ".,")
 _TWO_DIGITS: Final = re.compile(r"(\d\d)[/.\-](\d{1,2})[/.\-](\d{1,2})")
 _YEARLESS: Final = re.compile(r"(\d{1,2})(?:/(\d{1,2})|月(\d{1,2})日)(?: ?\(\w+\))?")
@@ -63,6 +64,15 @@ def read_number_text(text: str, mark: str) -> Number | None:
     return Number(value.scaleb(-2) if is_percent else value, currency, is_percent)
 
 
+def read_thirty_seconds(text: str) -> Decimal | None:
+    """Read a bond price such as 99-16, 99-16+ or 99-16 1/4. A third digit counts eighths of a 32nd."""
+    found = _THIRTY_SECONDS.fullmatch(unicodedata.normalize("NFKC", text))
+    if found is None:
+        return None
+    part = Decimal(found[4] or (found[3] or "0").replace("+", "4")) / int(found[5] or 8)
+    return int(found[1]) + (int(found[2]) + part) / 32 if part < 1 else None
+
+
 def looks_numeric(text: str) -> bool:
     """Tell whether a text is a number with either decimal mark."""
     return bool(read_number_text(text, POINT) or read_number_text(text, COMMA))
@@ -100,3 +110,12 @@ def _complete_year(text: str, uploaded: date) -> date | None:
     orders = {(first, second)} if found[3] else {(first, second), (second, first)}
     near = (uploaded + timedelta(days=days) for days in range(-_NEAR_DAYS, _NEAR_DAYS + 1))
     return next((day for day in near if (day.month, day.day) in orders), None)
+
+
+def is_date(text: str) -> bool:
+    """Return whether a text is a date, even an ambiguous one."""
+    try:
+        parse_typed_date(text)
+    except ValueError as error:
+        return "not a date" not in str(error)
+    return True

@@ -1,8 +1,11 @@
-"""Finds the table in an uploaded file: its header rows, trade rows and totals, and the text around them."""
+"""Find the table in a file of unknown layout: header rows, trade rows, totals, and the text around them.
+
+Uploads and `map new` both use it. A mapped file's columns are known, so non_trade_rows sorts its rows as they
+stream, by the same vocabulary.
+"""
 
 import hashlib
 import re
-import unicodedata
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
@@ -10,10 +13,11 @@ from functools import cached_property
 from string import ascii_uppercase
 from typing import Final
 
-from adapters.formats.delimited.grid import Grid, GridCell, GridRow
-from adapters.layout import SampleColumn
-from node.onboarding.mapping_tools.column_guess import guess_columns, is_date
-from node.web.uploads.values import is_blank, looks_numeric
+from adapters.formats.delimited.cell_values import is_blank, is_date, looks_numeric
+from adapters.formats.delimited.column_names import find_meaning
+from adapters.formats.delimited.grid_cells import Grid, GridCell, GridRow
+from adapters.formats.delimited.row_labels import may_be_total
+from adapters.mapping.human_input import is_ditto
 
 _HEADER_ROWS_MAX: Final = 50  # rows that are searched for the header
 _HEADER_HEIGHT_MAX: Final = 3
@@ -21,12 +25,6 @@ _NAMES_MIN: Final = 2
 _FILLED_MIN: Final = 0.6  # fraction of the columns: a title fills fewer
 TOTAL_FILLED_MAX: Final = 0.85  # fraction of the fullest row: a total leaves cells empty
 _NOTE_CELLS_MAX: Final = 2
-_TOTAL: Final = re.compile(
-    r".{0,20}(?:合 *計|小 *計|総 *計|中計)(?:額|数量|株数|金額)?:?|(?:.{1,20}[ 付買売)])?計"
-    r"|(?:grand |sub-? ?)?(?:totals?|sum|summe|gesamt|zwischensumme)(?:[: ].{0,20})?|.{1,20} (?:sub)?total:?",
-    re.IGNORECASE,
-)
-_DITTO: Final = frozenset(("〃", "″", "′′", '"', "''", "同上", "同", "々", "ditto", "do."))
 
 
 class RowKind(StrEnum):
@@ -71,6 +69,11 @@ class Table:
         """The rows that look like trades."""
         return tuple(row for kind, row in self.body if kind is RowKind.TRADE)
 
+    @property
+    def has_trades(self) -> bool:
+        """Whether any row could be a trade."""
+        return bool(self.trade_rows) and any(len(texts_of(row)) >= _NAMES_MIN for row in self.grid.rows)
+
     @cached_property
     def rows_by_line(self) -> dict[int, GridRow]:
         """All rows of the file."""
@@ -107,8 +110,8 @@ class Table:
         return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:16]
 
 
-def find_table(grid: Grid, is_fund: Callable[[str], object]) -> Table | None:
-    """Find the table; None where the file has no row that could be a trade."""
+def find_table(grid: Grid, is_fund: Callable[[str], object] = lambda _: False) -> Table:
+    """Sort the rows of a grid. is_fund: recognises the codes of funds, which may look like figures."""
     first, end = _find_header(grid.rows, is_fund)
     header, below = grid.rows[first:end], grid.rows[end:]
     fullest = max((len(texts_of(row)) for row in (*header, *below)), default=0)
@@ -117,8 +120,7 @@ def find_table(grid: Grid, is_fund: Callable[[str], object]) -> Table | None:
         (RowKind.HEADER if tuple(texts_of(row)) in repeated else _kind_of(row, fullest, is_fund), row)
         for row in below
     )
-    table = Table(grid, grid.rows[:first], header, body)
-    return table if table.trade_rows and fullest >= _NAMES_MIN else None
+    return Table(grid, grid.rows[:first], header, body)
 
 
 def texts_of(row: GridRow) -> list[str]:
@@ -126,14 +128,9 @@ def texts_of(row: GridRow) -> list[str]:
     return [cell.text for cell in row.cells if cell.text and not cell.merged_from]
 
 
-def is_ditto(text: str) -> bool:
-    """Tell whether a cell says "as above"."""
-    return text.casefold() in _DITTO
-
-
 def has_total_label(row: GridRow) -> bool:
     """Tell whether one of a row's cells is a word such as Total or 小計."""
-    return any(_TOTAL.fullmatch(unicodedata.normalize("NFKC", text)) for text in texts_of(row))
+    return any(map(may_be_total, texts_of(row)))
 
 
 def column_letter(index: int) -> str:
@@ -161,8 +158,7 @@ def _find_header(rows: Sequence[GridRow], is_fund: Callable[[str], object]) -> t
 
 
 def _count_names(row: GridRow) -> int:
-    columns = [SampleColumn(str(index), text, ()) for index, text in enumerate(texts_of(row))]
-    return sum(guess.is_sure for guess in guess_columns(columns))
+    return len({find_meaning(text) for text in texts_of(row)} - {""})
 
 
 def _is_text(row: GridRow, is_fund: Callable[[str], object]) -> bool:
@@ -177,7 +173,10 @@ def _is_lower_header(rows: Sequence[GridRow], at: int, is_fund: Callable[[str], 
     row = rows[at]
     has_digits = any(re.search(r"[1-9]", text) and not is_fund(text) for text in texts_of(row))
     is_title = not any(cell.text and not cell.merged_from for cell in row.cells[1:])
-    return row.line == rows[at - 1].line + 1 and not has_digits and not is_title
+    has_body = any(
+        re.search(r"\d", text) for one in rows[at + 1 : at + _HEADER_ROWS_MAX] for text in texts_of(one)
+    )
+    return row.line == rows[at - 1].line + 1 and has_body and not has_digits and not is_title
 
 
 def _is_upper_header(row: GridRow, below: GridRow) -> bool:

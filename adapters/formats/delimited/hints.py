@@ -5,7 +5,7 @@ import unicodedata
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from math import prod
-from typing import Final
+from typing import Final, NamedTuple
 
 from canonical.currencies import MINOR_UNITS
 
@@ -30,6 +30,11 @@ class FigureHints:
     money_scale: int = 1
     includes_tax: bool | None = None
     is_percent: bool = False
+
+    @property
+    def scales(self) -> set[int]:
+        """The scales other than 1, whatever they apply to."""
+        return {self.scale, self.quantity_scale, self.money_scale} - {1}
 
 
 def _words(pattern: str) -> str:
@@ -58,7 +63,8 @@ _CURRENCY_WORDS: Final = {  # if two match at the same position, the first wins
     "JPY": rf"(?:JP)?¥|\\(?=[0-9])|(?<![楕高])(?:日本)?円(?:建て?|貨|(?=単位)|(?![一-鿿]))"
     rf"|{_words('(?:japanese )?yen')}",
     "EUR": rf"€|{_katakana('ユーロ')}|{_words('euros?(?! ?stoxx)')}|(?<=\b[Tk])EUR\b",
-    PENCE: rf"(?<![A-Za-z])GBp(?![A-Za-z])|{_words('gbx|pence')}|{_katakana('ペンス')}",
+    PENCE: rf"(?<![A-Za-z])GBp(?![A-Za-z])|{_words('gbx|pence')}|{_katakana('ペンス')}"
+    r"|(?<=[(\[])p(?=[)\]])",
     "GBP": rf"£|英?{_katakana('ポンド')}|{_words('(?:british )?pounds?(?: sterling)?|sterling')}",
     "CHF": rf"スイス・?フラン|{_words('swiss francs?|sfr')}",
     "KRW": rf"₩|(?:韓国)?{_katakana('ウォン')}|{_words('korean won')}",
@@ -183,12 +189,8 @@ def find_format_hints(number_format: str) -> FigureHints:
 
     `#,##0,"千円"` divides by a thousand to show the value, so the stored value has no scale.
     """
-    shown = digits = ""
-    for quoted, escaped, symbol, bare in _FORMAT_PIECE.findall(number_format[:_TEXT_MAX]):
-        digits += bare
-        shown += quoted or escaped or (f" {symbol} " if symbol else "") or re.sub(r"[0#?.,;@]", " ", bare)
-    hints = find_hints(shown.replace("\\", "¥"))
-    divisor = max((1000 ** len(commas) for commas in _DIVIDED.findall(digits)), default=1)
+    shown, divisor = read_format(number_format)
+    hints = find_hints(f"({shown})")
 
     def of_stored(scale: int) -> int:
         return 1 if scale == 1 else scale // divisor
@@ -199,6 +201,29 @@ def find_format_hints(number_format: str) -> FigureHints:
         quantity_scale=of_stored(hints.quantity_scale),
         money_scale=of_stored(hints.money_scale),
     )
+
+
+class FormatDisplay(NamedTuple):
+    """The effect of a number format. text: shown beside the digits. divisor: applied for display only."""
+
+    text: str
+    divisor: int
+
+
+def read_format(number_format: str) -> FormatDisplay:
+    """Return how a number format shows a value, apart from its digits and sign."""
+    shown = digits = ""
+    for quoted, escaped, symbol, bare in _FORMAT_PIECE.findall(number_format[:_TEXT_MAX]):
+        digits += bare
+        shown += quoted or escaped or (f" {symbol} " if symbol else "") or re.sub(r"[0#?.,;@]", " ", bare)
+    words = re.sub(r"[-+()▲△]", " ", _normalize(shown).replace("\\", "¥")).split()
+    divisor = max((1000 ** len(commas) for commas in _DIVIDED.findall(digits)), default=1)
+    return FormatDisplay(" ".join(dict.fromkeys(words)), divisor)
+
+
+def find_header_hints(names: Iterable[str]) -> FigureHints:
+    """Return what the header cells of one column state. A cell may be a bare unit, such as '000."""
+    return find_hints(" ".join(f"{name} ({name})" for name in names))
 
 
 def strip_hints(name: str) -> str:

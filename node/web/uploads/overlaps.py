@@ -1,0 +1,73 @@
+"""Finds the trades that a firm has sent with some of the fund rows of an uploaded trade.
+
+A trade without a number gets its reference from its block, so a file with one more fund has a new reference.
+"""
+
+import sqlite3
+from collections.abc import Collection, Iterator
+from functools import cached_property
+
+from canonical.message import Cancellation, Message
+from node.consortium.network.network_file import Institution
+from node.pipeline.history.pending_submissions import iter_pending_submissions
+from node.pipeline.history.sides import find_sides_of_day, list_messages_in_force
+from node.pipeline.history.versions import Messages
+from node.web.uploads.summary import UploadedTrade, summarise
+
+SentTrade = tuple[Messages, UploadedTrade]
+
+
+class OverlapFinder:
+    """Compares uploaded trades with the firm's own that are in force, or on their way to the ledger."""
+
+    def __init__(self, connection: sqlite3.Connection, own: Institution) -> None:
+        self._connection, self._own = connection, own
+        self._sent: dict[object, list[SentTrade]] = {}
+
+    def find(self, trade: UploadedTrade, message: Message, claimed: Collection[str]) -> list[SentTrade]:
+        """Return the overlapping trades. claimed: the references that other trades of the file stand for."""
+        key = _key_of(trade)
+        if key not in self._sent:
+            self._sent[key] = [one for one in self._list_sent(trade, message) if _key_of(one[1]) == key]
+        return [one for one in self._sent[key] if one[1].reference not in claimed and _overlap(trade, one[1])]
+
+    @cached_property
+    def _pending(self) -> list[Messages]:
+        return list(iter_pending_submissions(self._connection, self._own.lei))
+
+    def _list_sent(self, trade: UploadedTrade, message: Message) -> Iterator[SentTrade]:
+        groups = {one[0].reference: one for one in self._pending}
+        for side in find_sides_of_day(self._connection, message, trade.terms):
+            parts = list_messages_in_force(self._connection, side) if side.role is self._own.role else ()
+            if messages := tuple(one for _, part in parts for one in part):
+                groups[messages[0].reference] = messages
+        pending = (one for group in self._pending for one in group)
+        withdrawn = {one.cancels if isinstance(one, Cancellation) else one.replaces for one in pending}
+        for reference, messages in groups.items():
+            if reference not in withdrawn and (summary := summarise(messages, self._own.role)):
+                yield messages, summary
+
+
+def is_covered(trade: UploadedTrade, sent: Collection[UploadedTrade]) -> bool:
+    """Tell whether each fund row of a trade was sent as it stands."""
+    alike = (one for one in sent if (one.terms, one.price) == (trade.terms, trade.price))
+    funds = [fund for one in alike for fund in one.funds]
+    return bool(trade.funds) and all(fund in funds for fund in trade.funds)
+
+
+def _key_of(trade: UploadedTrade) -> object:
+    return trade.counterparty, trade.terms.side, trade.terms.instrument.isin, trade.terms.trade_date
+
+
+def _overlap(one: UploadedTrade, other: UploadedTrade) -> bool:
+    """Tell whether two trades have a fund at the same price, or a fund with the same quantity.
+
+    Equal blocks at two prices are common, and get a warning instead.
+    """
+    if one.price != other.price and one.quantity == other.quantity:
+        return False
+    if not one.funds or not other.funds:
+        return one.quantity == other.quantity
+    theirs = {fund.account: fund.quantity for fund in other.funds}
+    shared = (fund for fund in one.funds if fund.account in theirs)
+    return any(one.price == other.price or theirs[fund.account] == fund.quantity for fund in shared)

@@ -1,0 +1,245 @@
+"""The unit of each numeric column of an upload, from its header, its cell formats and the titles.
+
+A unit is proposed only if all of that text is understood and leaves one reading. A column that states nothing
+is read as written. The user can always choose another unit.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from typing import Final, NamedTuple
+
+from adapters.formats.delimited.cell_values import POINT, is_blank, read_number
+from adapters.formats.delimited.column_names import normalize_name
+from adapters.formats.delimited.hints import (
+    PENCE,
+    FigureHints,
+    find_format_hints,
+    find_header_hints,
+    read_format,
+)
+from adapters.formats.delimited.leftovers import find_format_leftover, find_header_leftover, without_dates
+from adapters.formats.delimited.table import Table, column_letter
+from canonical.problems import shortened
+from node.onboarding.mapping_tools.column_guess import CURRENCY, SECURITY
+from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
+from node.web.uploads.master_data import MasterDataLookup
+from node.web.uploads.meanings import (
+    ACCOUNT,
+    ACCRUED,
+    BLOCK_QUANTITY,
+    CHARGES,
+    GROSS,
+    NET,
+    PRICE,
+    QUANTITY,
+    RATIOS,
+    SECURITY_NAME,
+    TOTAL_NAMES,
+    is_quantity,
+)
+from node.web.uploads.notes import Note
+from node.web.uploads.questions import Option, Question, Questionnaire, Scope, options_of
+
+PERCENT: Final = Decimal("0.01")
+"""The unit of a price in percent of the face amount."""
+PER_SHARE, OF_GROSS, PER_TRADE, OF_BLOCK = "per_share", "percent", "per_trade", "ratio"
+AS_WRITTEN, MINOR, OTHER = "1", "minor", "other"
+FACE_WORDS: Final = re.compile(r"額面|face|nominal|\bpar\b|paramount|clean ?price", re.IGNORECASE)
+
+
+class Unit(NamedTuple):
+    """A column's unit. factor: multiplies each number. basis: what the number is per, if not per fund.
+
+    is_minor: it is in pence or cents. A price's factor leaves that out, since it differs from row to row.
+    """
+
+    factor: Decimal = Decimal(1)
+    basis: str = ""
+    is_minor: bool = False
+
+
+_UNITS: Final = {
+    MINOR: Unit(PERCENT, is_minor=True),
+    PER_SHARE: Unit(basis=PER_SHARE),
+    "minor_per_share": Unit(PERCENT, PER_SHARE, is_minor=True),
+    OF_GROSS: Unit(PERCENT, OF_GROSS),
+    "basis_points": Unit(Decimal("0.0001"), OF_GROSS),
+    PER_TRADE: Unit(basis=PER_TRADE),
+    OF_BLOCK: Unit(basis=OF_BLOCK),
+    OTHER: Unit(basis=OTHER),
+}
+_SCALES: Final = tuple(Option(str(10**power), "answer_times", f"{10**power:,}") for power in range(1, 10))
+_PRICE_UNITS: Final = {
+    **{AS_WRITTEN: "quoted", MINOR: MINOR, str(PERCENT): "percent"},
+    **{"0.001": "per_1000", "0.0001": "per_10000", "1000": "thousands"},
+}
+_BARE_PERCENT: Final = re.compile(r"(?<![\d ]) ?%|percent|pct|prozent", re.IGNORECASE)
+_STATED_RATE: Final = re.compile(r"\d ?%")
+_HUNDREDTH: Final = (Decimal("0.009"), Decimal("0.011"))  # leaves room for charges and interest
+
+
+@dataclass(slots=True)
+class _Evidence:
+    """The texts that bear on a column's unit, each with the unit that it states; "" if that is unclear."""
+
+    units: dict[str, str] = field(default_factory=dict[str, str])
+
+    def add(self, text: str, unit: str) -> None:
+        """Record a text, unless it states nothing."""
+        if unit != AS_WRITTEN:
+            self.units[text] = unit
+
+    @property
+    def proposal(self) -> str:
+        """The unit on which all texts agree; empty if there is none."""
+        stated = set(self.units.values()) or {AS_WRITTEN}
+        return stated.pop() if len(stated) == 1 else ""
+
+
+@dataclass(frozen=True)
+class UnitFinder:
+    """Asks for the units of a table's columns. unit_notes: unknown text that states one, as the user says."""
+
+    table: Table
+    meanings: Mapping[int, str]
+    known: MasterDataLookup
+    notes: Sequence[Note]
+    unit_notes: Sequence[Note]
+
+    def ask(self, form: Questionnaire, index: int) -> Unit:
+        """Return a column's unit; while that is open, the proposed one or else the plain one."""
+        meaning, found = self.meanings[index], self._collect(index)
+        topic, options = _list_options(meaning)
+        if self.states_pence(index):
+            options = [one for one in options if one.value.startswith((MINOR, OTHER))]
+        proposed = found.proposal if any(one.value == found.proposal for one in options) else ""
+        if form.saved_for_column(topic, index) - {AS_WRITTEN, proposed}:
+            proposed = ""  # an earlier file with these columns had another unit
+        name = " / ".join(self.table.names[index]) or column_letter(index)
+        example = " · ".join(shortened(text) for text in found.units if text != name)
+        evidence = f"{meaning} {sorted(map(without_dates, found.units))}"
+        question = Question(topic, name, options, Scope.UNIT, proposed, example, evidence, index)
+        answer = form.ask(question, is_implied=proposed == AS_WRITTEN) or AS_WRITTEN
+        if answer == MINOR and meaning == PRICE:
+            return Unit(is_minor=True)
+        return _UNITS.get(answer) or Unit(Decimal(answer))
+
+    def states_pence(self, index: int) -> bool:
+        """Tell whether a column's header, or the format of each of its cells, says pence."""
+        of_formats = {find_format_hints(code).currency for code in self._formats(index)}
+        return find_header_hints(self.table.names[index]).currency == PENCE or of_formats == {PENCE}
+
+    def _collect(self, index: int) -> _Evidence:
+        meaning, names, found = self.meanings[index], self.table.names[index], _Evidence()
+        name = " / ".join(names)
+        is_total = meaning == BLOCK_QUANTITY and normalize_name("".join(names[-1:])) in TOTAL_NAMES
+        own = names[:-1] if is_total else names
+        leftover = find_header_leftover(own, is_price=meaning == PRICE, is_fund=self.known.own_fund)
+        found.add(name, "" if leftover else _read_hints(meaning, name, find_header_hints(own)))
+        for note in self.notes:
+            found.add(note.text, "" if note in self.unit_notes else _read_note(meaning, note))
+        self._add_formats(index, name, found)
+        if not found.units and meaning == PRICE and self._amounts_show_pence():
+            found.add("÷ 100", MINOR)
+        if not found.units and meaning in (*CHARGES, ACCRUED) and self._repeats_in_trade(index):
+            found.add(name, "")
+        return found
+
+    def _formats(self, index: int) -> list[str]:
+        cells = (row.cells[index] for row in self.table.trade_rows)
+        filled = (cell for cell in cells if not is_blank(cell.text))
+        return sorted({"0%" if cell.text.endswith(("%", "％")) else cell.number_format for cell in filled})
+
+    def _add_formats(self, index: int, name: str, found: _Evidence) -> None:
+        meaning, units = self.meanings[index], dict[str, str]()
+        for code in self._formats(index):
+            hints, display = find_format_hints(code), read_format(code)
+            if find_format_leftover(code) or (display.divisor > 1 and found.units):
+                units[code] = ""  # the header may describe the shown number, and not the stored one
+            elif meaning == PRICE and hints == FigureHints(PENCE) and not self.states_pence(index):
+                units[code] = AS_WRITTEN  # these rows are divided one by one
+            else:
+                units[code] = _read_hints(meaning, f"{name} {display.text}", hints)
+        for code, unit in units.items():
+            found.add(code or "General", unit if len(set(units.values())) == 1 else "")
+
+    def _column(self, *meanings: str) -> int | None:
+        return next((index for one in meanings for index, own in self.meanings.items() if own == one), None)
+
+    def _amounts_show_pence(self) -> bool:
+        """Tell whether each amount of a share in pounds or the like is a hundredth of quantity x price."""
+        wanted = ((CURRENCY,), (SECURITY,), (QUANTITY, BLOCK_QUANTITY), (PRICE,), (GROSS, NET))
+        columns = [index for one in wanted if (index := self._column(*one)) is not None]
+        if len(columns) < len(wanted):
+            return False
+        shown = set[bool]()
+        for row in self.table.trade_rows:
+            currency, security, *cells = (row.cells[index] for index in columns)
+            kind = self.known.kind_of(self.known.security(security.text))
+            if currency.text in QUOTED_IN_MINOR_UNITS and kind is not None and not kind.is_bond:
+                numbers = (read_number(cell, POINT) for cell in cells)
+                quantity, price, amount = (one.value if one else Decimal(0) for one in numbers)
+                shown.add(is_hundredth(amount, quantity * price))
+        return shown == {True}
+
+    def _repeats_in_trade(self, index: int) -> bool:
+        """Tell whether unequal funds of one trade have the same amount, and no net amount checks it."""
+        key = [one for one, meaning in self.meanings.items() if meaning in (SECURITY, SECURITY_NAME, PRICE)]
+        quantity, seen = self._column(QUANTITY), dict[tuple[str, ...], str]()
+        if quantity is None or self._column(NET) is not None or self._column(ACCOUNT) is None:
+            return False
+        rows = (row.cells for row in self.table.trade_rows if re.search("[1-9]", row.cells[index].text))
+        pairs = ((tuple(cells[one].text for one in (*key, index)), cells[quantity].text) for cells in rows)
+        return any(seen.setdefault(trade, own) != own for trade, own in pairs)
+
+
+def is_hundredth(amount: Decimal, product: Decimal) -> bool:
+    """Tell whether an amount is about a hundredth of quantity x price."""
+    return _HUNDREDTH[0] * abs(product) < abs(amount) < _HUNDREDTH[1] * abs(product)
+
+
+def _list_options(meaning: str) -> tuple[str, list[Option]]:
+    """Return the topic of the question about a column's unit, and its answers."""
+    plain, other = Option(AS_WRITTEN, "answer_unit_plain"), Option(OTHER, "answer_unit_other")
+    if meaning == PRICE:
+        return "price_unit", [
+            *(Option(one, f"answer_price_unit_{word}") for one, word in _PRICE_UNITS.items()),
+            other,
+        ]
+    if meaning in RATIOS:
+        return "ratio_unit", [plain, Option(str(PERCENT), "answer_unit_per_100"), other]
+    if is_quantity(meaning):
+        ratio = () if meaning == BLOCK_QUANTITY else options_of("unit", OF_BLOCK)
+        return "quantity_unit", [plain, *_SCALES, *ratio, other]
+    rates = (PER_TRADE, PER_SHARE, "minor_per_share", OF_GROSS, "basis_points") if meaning in CHARGES else ()
+    more = options_of("unit", *((PER_TRADE,) if meaning == ACCRUED else rates), MINOR)
+    return "amount_unit", [Option(AS_WRITTEN, "answer_unit_per_fund"), *more, *_SCALES, other]
+
+
+def _read_hints(meaning: str, text: str, hints: FigureHints) -> str:
+    """Return the unit that a column's own header or format states; empty if it can be read in two ways."""
+    stated = [*map(str, hints.scales), *([MINOR] if hints.currency == PENCE else [])]
+    if is_quantity(meaning):
+        is_unclear = bool(hints.currency) and not FACE_WORDS.search(text)  # it may be an amount to invest
+        stated += [OF_BLOCK] if hints.is_percent else []
+    elif meaning == PRICE:
+        is_unclear = bool(hints.scales) or (hints.is_percent and not _BARE_PERCENT.search(text))
+        stated += [str(PERCENT)] if hints.is_percent else []
+    else:
+        is_unclear = hints.quantity_scale != 1 or (hints.is_percent and not _STATED_RATE.search(text))
+    return "" if is_unclear or len(stated) > 1 else next(iter(stated), AS_WRITTEN)
+
+
+def _read_note(meaning: str, note: Note) -> str:
+    """Return the unit that a title states for a column; empty if it may be meant for other columns."""
+    hints = note.hints
+    if meaning in RATIOS:
+        return AS_WRITTEN
+    if hints.scale != 1 or (hints.is_percent and not _STATED_RATE.search(note.text)):
+        return ""
+    if is_quantity(meaning) and hints.quantity_scale != 1:
+        return "" if note.leftover else str(hints.quantity_scale)
+    is_open = hints.money_scale != 1 or (hints.currency == PENCE and not is_quantity(meaning))
+    return "" if is_open else AS_WRITTEN
