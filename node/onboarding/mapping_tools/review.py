@@ -321,7 +321,8 @@ def _check_unused(
     Amounts that follow from the trade's terms are only listed as unused, if they agree with the terms.
     """
     to = _guess_by_name(column.name)
-    if not to and is_table and _is_unknown_figure(column):
+    is_rate = find_hints(column.name).is_percent and find_meaning(column.name) == FUND + "commission"
+    if not to and is_table and not is_rate and _is_unknown_figure(column):
         yield (
             f"{_quote(column.place)} ({format_examples(column.values)}) has numbers that no rule reads: "
             "write one, or confirm that the trade is right without them"
