@@ -81,7 +81,9 @@ OWNERS = {
         "node/trials/demo/colleagues.py",  # fills in the page's forms
     ),
     "signxml": ("adapters/formats/iso20022/signature.py", "adapters/alliance/xml_signature.py"),
+    "xlrd": ("adapters/formats/delimited/workbook_xls.py",),
     "openpyxl": (
+        "adapters/formats/delimited/workbook_xls.py",
         "adapters/formats/delimited/workbook_numbers.py",
         "node/web/uploads/template.py",
         "node/web/page/workbook.py",  # writes the exports

@@ -42,6 +42,7 @@ DECOYS = {
 }
 DATE_FORMATS = {"%Y-%m-%d": "", "%Y年%m月%d日": "", "%d-%b-%Y": "", "%m/%d/%Y": "month", "%d.%m.%Y": "day"}
 DATE_FORMATS |= {"%d/%m/%y": "day", "%y/%m/%d": "year", "%Y%m%d": ""}
+UNKNOWN_WORDS = ("lakh", "mille", "單位千", "тыс.", "천", "束", "bundles", "e3", "*", "†")
 
 
 class Share(NamedTuple):
@@ -106,12 +107,26 @@ class RandomUpload:
         ]
         self.meanings = self._choose_columns()
         self.is_damaged = rng.random() < 0.1
+        self.odd_column, self.odd_word, self.odd_unit = self._choose_unknown_unit()
         self.file = self._write()
+
+    def accept_default(self, question: Question) -> str:
+        """Keep what is preselected, and answer the rest truthfully."""
+        return question.proposed or self.answer(question)
+
+    def _choose_unknown_unit(self) -> tuple[str, str, int]:
+        """Choose a column whose header has a word that no vocabulary knows, and the word's factor."""
+        rng = random.Random(f"unit {self.seed}")
+        column = rng.choice(["fund/quantity", "block/price", "fund/commission", "fund/gross", "", ""])
+        word = rng.choice([rng.choice(UNKNOWN_WORDS), "".join(rng.choices("jqvwz", k=4))])
+        return column, rng.choice([" ({})", " {}", " [{}]", "/{}"]).format(word), rng.choice([1, 1000, 1000])
 
     def answer(self, question: Question) -> str:
         """Answer as the author of the file would."""
         if question.topic == "column":
             return self.meanings[int(question.evidence)]
+        if question.column is not None and self.columns[question.column] == self.odd_column:
+            return str(self.odd_unit * (self.scale if question.topic == "quantity_unit" else 1))
         if question.topic == "side_code":
             return dict(zip(self.sides, ("buy", "sell"), strict=True)).get(question.subject, "")
         return {
@@ -164,6 +179,7 @@ class RandomUpload:
 
     def _header(self, column: str) -> str:
         name = NAMES[column][self.language] if column in NAMES else column.removeprefix("quantity of ")
+        name += self.odd_word * (column == self.odd_column)
         if column == "block/price" and self.currency_at == "header":
             return f"{name} ({self.currency})"
         if column == "fund/commission" and self.tax == "included":
@@ -228,6 +244,8 @@ class RandomUpload:
         rows = [row for number, trade in enumerate(self.trades) for row in self._rows(number, trade)]
         for row in rows:
             row.update({name: decoy(rng) for name, decoy in DECOYS.items()}, Status="Done")
+            if isinstance(row.get(self.odd_column), Decimal):
+                row[self.odd_column] /= self.odd_unit
         summed = [one for one in self.columns if one.startswith(("quantity of", "fund/quantity", "fund/net"))]
         total = {
             one: sum(Decimal(0) if row[one] in ("-", None) else row[one] for row in rows) for one in summed

@@ -20,11 +20,14 @@ SEEDS = range(5_000 if os.environ.get("YAKUJO_TESTS_SEARCH") else 300)
 
 
 @pytest.mark.heavy
-def test_what_is_sent_equals_the_trades_and_nearly_all_sound_files_are_sent(record_property: Any):
+@pytest.mark.parametrize("accepts_defaults", [False, True])
+def test_what_is_sent_equals_the_trades_and_nearly_all_sound_files_are_sent(
+    record_property: Any, *, accepts_defaults: bool
+):
     sound, refused = 0, []
     for seed in SEEDS:
         upload = RandomUpload(seed)
-        preview = answered(upload.file, upload.answer)
+        preview = answered(upload.file, upload.accept_default if accepts_defaults else upload.answer)
         sound += not upload.is_damaged
         if preview.can_be_sent:
             assert sorted(map(trade_of, sent(preview))) == sorted(upload.trades), seed

@@ -1,0 +1,112 @@
+"""The units of an upload's columns, saved answers, and ordinary kinds of files."""
+
+from datetime import UTC, datetime
+from decimal import Decimal
+from io import BytesIO
+from pathlib import Path
+from typing import Any
+
+import pytest
+import saved_sheets as saved
+import xlwt
+from network_setup import INVESTOR
+from uploading import UPLOADED, confirmed, empty_view, errors, open_topics, read, sent
+
+from node.web.uploads.preview import Preview, Upload, preview_upload
+from node.web.uploads.saved_layouts import LayoutFolder, SavedLayout, answers_to_save
+
+TOYOTA, APPLE, BOND = "JP3633400001", "US0378331005", "US9128285M81"
+HEAD = ["Trade Date", "Settle Date", "Broker", "ISIN", "Side"]
+PLAIN = [*HEAD, "Fund", "Quantity", "Price"]
+
+
+def row(*cells: Any, isin: str = TOYOTA) -> list[Any]:
+    return ["2026-11-20", "2026-11-25", "Broker", isin, "Buy", *cells]
+
+
+def allocations(preview: Preview) -> list[tuple[str, Decimal]]:
+    return [(one.account.code, one.quantity) for trade in sent(preview) for one in trade[0].allocations]
+
+
+def read_after(first: Preview, file: bytes, folder: Path) -> Preview:
+    """Read a file with the saved answers of an earlier one."""
+    assert first.can_be_sent, (open_topics(first), errors(first))
+    layouts, answers = LayoutFolder(folder, INVESTOR), answers_to_save(first.form)
+    at = datetime(2026, 11, 20, tzinfo=UTC)
+    layouts.save(SavedLayout(id=first.layout_id, file="a", person="kim", at=at, answers=answers))
+    return preview_upload(empty_view(), INVESTOR, Upload("b", file, UPLOADED), {}, layouts)
+
+
+@pytest.mark.parametrize("name", ["Quantity (lakh)", "数量(単元)", "Qty (M)", "Quantity*", "Quantity (00)"])
+def test_no_unit_is_preselected_for_a_header_with_text_left_over(name: str):
+    file, columns = saved.text([*HEAD, "Fund", name, "Price"], row("F1", 3, 2845)), {name: "fund/quantity"}
+    assert open_topics(confirmed(file, columns=columns)) == ["quantity_unit"]
+    assert allocations(confirmed(file, columns=columns, quantity_unit="100")) == [("F1", 300)]
+
+
+def test_no_meaning_is_preselected_for_an_unknown_numeric_column():
+    preview = confirmed(saved.text([*PLAIN, "Multiplier"], row("F1", 300, 2845, 100)))
+    assert [one.subject for one in preview.form.open] == ["Multiplier"]
+
+
+def test_a_row_is_worked_through_to_its_amount():
+    file = saved.text(
+        [*HEAD, "Fund", "額面(千円)", "Price (%)"], row("F1", 500000, 99.5, isin="JP1103551K72")
+    )
+    [worked] = confirmed(file).worked
+    assert (worked.quantity, worked.price, worked.value) == ("500,000 × 1,000", "99.5 %", 497_500_000)
+
+
+@pytest.mark.parametrize(("unit", "cell"), [("per_share", 0.9), ("basis_points", 10), ("per_trade", 9000)])
+def test_a_commission_becomes_each_funds_amount(unit: str, cell: float):
+    file = saved.text([*PLAIN, "Commission"], row("F1", 7000, 900, cell), row("F2", 3000, 900, cell))
+    [[_, figures]] = sent(confirmed(file, amount_unit=unit, tax="added"))
+    assert [one.commission.amount for one in figures.funds] == [6300, 2700]
+
+
+def test_the_answer_about_tax_holds_for_one_market(tmp_path: Path):
+    head = [*PLAIN, "Ccy", "Commission"]
+    tokyo = confirmed(saved.text(head, row("F1", 1000, 2500, "JPY", 2500)), tax="added")
+    assert read_after(tokyo, saved.text(head, row("F2", 100, 2500, "JPY", 250)), tmp_path).can_be_sent
+    new_york = saved.text(head, row("F1", 2000, 150, "USD", 300, isin=APPLE))
+    assert open_topics(read_after(tokyo, new_york, tmp_path)) == ["tax"]
+
+
+def test_the_answer_about_a_currency_holds_for_one_security(tmp_path: Path):
+    one, other = (
+        saved.text(PLAIN, row("F1", 500, 98, isin=isin)) for isin in ("IE00B4L5Y983", "IE00B5BMR087")
+    )
+    first = confirmed(one, currency_of_country="EUR")
+    assert read_after(first, one, tmp_path).can_be_sent
+    [question] = read_after(first, other, tmp_path).form.open
+    assert (question.subject, question.proposed) == ("IE00B5BMR087", "")
+
+
+def test_an_xls_workbook_with_a_sheet_for_each_fund_is_read():
+    book, file = xlwt.Workbook(), BytesIO()
+    for fund, quantity in (("F1", 600), ("F2", 900)):
+        sheet = book.add_sheet(fund)
+        for line, cells in enumerate(([*HEAD, "Quantity", "Price"], row(quantity, 2845.5))):
+            for column, cell in enumerate(cells):
+                sheet.write(line, column, cell)
+    book.save(file)
+    assert allocations(confirmed(file.getvalue())) == [("F1", 600), ("F2", 900)]
+    assert errors(read(file.getvalue()[:700]))
+
+
+def test_an_unknown_fund_name_is_asked_about():
+    file = saved.text([*HEAD, "Fund Name", "Quantity", "Price"], row("Pacific Income Fund", 800, 2845))
+    assert open_topics(confirmed(file)) == ["fund_name"]
+    assert allocations(confirmed(file, fund_name="F2")) == [("F2", 800)]
+
+
+def test_a_price_in_32nds_is_read():
+    file = saved.text([*PLAIN, "Ccy"], row("F1", 2000000, "99-16+", "USD", isin=BOND))
+    [trade] = confirmed(file).sending
+    assert trade.messages[0].block.price.value == Decimal("0.99515625")
+
+
+def test_columns_for_bought_and_sold_give_the_side():
+    rows = ([*row()[:-1], "F1", *cells] for cells in ((1200, None, 2845), (None, 500, 2850)))
+    trades = sent(confirmed(saved.text([*HEAD[:-1], "Fund", "Bought", "Sold", "Price"], *rows)))
+    assert [(one.terms.side, one.block.quantity) for (one,) in trades] == [("buy", 1200), ("sell", 500)]
