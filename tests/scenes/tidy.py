@@ -58,6 +58,8 @@ SPEAKERS = (
     "node/trials/*",  # plays clients
     "node/onboarding/fix_tools/*",  # what people need of FIX
     "node/web/uploads/*",  # reads uploaded spreadsheets
+    "node/onboarding/mapping_tools/column_guess.py",  # shares their vocabulary of headers and units
+    "node/onboarding/mapping_tools/review.py",  # the same
     "node/core/base/list_files.py",  # reads lists that operators keep
     "node/operations/securities/list_reader.py",  # and those of exchanges and vendors
     "node/onboarding/shadow/*",  # serves the link that answers nobody, and writes sheets for people

@@ -198,6 +198,8 @@ SIDED_QUANTITIES: dict[str, str] = {
 }
 """Names of quantity columns that also state the side."""
 
+COMMISSION_RATES = "手数料率 commrate commissionrate"
+
 FUND_NAMES = "ファンド名 ファンド名称 口座名 fundname accountname portfolioname fondsname"
 
 GROUPS = """

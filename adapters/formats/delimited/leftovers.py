@@ -43,7 +43,8 @@ _TITLE_WORDS: Final = """
 """Words of titles that cannot state a unit, in any combination."""
 _SUBJECT_WORDS: Final = """
     amount amounts brokerage commission commissions figures in price prices quantities quantity unit units
-    shares 金額 代金 数量 株数 額面 単価 手数料 単位 株 には です ております ています ます
+    include includes tax shares
+    建て 建 金額 代金 数量 株数 額面 単価 手数料 単位 株 には です ております ています ます
 """
 """Words that say what a unit, currency or tax applies to. They are understood only beside one."""
 _WORD: Final = re.compile(r"[a-zà-ÿ]+|\d+|[^\W\d_a-zà-ÿ]+")

@@ -14,6 +14,7 @@ from adapters.formats.delimited.cell_values import (
     read_thirty_seconds,
 )
 from adapters.formats.delimited.column_names import (
+    COMMISSION_RATES,
     CONVERSION_NAMES,
     FUND_NAMES,
     INFORMATIVE_FIGURES,
@@ -43,6 +44,7 @@ from node.web.uploads.meanings import (
     ACCOUNT,
     BLOCK_QUANTITY,
     CHARGES,
+    COMMISSION,
     EXCHANGE_RATE,
     IGNORED,
     MEANINGS,
@@ -257,8 +259,10 @@ def _is_certain(column: SampleColumn, every: Sequence[SampleColumn], found: dict
     """Tell whether a meaning may be preselected. Figures, dates and currencies need a wholly known name."""
     meaning, named = found.get(column.place), find_meaning(column.name)
     if meaning is None:
-        return not _may_matter(column)
-    if meaning == QUANTITY and len(set(column.values)) < len(column.values) and ACCOUNT in found.values():
+        is_worked_out = COMMISSION in found.values() and is_named(column.name, COMMISSION_RATES)
+        return is_worked_out or not _may_matter(column)
+    funds = {value for one in every if found.get(one.place) == ACCOUNT for value in one.values}
+    if meaning == QUANTITY and len(set(column.values)) < len(column.values) and len(funds) > 1:
         unknown = (one for one in every if one.place not in found and _may_matter(one))
         may_be_split = named == BLOCK_QUANTITY or any(_mostly(one, looks_numeric) for one in unknown)
         if may_be_split and BLOCK_QUANTITY not in found.values():
@@ -266,7 +270,8 @@ def _is_certain(column: SampleColumn, every: Sequence[SampleColumn], found: dict
     if meaning.startswith(QUANTITY_OF) or (meaning == BLOCK_QUANTITY and is_named(column.name, *TOTAL_NAMES)):
         return True
     needs_name = is_numeric(meaning) or meaning in (CURRENCY, TRADE_DATE, SETTLEMENT_DATE)
-    return not needs_name or bool(named) or not any(one.name for one in every)
+    adds_up = NET in found.values() and not any(one.name for one in every)  # a table without a header
+    return not needs_name or bool(named) or adds_up
 
 
 def _may_matter(column: SampleColumn) -> bool:

@@ -110,7 +110,7 @@ async def test_a_corrected_list_takes_the_place_of_the_one_before(scene: Scene, 
         assert ("replaces a trade" in text) == bool(number)
         await pressed(browser, text)
         await scene.settled()
-    assert "Nobody has to act" in (await browser.get("/trades/A1-2")).text
+    assert "Nobody has to act" in (await browser.get("/trades/A1")).text
     again = HEADER + "".join(reversed(rows)) + "\r\n"
     dropped = await browser.drop("/send", "the same.csv", again.encode())
     text = await previewed(browser, dropped.to)
@@ -169,7 +169,7 @@ async def test_lists_are_typed_pasted_and_dropped_in_a_browser(pages: dict[str, 
         await tab.goto("/send")
         assert await barriers(tab) == []
         await tab.get_by_label("Counterparty 1").focus()
-        for value in ("Broker", "2026-11-20", "2026-11-25", "buy", "7203", "2845.5", "JPY"):
+        for value in ("Broker", "2026-11-20", "2026-11-25", "sell", "7203", "2845.5", "JPY"):
             await tab.keyboard.type(value)
             await tab.keyboard.press("Tab")
         await tab.evaluate(
@@ -217,7 +217,9 @@ async def test_a_wide_export_takes_one_screen_and_the_next_two_clicks(scene: Sce
             file = {"name": "oms.csv", "mimeType": "text/csv", "buffer": EXPORT.format(n=number).encode()}
             await tab.set_input_files("#file", file)
             if number == 1:
-                await expect(tab.locator(".meanings select")).to_have_count(30)
+                await expect(tab.locator(".meanings select[name^=column]")).to_have_count(30)
+                await expect(tab.locator("td.unit select")).to_have_count(7)
+                await expect(tab.locator("#worked")).to_contain_text("1,000 at 2,800.5 = 2,800,500")
                 await tab.get_by_role("button", name="Confirm and preview").click()
             await expect(tab.locator(".totals")).to_contain_text("2,797,420")
             await tab.get_by_role("button", name="Send 1 trade").click()
@@ -238,10 +240,14 @@ async def test_an_earlier_trade_changes_only_after_its_own_confirmation(scene: S
         return await confirmed(browser, (await browser.drop("/send", "c.csv", (HEADER + rows).encode())).to)
 
     def said() -> list[tuple[str, str | None]]:
-        rows = scene.sp1.rows("SELECT submission FROM said WHERE submission GLOB '*[T\"]C1[-\"]*'")
+        rows = scene.sp1.rows("SELECT submission FROM said ORDER BY position")
         firsts = [SUBMISSION.validate_json(text).messages[0] for (text,) in rows]
-        return [(one.reference, one.replaces or getattr(one, "cancels", None)) for one in firsts]
+        return [
+            (one.reference, getattr(one, "replaces", None) or getattr(one, "cancels", None)) for one in firsts
+        ]
 
+    await scene.settled()
+    earlier = len(said())
     first, second, third = (block("C1", order="TC1", commission=one) for one in ("41000", "42000", "43000"))
     await pressed(browser, await upload(first))
     text = await upload(second)
@@ -255,9 +261,25 @@ async def test_an_earlier_trade_changes_only_after_its_own_confirmation(scene: S
     assert "42,000" in text
     await pressed(browser, await decided(browser, text, "cancel"))
     assert "there is nothing to send" in await upload(second.replace("新規", "取消"))
-    new, replacing, (separate, none), cancelling = said()
-    assert (new, replacing, cancelling) == (("C1", None), ("C1-2", "C1"), ("C1-3", "C1-2"))
+    new, replacing, (separate, none), cancelling = said()[earlier:]
+    assert (new, replacing[1], cancelling[1]) == (("C1", None), "C1", replacing[0])
+    assert len({"C1", replacing[0], separate, cancelling[0]}) == 4
     assert (separate.startswith("C1"), none) == (False, None)
+
+
+async def test_a_longer_file_does_not_send_a_fund_twice(scene: Scene, pages: dict[str, Page]):
+    browser, rows = await signed_in(pages["sp2"], "tanaka"), "Code,Side,T/D,S/D,Fund,Shares,Price\n"
+    for fund in ("F1,3000", "F2,2000"):
+        rows += f"7203,Buy,2026-11-17,2026-11-19,{fund},2844\n"
+        text = await confirmed(browser, (await browser.drop("/send", "longer.csv", rows.encode())).to)
+        assert ("A part of this trade was sent before" in text) == ("F2" in fund)
+        await pressed(browser, await decided(browser, text, "replace"))
+        await scene.settled()
+    found = scene.sp1.rows(
+        "SELECT submission FROM said WHERE submission LIKE '%2026-11-17%' ORDER BY position"
+    )
+    first, second = (SUBMISSION.validate_json(text).messages[0] for (text,) in found)
+    assert second.replaces == first.reference
 
 
 async def test_a_price_is_compared_with_the_firms_own_trades_only(scene: Scene, pages: dict[str, Page]):
@@ -335,7 +357,7 @@ async def test_a_list_with_a_correction_is_approved_as_a_whole(scene: Scene, pag
         for _ in range(2):
             assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=done")
         await scene.settled()
-        assert "56,910" in (await colleague.get("/trades/A6-2")).text
+        assert "56,910" in (await colleague.get("/trades/A6")).text
         await pages["sp2"].look()
         assert place not in (await colleague.get("/")).text
         assert "answered this list already" in (await colleague.get(place)).text
@@ -384,7 +406,7 @@ async def test_a_list_that_was_turned_down_or_overtaken_is_not_sent(scene: Scene
     assert "cannot be approved any more" in (await colleague.get(place)).text
     assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=changed")
     await scene.settled()
-    assert "40,000" in (await colleague.get("/trades/A7-2")).text
+    assert "40,000" in (await colleague.get("/trades/A7")).text
 
 
 async def test_a_list_goes_out_that_was_approved_just_before_the_node_ended(
@@ -411,7 +433,7 @@ async def test_a_list_goes_out_that_was_approved_just_before_the_node_ended(
     for _ in range(2):
         await resume_approvals(tools)
         await scene.settled()
-    assert "56,910" in (await colleague.get("/trades/A5-2")).text
+    assert "56,910" in (await colleague.get("/trades/A5")).text
     assert scene.sp2.rows("SELECT COUNT(*) FROM raw WHERE origin LIKE 'list:%:A5.csv'") == [(2,)]
 
 

@@ -69,7 +69,8 @@ def money(message: Any) -> list[tuple[str, *tuple[int, ...]]]:
     ],
 )
 def test_the_split_of_a_trade_with_its_money(file: Saved):
-    [(split, figures)] = sent(confirmed(file(), decimal_mark="point"))
+    letterhead = "irrelevant" if file is saved.below_many_titles else ""
+    [(split, figures)] = sent(confirmed(file(), decimal_mark="point", title_text=letterhead))
     assert isinstance(split, AllocationInstruction)
     assert isinstance(figures, InvestorCalculation)
     assert is_the_trade(split)
@@ -80,7 +81,8 @@ def test_the_split_of_a_trade_with_its_money(file: Saved):
     "file", [saved.full_width, saved.by_era, saved.by_name, saved.funds_side_by_side, saved.funds_by_number]
 )
 def test_the_split_alone(file: Saved):
-    [(split,)] = sent(confirmed(file()))
+    own_names = {"日付": "terms/trade_date", "受渡": "terms/settlement_date", "取得単価": "block/price"}
+    [(split,)] = sent(confirmed(file(), columns=own_names, price_unit="1" if file is saved.by_name else ""))
     assert is_the_trade(split)
     assert [(one.account.code, int(one.quantity)) for one in split.allocations] == [
         ("F1", 20000),
@@ -195,7 +197,9 @@ def test_what_is_open_is_asked(file: Saved, answers: dict[str, str]):
 
 def test_neither_of_two_prices_is_proposed():
     assert errors(confirmed(saved.with_two_prices())) == [("", "column_missing")]
-    assert is_the_trade(sent(confirmed(saved.with_two_prices(), columns={"単価2": "block/price"}))[0][0])
+    assert is_the_trade(
+        sent(confirmed(saved.with_two_prices(), columns={"単価1": "ignored", "単価2": "block/price"}))[0][0]
+    )
 
 
 def test_days_without_a_year_are_near_that_of_the_upload():

@@ -82,6 +82,13 @@ def test_the_answer_about_a_currency_holds_for_one_security(tmp_path: Path):
     assert (question.subject, question.proposed) == ("IE00B5BMR087", "")
 
 
+def test_a_layout_that_release_0_4_0_saved_reads_the_same_without_a_question(tmp_path: Path):
+    layouts, file = LayoutFolder(tmp_path, INVESTOR), saved.japanese_text()
+    layouts.save(SavedLayout.model_validate_json(Path(__file__).with_name("layout_0_4_0.json").read_bytes()))
+    preview = preview_upload(empty_view(), INVESTOR, Upload("b", file, UPLOADED), {}, layouts)
+    assert sent(preview) == sent(confirmed(file))
+
+
 def test_an_xls_workbook_with_a_sheet_for_each_fund_is_read():
     book, file = xlwt.Workbook(), BytesIO()
     for fund, quantity in (("F1", 600), ("F2", 900)):
