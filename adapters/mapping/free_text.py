@@ -16,17 +16,17 @@ _CUT = "..."
 
 def sanitize_remark(remark: str) -> str:
     """Strip control and invisible characters from a remark, and truncate it with "..." if too long."""
-    if _NO_TEXT.search(remark):
-        remark = _guessed(remark)
-    text = _CONTROL.sub(" ", _LINE_END.sub("\n", remark))
+    text = _CONTROL.sub(" ", _LINE_END.sub("\n", decode_raw_text(remark)))
     text = "\n".join(INVISIBLE.sub("", line) for line in text.split("\n")).strip()
     if len(text) > REMARK_CHARACTERS_MAX:
         return text[: REMARK_CHARACTERS_MAX - len(_CUT)] + _CUT
     return text
 
 
-def _guessed(remark: str) -> str:
-    """Decode a remark's bytes in their detected character set."""
+def decode_raw_text(remark: str) -> str:
+    """Decode a text that holds undecoded bytes in their detected character set."""
+    if not _NO_TEXT.search(remark):
+        return remark
     try:
         return decode_text(remark.encode("utf-8", "surrogateescape"))
     except (UndecodableError, UnicodeEncodeError):

@@ -58,5 +58,6 @@ async def previewed(browser: Browser, place: str) -> str:
 
 async def pressed(browser: Browser, text: str) -> str:
     """Press the button that sends the upload; return where that leads."""
+    assert '/now"' in text, " ".join(re.sub("<[^>]*>", " ", text.partition("<main")[2]).split())
     [(path, seen)] = re.findall(r'action="(/send/[^"]+/now)".*?name="seen" value="(\w+)"', text, re.DOTALL)
     return (await browser.post(path, seen=seen)).to

@@ -6,9 +6,12 @@ from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from functools import partial
-from typing import Any
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator
 
 from adapters.format import NativeMessage
+from adapters.mapping.free_text import decode_raw_text
 from adapters.mapping.mapping import (
     BROKER,
     COUNTERPARTY,
@@ -46,6 +49,8 @@ from node.pipeline.inbound.multipart import locate_numbered_part
 
 _CLIENT, _OTHER = "5493001KJTIIGC8Y1R12", "529900T8BM49AURSDO55"  # placeholder LEIs
 
+_Decoded = Annotated[str, BeforeValidator(decode_raw_text)]  # JSON cannot hold undecoded bytes
+
 
 class MappingTrialField(OutputModel):
     """One field in the output of `map try`: the native value beside its canonical result.
@@ -56,10 +61,10 @@ class MappingTrialField(OutputModel):
 
     line: int | None
     native: str
-    text: str
+    text: _Decoded
     canonical: str
-    value: str
-    problem: str
+    value: _Decoded
+    problem: _Decoded
     rule: Rule | None = None
     unused: bool = False
 

@@ -69,6 +69,8 @@ from node.web.uploads.sheets import SHEET_COLUMN
 
 _ISIN: Final = "terms/instrument/isin"
 _CUMULATIVE: Final = re.compile(r"\bcum|累計", re.IGNORECASE)
+_SHORT_NUMBER: Final = re.compile(r"[1-9]\d{0,2}")
+_DATE: Final = re.compile(r"\d+[./-]\d+[./-]\d+")
 _COUNTER_SLACK: Final = 50  # how far a file's row numbers may exceed its row count
 
 
@@ -161,8 +163,10 @@ def _find_conversion(columns: Sequence[SampleColumn]) -> dict[str, str]:
 
 
 def _fund_named(column: SampleColumn, known: MasterDataLookup) -> str:
-    if known.own.role is not Role.INVESTOR or not _mostly(column, looks_numeric):
+    if known.own.role is not Role.INVESTOR:
         return ""
+    if not _mostly(column, looks_numeric):  # empty or garbled today, and still that fund's column
+        return known.own_fund(column.name)
     return next(filter(None, map(known.own_fund, (column.name, *re.split(r"[\s()（）]", column.name)))), "")
 
 
@@ -185,11 +189,16 @@ def _by_master_data(
     for meaning, test in tests.items():
         fitting = [one for one in columns if _mostly(one, test)]
         chosen = [one for one in fitting if by_name.get(one.place) == meaning]
-        unnamed = [one for one in fitting if one.place not in by_name]
+        unnamed = [one for one in fitting if one.place not in by_name and not _has_short_numbers(one)]
         if not chosen and (meaning == SIDE or meaning not in by_name.values()):
             chosen = unnamed[:1]
         chosen = chosen if meaning == SECURITY else chosen[:1]
         yield from ((one.place, meaning) for one in chosen)
+
+
+def _has_short_numbers(column: SampleColumn) -> bool:
+    """Tell whether a column's values may equal codes by chance: 1 is a rate, a side or the fund 0001."""
+    return _mostly(column, _SHORT_NUMBER.fullmatch)
 
 
 def _by_values(
@@ -286,7 +295,7 @@ def _may_matter(column: SampleColumn) -> bool:
         counts = all(one.isdecimal() for one in column.values if one) and _is_row_counter(column)
         if counts and (column.name or column.place == "0"):
             return False
-    return any(_mostly(column, test) for test in (_is_figure, is_date, FITS[CURRENCY]))
+    return any(_mostly(column, test) for test in (_is_figure, is_date, _DATE.fullmatch, FITS[CURRENCY]))
 
 
 def _is_figure(text: str) -> bool:

@@ -198,7 +198,11 @@ def test_what_is_open_is_asked(file: Saved, answers: dict[str, str]):
 def test_neither_of_two_prices_is_proposed():
     assert errors(confirmed(saved.with_two_prices())) == [("", "column_missing")]
     assert is_the_trade(
-        sent(confirmed(saved.with_two_prices(), columns={"単価1": "ignored", "単価2": "block/price"}))[0][0]
+        sent(
+            confirmed(
+                saved.with_two_prices(), columns={"単価1": "ignored", "単価2": "block/price"}, price_unit="1"
+            )
+        )[0][0]
     )
 
 

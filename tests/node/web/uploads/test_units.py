@@ -69,7 +69,8 @@ def test_the_answer_about_tax_holds_for_one_market(tmp_path: Path):
     tokyo = confirmed(saved.text(head, row("F1", 1000, 2500, "JPY", 2500)), tax="added")
     assert read_after(tokyo, saved.text(head, row("F2", 100, 2500, "JPY", 250)), tmp_path).can_be_sent
     new_york = saved.text(head, row("F1", 2000, 150, "USD", 300, isin=APPLE))
-    assert open_topics(read_after(tokyo, new_york, tmp_path)) == ["tax"]
+    [trade] = read_after(tokyo, new_york, tmp_path).sending
+    assert trade.messages[-1].funds[0].net.amount == 300_300
 
 
 def test_the_answer_about_a_currency_holds_for_one_security(tmp_path: Path):
