@@ -62,8 +62,10 @@ def _key_of(trade: UploadedTrade) -> object:
 def _overlap(one: UploadedTrade, other: UploadedTrade) -> bool:
     """Tell whether two trades have a fund at the same price, or a fund with the same quantity.
 
-    Equal blocks at two prices are common, and get a warning instead.
+    Equal blocks at two prices are common, and get a warning instead. Two orders are two trades.
     """
+    if one.order and other.order and one.order != other.order:
+        return False
     if one.price != other.price and one.quantity == other.quantity:
         return False
     if not one.funds or not other.funds:
