@@ -41,17 +41,18 @@ def split_table(rows: Sequence[GridRow], width: int) -> SampleTable:
     table = find_table(
         Grid(tuple(replace(row, cells=(*row.cells, *[EMPTY] * (width - len(row.cells)))) for row in top))
     )
-    names, *more = sorted(table.header, key=lambda row: -sum(map(bool, _texts(row.cells)))) or [None]
+    headers = sorted(table.header, key=lambda row: -sum(map(bool, _texts(row.cells))))
+    names, more = next(iter(headers), None), headers[1:]
     counted = parse_row_count(_texts(rows[-1].cells)) if table.body else None
     below = [(kind, row) for kind, row in table.body if counted is None or row.line != rows[-1].line]
     trades = [row for kind, row in below if row.line not in short and _is_record(kind, row)]
     trades = [row for row in trades if not has_only_numbers(_texts(row.cells))] or trades
     lines = {row.line for row in trades}
-    others = [(RowKind.NOTE, row) for row in (*table.titles, *more[1:]) if row]
+    others = [(RowKind.NOTE, row) for row in (*table.titles, *more[1:])]
     others += [(kind, row) for kind, row in below if row.line not in lines and kind is not RowKind.HEADER]
     return SampleTable(
         _texts(names.cells) if names else None,
-        more[0].cells if more and more[0] else (),
+        more[0].cells if more else (),
         [row.cells for row in trades[:ROWS_MAX]],
         [" ".join(texts_of(row)) for _, row in others[:ROWS_MAX]],
         None if counted is None else counted - (len(rows) - len(table.titles) - len(table.header) - 1),
