@@ -12,9 +12,11 @@ from itertools import islice
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
+from canonical.message import Kind, Role
 from canonical.result import TradeStatus
 from node.consortium.network_state.market_rules import TradingClock, clock_for_security, list_trade_deadlines
 from node.core.store.archive_table import count_entries
+from node.pipeline.history.trade_results import find_last
 from node.reporting.breaks.bilingual_text import join_words, words
 from node.reporting.breaks.break_groups import group_breaks, suggest_correction
 from node.reporting.breaks.break_texts import describe_deal, field_name, format_headline
@@ -51,6 +53,12 @@ Place = tuple[str, str, str | None]
 
 EARLIER_MAX = 1_000
 QUEUED_GROUPS_MAX, QUEUED_REFERENCES_MAX = 20, 3
+_STATEMENTS = (
+    Kind.EXECUTION_NOTICE,
+    Kind.ALLOCATION_INSTRUCTION,
+    Kind.CONFIRMATION,
+    Kind.INVESTOR_CALCULATION,
+)
 _GONE = (TradeStatus.CANCELLED, TradeStatus.CANCEL_AGREED)
 
 
@@ -254,7 +262,7 @@ def explain_trade(
     )
     correction = suggest_correction(group) if group is not None and group.parted else None
     other = reader.counterparty(trade)
-    reason = told.title if told is not None else _describe_end(found[0])
+    reason = told.title if told is not None else _describe_end(view, found[0], reader.role)
     return TradeExplanation(
         trade=trade.id,
         status=trade.status,
@@ -280,10 +288,15 @@ def explain_trade(
     )
 
 
-def _describe_end(trade: IndexedTrade) -> Words:
+def _describe_end(view: StoreReader, trade: IndexedTrade, reader: Role) -> Words:
     """Describe a trade without a break. Some markets settle on a weekend, so that only earns a warning."""
     if trade.status is TradeStatus.MATCH_AGREED and trade.settlement_date.weekday() >= SATURDAY:
         return words("agreed_for_weekend", day=trade.settlement_date.isoformat())
+    last = find_last(view.connection, trade.id) if trade.status is TradeStatus.CANCELLED else None
+    if last is not None and last.cancelled_by is OTHER[reader]:
+        own = (one for one in last.block.sources if one.author is reader)
+        if kept := next((one for one in own if one.kind in _STATEMENTS), None):
+            return words("ended_by_other_side", reference=kept.reference)
     return words(f"ended_{trade.status}")
 
 

@@ -2,6 +2,7 @@
 
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -10,6 +11,7 @@ from canonical.agreed.record import AgreedTrade
 from canonical.amounts import plain, total
 from canonical.identifiers import short_form
 from canonical.message import Role
+from canonical.result import TradeStatus
 from canonical.trade import FundFigures, Side
 from node.pipeline.history.trade_results import filter_differing_details
 from node.reporting.inspection.own_terms import (
@@ -117,12 +119,26 @@ def _stated_views(
     if trade.last_agreed is not None:
         return [], _agreed_views(trade.summary, trade.last_agreed)[1]
     if not trade.halves:
-        return [], {role: SideView(trade.summary, _last_amount(trade, role)) for role in _ROLES}
+        return [], {role: SideView(_last_summary(trade, role), _last_amount(trade, role)) for role in _ROLES}
     summaries = {role: with_own_terms(trade, role) for role in _ROLES}
     flows = list_stated_flows(summaries, funds)
+    stated = flows
+    if trade.summary.rejected_by is not None:  # it leaves the rejecting side's cash, but keeps its amount
+        stated = list_stated_flows(dict.fromkeys(_ROLES, replace(trade.summary, rejected_by=None)), funds)
     return flows, {
-        role: SideView(one, _amount(flows, trade, funds, one, role)) for role, one in summaries.items()
+        role: SideView(one, _amount(stated, trade, funds, one, role)) for role, one in summaries.items()
     }
+
+
+def _last_summary(trade: StoredTrade, reader: Role) -> TradeSummary:
+    """Drop the reader's references if the other side cancelled: they belong to a trade that stays open."""
+    if all(one.source.author is reader for one in trade.last_statements) or (
+        trade.summary.status is not TradeStatus.CANCELLED
+    ):
+        return trade.summary
+    if reader is Role.BROKER:
+        return replace(trade.summary, broker_references=())
+    return replace(trade.summary, investor_references=())
 
 
 def _last_amount(trade: StoredTrade, reader: Role) -> str | None:

@@ -50,7 +50,15 @@ _STATUSES = {
     **dict.fromkeys(("変更の同意待ち", "取消の同意待ち"), (TradeStatus.CHANGE_REQUESTED,)),
 }
 _NEEDS_READER = "要対応"
+_REJECTED = {
+    "貴社が否認": (True,),
+    "相手方が否認": (False,),
+    "rejected": (True, False),
+    "否認": (True, False),
+}
 _PHRASES = {
+    "rejected by you": "貴社が否認",
+    "rejected by the other side": "相手方が否認",
     **dict.fromkeys(("needs you", "need you", "貴社の対応待ち", "貴社の対応が必要"), _NEEDS_READER),
     "waits for the other side": "相手方待ち",
     "you have sent nothing": "貴社分が未送信",
@@ -118,6 +126,7 @@ class SearchQuery:
     currency: str = ""
     side: Side | None = None
     is_silent: bool | None = None
+    rejected: tuple[bool, ...] = ()  # rejected trades only: True by the user's side, False by the other
     needs_reader: bool = False
     only: frozenset[str] | None = None
     traded: DateRange | None = None
@@ -188,6 +197,9 @@ class _QueryParser:
             if word in _STATUSES:
                 statuses |= set(_STATUSES[word])
                 self._search = replace(self._search, is_silent=_SILENT.get(word))
+            elif word in _REJECTED:
+                statuses.add(TradeStatus.MISMATCHED)
+                self._search = replace(self._search, rejected=_REJECTED[word])
             elif word == _NEEDS_READER:
                 self._search = replace(self._search, needs_reader=True)
             elif word in _SIDES:

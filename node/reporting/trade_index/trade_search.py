@@ -70,6 +70,10 @@ _IS_PRICE = """trade.number IN (
     AND json_array_length(investor_facts) > 12
 )"""  # of either side; of one unit, or a bond's in percent
 _IS_ONE_OF = "trade.number IN (SELECT trade FROM half WHERE id IN (SELECT value FROM json_each(?)))"
+_IS_REJECTED = """
+    status <> 'MISM' OR (json_extract(shown.facts, '$[11]')
+        = CASE relationship.broker WHEN ? THEN 'broker' ELSE 'investor' END) IN (?, ?)
+"""
 _HAS_SPOKEN = """
     status <> 'NMAT' OR ? = (json_extract(shown.facts, '$[5]')
         LIKE CASE relationship.broker WHEN ? THEN '%"broker"%' ELSE '%"investor"%' END)
@@ -164,6 +168,8 @@ class SearchSql:
             self._add(f"{self._own('facts')} LIKE ?", f'["{asked.side.value}"%')
         if asked.currency:
             self._add(f"{self._own('facts')} ->> 3 = ?", asked.currency)
+        if asked.rejected:
+            self._add(_IS_REJECTED, institution, asked.rejected[0], asked.rejected[-1])
         if asked.is_silent is not None:
             self._add(_HAS_SPOKEN, not asked.is_silent, institution)
         if self._letters and (self._is_by_price or (asked.has_row_filters and self._are_common())):

@@ -20,6 +20,7 @@ from node.reporting.breaks.values import format_price
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.page.access import Form, PageAccess, safe_local_path
+from node.web.page.amendment_warnings import AmendmentWarnings, find_amendment_warnings
 from node.web.page.change_tables import ChangeTable, tabulate_changes
 from node.web.page.fund_figures import field_label, field_order
 from node.web.page.node_client import ActionClient
@@ -80,6 +81,7 @@ class ActionPanel:
     wrong_amounts: tuple[tuple[Words, WrongAmount], ...] = ()
     reason_max: int = REASON_CHARACTERS_MAX
     keep_keys: tuple[str, ...] = ()  # the queue items of the instructions that an SSI contradicts
+    warnings: AmendmentWarnings | None = None
 
     @property
     def names(self) -> Mapping[str, Words]:
@@ -115,6 +117,7 @@ def build_action_panel(
             if one.is_sent and not (found.standing.requested or found.standing.asked)
         ),
         foreseen=follows,
+        warnings=find_amendment_warnings(view, rights.institution, found, own.offer),
         is_agreed=found.standing.is_agreed,
         is_bound=found.standing.is_agreed and all(one.act not in _CHANGING for one in found.offers),
         wrong_amounts=tuple((field_name(one.error.field), one) for one in found.wrong_amounts),

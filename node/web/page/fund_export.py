@@ -8,6 +8,7 @@ from canonical.amounts import LATER_FEE_KINDS, FeeKind, total
 from canonical.contracts.facade import account_key
 from canonical.fund_amounts import FUND_AMOUNTS
 from canonical.message import Role
+from canonical.result import TradeStatus
 from node.pipeline.clients.permissions import AccessRights
 from node.reporting.breaks.values import in_percent
 from node.reporting.inspection.store_reader import StoreReader
@@ -60,6 +61,7 @@ def _rows(
         reader = Role.BROKER if rights.institution == shown.trade.broker_lei else Role.INVESTOR
         pairs = pair_funds(shown, reader)
     stepped_out = list_stepped_out(shown)
+    is_cancelled = shown is not None and shown.trade.status is TradeStatus.CANCELLED
     for pair in pairs:
         both = [_figures(side.values, is_bond=line.is_bond) for side in (pair.yours, pair.theirs)]
         nets, currencies = ([one.get(name) for one in both] for name in ("net", "amount_currency"))
@@ -87,7 +89,7 @@ def _rows(
             line.id,
             state.uti if state is not None else "",
             total((amounts[0], amounts[1].copy_negate())) if is_comparable else None,
-            say("export_withheld") if pair.theirs.is_withheld else "",
+            say("export_withheld") if pair.theirs.is_withheld and not is_cancelled else "",
             *(one.get(name) for names in (_OF_SIDE, _FEES) for one in both for name in names),
             *(agreed.get(name) for name in (*_OF_SIDE, *_FEES)),
             *(one.get(name) for one in (*both, agreed) for name in _LATER_FEES),

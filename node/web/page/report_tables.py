@@ -21,6 +21,7 @@ from node.reporting.trade_index.cash import DateRange
 from node.web.page.renderer import Translator, in_language
 
 DAILY_DAYS_MAX, WEEKLY_DAYS_MAX = 35, 190  # the longest periods with a column for each day, or each week
+_REJECTIONS = {"response": "reports_rejected_trade", "affirmation": "reports_rejected_figures"}
 _FIELD = re.compile(r"[a-z_]{1,40}")
 _TENTH = Decimal("0.1")
 _UNITS = (("days", 86_400), ("hours", 3_600), ("minutes", 60), ("reports_seconds", 1))
@@ -143,6 +144,8 @@ class ReportWording:
             return self.say.texts.get(f"reports_figure_{name}", "")
         if not cause.field:
             return self.say("reports_no_cause")
+        if cause.field in _REJECTIONS:
+            return self.say(_REJECTIONS[cause.field])
         if not _FIELD.fullmatch(cause.field):
             return ""
         field = in_language(field_name(cause.field), self.say.language)

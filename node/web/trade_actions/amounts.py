@@ -1,12 +1,12 @@
 """Apply the release check's arithmetic to the amounts that a user corrects or accepts. Pure."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from decimal import Decimal
 from itertools import chain
 from typing import NamedTuple
 
-from canonical.amounts import Charge, Money, difference
-from canonical.calculation.arithmetic import EXACT, gross_of
+from canonical.amounts import Charge, Money, Price, difference
+from canonical.calculation.arithmetic import EXACT, average_price, gross_of
 from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import FUND_AMOUNTS, add_up_net
 from canonical.release.arithmetic import AmountError, find_amount_error
@@ -14,6 +14,8 @@ from canonical.rules import Rules
 from canonical.trade import FundFigures, Terms
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.restatement import Calculated, figures_by_account
+
+_BOND_AVERAGE_DECIMALS = 8
 
 
 class WrongAmount(NamedTuple):
@@ -61,6 +63,24 @@ def recalculate(
             "net": Money(amount=_net(edited, terms, gross), currency=currency),
         }
     )
+
+
+def derive_block_price(
+    standing: PartyTradeState, price: Price, before: Sequence[FundFigures], after: Sequence[FundFigures]
+) -> Price:
+    """Return the block's price once its funds are edited. In an amendment it is their average."""
+    old, new = ([(one.quantity, one.price.value) for one in funds] for funds in (before, after))
+    old_prices, new_prices = ({value for _, value in parts} for parts in (old, new))
+    is_amended = standing.agreed is not None and old != new
+    if len(new_prices) == 1:
+        follows = old_prices == {price.value} or (is_amended and old_prices != new_prices)
+        return after[0].price if follows else price
+    if not is_amended:
+        return price
+    rounding = standing.rules.average_price
+    if standing.is_bond:  # its price is stored per unit, and quoted in percent
+        rounding = rounding.model_copy(update={"decimals": _BOND_AVERAGE_DECIMALS})
+    return Price(value=average_price(new, rounding), currency=price.currency)
 
 
 def _net(fund: FundFigures, terms: Terms, gross: Decimal) -> Decimal:

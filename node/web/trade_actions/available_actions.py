@@ -94,6 +94,11 @@ def find_available_actions(
     )
 
 
+def would_reopen(view: StoreReader, institution: str, offer: TradeAction) -> bool:
+    """Return whether an action is a consent that would turn the agreed trade into a break."""
+    return offer.act is Act.CONSENT and simulate(view, institution, offer.said).is_break
+
+
 def build_all_actions(standing: PartyTradeState) -> tuple[TradeAction, ...]:
     """Build every action that a trade's state allows, except corrections, which need typed figures."""
     release = [TradeAction(Act.RELEASE, (), releases=standing.on_hold)] if standing.on_hold else []

@@ -16,7 +16,7 @@ from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.inspection.trade_summary import TradeSummary, read_trade
 from node.reporting.inspection.trades import find_parties, find_trade_ids
 from node.web.trade_actions.approval import list_proposals
-from node.web.trade_actions.available_actions import AvailableActions, find_available_actions
+from node.web.trade_actions.available_actions import AvailableActions, find_available_actions, would_reopen
 from node.web.trade_actions.offers import ACCEPTING, PartyTradeState, TradeAction, list_touched
 from node.web.trade_actions.preview import TradeAmount
 from node.web.trade_actions.restatement import figures_by_account
@@ -140,6 +140,8 @@ def _review(
         return _explain(action, now.standing, now)
     if offer.partner is not None and not offer.partner.apart:
         return Exclusion.SEVERAL_PARTNERS
+    if would_reopen(view, rights.institution, offer):
+        return Exclusion.STILL_DIFFERS
     return IncludedTrade(trade, now.standing, offer)
 
 

@@ -23,7 +23,7 @@ from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
 from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
-from node.web.trade_actions.amounts import recalculate
+from node.web.trade_actions.amounts import derive_block_price, recalculate
 from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_references, is_valid_message
 from node.web.trade_actions.restatement import (
     UNNAMED,
@@ -360,12 +360,7 @@ def _following(
     apart = difference(
         total(one.quantity for one in after.values()), total(one.quantity for one in before.values())
     )
-    prices = [{one.price.value for one in funds.values()} for funds in (before, after)]
-    price = (
-        after[next(iter(after))].price
-        if prices[0] == {own.price.value} and len(prices[1]) == 1
-        else own.price
-    )
+    price = derive_block_price(standing, own.price, [*before.values()], [*after.values()])
     quantity = difference(own.quantity, -apart)
     if (quantity, price.value) == (own.quantity, own.price.value) or quantity <= 0:
         return None

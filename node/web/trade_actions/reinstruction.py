@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from canonical.agreed.record import AgreedTrade
 from canonical.contracts.facade import account_key
-from canonical.message import ChangeResponse, Confirmation, Message, Role
+from canonical.message import Confirmation, Message, Role
 from canonical.settlement.annotations import (
     AnnotationKind,
     annotate,
@@ -24,7 +24,7 @@ from node.consortium.setup.page_settings import Act
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_references, is_valid_message
 from node.web.trade_actions.restatement import UNNAMED, Group, Stating, restate_messages
-from node.web.trade_actions.simulation import PredictedResult, simulate
+from node.web.trade_actions.simulation import PredictedResult, simulate_with_consent
 
 _OF_PARTIES = (AnnotationKind.DETAIL, AnnotationKind.CHAIN, AnnotationKind.CUSTODIAN)
 
@@ -97,15 +97,7 @@ def _with_ssis(message: Message, role: Role, ssis: Mapping[str, StandingDetail])
 
 def keeps_agreed_figures(view: StoreReader, lei: str, state: PartyTradeState, action: TradeAction) -> bool:
     """Dry-run an amendment with its consent; return whether the trade stays agreed at the same figures."""
-    first = action.said[0][0]
-    consent = ChangeResponse(
-        reference=first.reference,
-        broker=first.broker,
-        investor=first.investor,
-        answers=first.reference,
-        agreed=True,
-    )
-    result = simulate(view, lei, action.said, reply=consent)
+    result = simulate_with_consent(view, lei, action.said)
     # A result has no record before matching/6, or while a trust bank has yet to affirm.
     is_same = result.agreed is None or _list_figures(result.agreed) == _list_figures(state.agreed)
     return result.foreseen is PredictedResult.AGREES and is_same

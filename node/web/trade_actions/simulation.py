@@ -8,7 +8,7 @@ from canonical.agreed.record import AgreedTrade
 from canonical.base import Canonical
 from canonical.contracts.facade import Change, Half, half_key
 from canonical.contracts.state import Entry
-from canonical.message import Message
+from canonical.message import ChangeResponse, Message
 from canonical.result import Rejection, Result, TradeStatus, parting
 from canonical.submission import Submission
 from node.consortium.network_state.ledger_time import read_ledger_time, to_local_time
@@ -32,7 +32,7 @@ class MatchSimulation(NamedTuple):
     """The result of a matching dry run. foreseen: None if it cannot be predicted.
 
     halves: the trade sides that would hold the messages. agrees: at least one trade becomes agreed.
-    change: the request that would wait for the counterparty's consent.
+    change: the request that would wait for the counterparty's consent. is_break: the trade ends up as one.
     """
 
     foreseen: PredictedResult | None
@@ -40,6 +40,7 @@ class MatchSimulation(NamedTuple):
     agrees: bool = False
     change: Change | None = None
     agreed: AgreedTrade | None = None
+    is_break: bool = False
 
 
 def predict_result(
@@ -69,6 +70,7 @@ def simulate(
         return changed[key] if key in changed else view.state(key)
 
     agreed: AgreedTrade | None = None
+    is_break = False
     turns = [(institution, messages) for messages in said]
     turns += [(lei, (reply,)) for lei in sides if reply is not None and lei != institution]
     for place, (sender, messages) in enumerate(turns, position):
@@ -83,13 +85,29 @@ def simulate(
                 return MatchSimulation(PredictedResult.REFUSED)
             if isinstance(outcome, Result):
                 last, agreed = _classify_result(outcome), outcome.agreed
+                is_break = outcome.status in (TradeStatus.MISMATCHED, TradeStatus.DISQUALIFIED)
                 agrees |= last is PredictedResult.AGREES
         changed |= decision.changes
     halves = (one for one in changed.values() if isinstance(one, Half))
     change = next((one for one in changed.values() if isinstance(one, Change)), None)
     return MatchSimulation(
-        last, tuple(half for half in halves if _holds_simulated(half)), agrees, change, agreed
+        last, tuple(half for half in halves if _holds_simulated(half)), agrees, change, agreed, is_break
     )
+
+
+def simulate_with_consent(
+    view: StoreReader, institution: str, said: Sequence[tuple[Message, ...]]
+) -> MatchSimulation:
+    """Dry-run a request to change an agreed trade, followed by the counterparty's consent."""
+    first = said[0][0]
+    consent = ChangeResponse(
+        reference=first.reference,
+        broker=first.broker,
+        investor=first.investor,
+        answers=first.reference,
+        agreed=True,
+    )
+    return simulate(view, institution, said, reply=consent)
 
 
 def _holds_simulated(half: Half) -> bool:

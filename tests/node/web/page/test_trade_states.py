@@ -72,6 +72,11 @@ async def test_a_rejected_trade_leaves_the_rejecting_firms_cash_and_totals(
     assert "1 rejected by you, not in the totals" in await read(firm, f"/trades?reference={name}")
     assert "Rejected by the other side" in (await export(other, name))[0].values()
     assert firm.trade(name).rejected_by == role
+    searches = [(one, by) for one in (firm, other) for by in ("you", "the+other+side")]
+    lists = [await read(one, f"/trades?words=Rejected+by+{by}") for one, by in searches]
+    assert [f">{name}<" in one for one in lists] == [True, False, False, True]
+    assert "85,458,901" in lists[0]
+    assert "Trade rejected" in await read(firm, "/reports?first=2026-11-20&last=2026-11-20")
     await firm.press(name, "Take it back")
     assert (await read(firm, cash), firm.trade(name).rejected_by) == (with_trade, None)
 
@@ -97,6 +102,7 @@ async def test_a_cancelled_trade_keeps_its_figures_and_discloses_no_amounts(
     own, theirs = [await read(one, f"/trades/{name}") for one in (firm, broker)]
     assert ("56,910" in own, "56,910<" in theirs, "20,000" in theirs) == (True, False, True)
     assert ",56910," in own, "the history has the original message"
+    assert {one["Remark"] for one in await export(broker, name)} == {""}
     assert "85,458,901" not in await read(broker, f"/trades?reference={name}")
 
 
@@ -213,3 +219,64 @@ async def test_an_investor_that_only_allocated_and_affirmed_can_amend(scene: Sce
     await amend(firm, name, commission="56,900")
     await desks[BROKER].press(name, "Consent")
     assert (firm.status(name), agreed_figures(firm, name)) == ("MAGR", (30_000, 85_458_891, "2026-11-25"))
+
+
+@pytest.mark.parametrize("first", [INVESTOR, BROKER])
+async def test_the_block_price_follows_an_amendment_of_one_fund(
+    scene: Scene, desks: dict[str, Desk], first: str
+):
+    firm, other = desks[first], desks[BROKER if first == INVESTOR else INVESTOR]
+    name = firm.trade(f"A{await trade(scene)}").trade
+    for typed, price, net in (
+        ({"price": "2,855.5"}, "2852.1667", 85_658_901),  # 20,000 of 30,000 cost 10 yen more
+        ({"quantity": "10,000"}, "2850.5", 57_103_901),
+        ({"price": "2,845.5"}, "2845.5", 57_003_901),
+    ):
+        await amend(firm, name, **typed)
+        assert "no longer be agreed" not in await read(other, f"/trades/{name}")
+        await other.press(name, "Consent")
+        assert (firm.status(name), firm.trade(name).price) == ("MAGR", price)
+        assert agreed_figures(firm, name)[1] == net
+
+
+async def test_both_sides_are_warned_of_an_amendment_to_a_saturday(scene: Scene, desks: dict[str, Desk]):
+    firm, name = desks[INVESTOR], f"A{await trade(scene)}"
+    for day, is_warned in (("2026-11-27", False), ("2026-11-28", True)):
+        form = await firm.clerk.post(f"/trades/{name}/check", **{DATE: day})
+        assert ("is not a business day" in form.text) is is_warned
+    await amend(firm, name, settlement_date="2026-11-28")
+    assert "28 Nov 2026, is not a business day" in await read(desks[BROKER], f"/trades/{name}")
+
+
+async def test_a_consent_that_would_end_the_agreement_is_marked_and_not_given_in_bulk(
+    scene: Scene, desks: dict[str, Desk]
+):
+    firm, name = desks[INVESTOR], f"B{await trade(scene)}"
+    query = "SELECT submission FROM said JOIN reference USING (position) WHERE reference = ?"
+    messages = json.loads(scene.sp1.rows(query, name)[0][0])["messages"]
+    for one in messages:
+        one |= {"reference": f"{name}R", "replaces": name}
+        if "block" in one:
+            one["block"] = {"quantity": "30000", "price": {"value": "2900", "currency": "JPY"}}
+    await scene.sp1.arrives(staff_name(BROKER), json.dumps({"messages": messages}).encode())
+    await scene.settled()
+    assert firm.status(name) == "CREQ"
+    assert "would no longer be agreed" in await read(firm, f"/trades/{name}")
+    assert (
+        "it would differ"
+        in (await firm.clerk.post("/bulk", action="consent", trade=firm.trade(name).trade)).text
+    )
+
+
+async def test_the_other_sides_cancellation_does_not_show_ones_own_trade_as_cancelled(
+    scene: Scene, desks: dict[str, Desk]
+):
+    firm, number = desks[INVESTOR], await trade(scene, investor="50000")
+    cancelled = firm.trade(f"A{number}").trade
+    await desks[BROKER].press(f"B{number}", "Cancel this trade")
+    rows = await export(firm, f"A{number}")
+    assert {one["Trade state"] for one in rows if one["Your reference"] == f"A{number}"} == {
+        "Waits for the other side"
+    }
+    assert f"did not cancel yours: search for A{number}" in await read(firm, f"/trades/{cancelled}")
+    assert "Nobody has to act" in await read(desks[BROKER], f"/trades/{cancelled}")

@@ -1,0 +1,42 @@
+"""Warn both sides of an amendment that would not settle, before they ask for it or consent to it."""
+
+from calendar import SATURDAY
+from datetime import date
+from itertools import chain
+from typing import NamedTuple
+
+from node.reporting.inspection.store_reader import StoreReader
+from node.web.trade_actions.available_actions import AvailableActions, would_reopen
+from node.web.trade_actions.offers import TradeAction
+from node.web.trade_actions.restatement import Stating
+from node.web.trade_actions.simulation import simulate_with_consent
+from node.web.uploads.master_data import MasterDataLookup
+
+
+class AmendmentWarnings(NamedTuple):
+    """An amendment's risks. reopens: the trade becomes a break. closed_day: it moves to no business day."""
+
+    reopens: bool = False
+    closed_day: date | None = None
+
+
+def find_amendment_warnings(
+    view: StoreReader, institution: str, found: AvailableActions, typed: TradeAction | None
+) -> AmendmentWarnings | None:
+    """Check the amendment that a user has typed, or else the counterparty's request; None without one."""
+    state = found.standing
+    if state is None or state.agreed is None or not (typed or state.asked):
+        return None
+    if typed is not None:
+        reopens = simulate_with_consent(view, institution, typed.said).is_break
+    else:
+        reopens = any(would_reopen(view, institution, one) for one in found.offers)
+    messages, terms = chain(*typed.said) if typed else state.asked, state.agreed.terms
+    days = {one.terms.settlement_date for one in messages if isinstance(one, Stating)}
+    for day in sorted(days - {terms.settlement_date}):
+        other = next(one.lei or "" for one in state.parties if one.lei != institution)
+        known = MasterDataLookup(view.register, institution)
+        calendar = known.find_calendar(other, terms.trade_date, terms.instrument.isin or "")
+        if not (calendar.is_open(day) if calendar and calendar.covers(day) else day.weekday() < SATURDAY):
+            return AmendmentWarnings(reopens, day)
+    return AmendmentWarnings(reopens)
