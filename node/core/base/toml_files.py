@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar, get_args, get_origin
+from typing import Any, TypeAlias, TypeVar, cast, get_args, get_origin
 
 from pydantic import BaseModel, ValidationError
 from pydantic.fields import FieldInfo
@@ -19,7 +19,7 @@ from canonical.base import Canonical
 AnyModel: TypeAlias = type[BaseModel | Canonical]
 WHOLE = "the document"  # the location of an error in the whole file
 
-Made = TypeVar("Made", bound=Canonical)
+Made = TypeVar("Made", bound=BaseModel | Canonical)
 
 
 def read_toml(path: Path, refused: type[YakujoError], bytes_max: int | None = None) -> dict[str, Any]:
@@ -42,7 +42,7 @@ def validate_model(
     Raises `refused` with one line for each error.
     """
     try:
-        return model.model_validate(given)
+        return cast("Made", model.model_validate(given))
     except ValidationError as error:
         faults = (f"{place}{field}: {text}" for field, text in explain_errors(error, model))
         raise refused("\n".join(faults)) from error
