@@ -61,9 +61,9 @@ class QueueItemBuilder:
         found: dict[str, Any] = {"group": cause.value, "day": day} | fields
         return QueueItem(cause=cause, deadline=deadline, overdue=deadline <= self.at, **found)
 
-    def is_after_trade_date(self, trade: IndexedTrade) -> bool:
-        """Return whether a trade's date has ended in its market."""
-        return self._clock(trade.isin, trade.trade_date).at(self.at).date() > trade.trade_date
+    def has_day_ended(self, trade: IndexedTrade, day: date) -> bool:
+        """Return whether a day has ended in a trade's market."""
+        return self._clock(trade.isin, trade.trade_date).at(self.at).date() > day
 
     def _matching_deadline(self, trade: IndexedTrade, clock: TradingClock) -> datetime:
         """Return the rules' next deadline, or else their last; without any, the end of the trade date."""

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from decimal import Decimal
+from functools import partial
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -104,7 +105,7 @@ def _list_overdue(
         "summary": None if kind == Kind.ONE_SIDED else title,
     }
     for trade in trades:
-        if trade.rejected_by is None and builder.is_after_trade_date(trade):
+        if trade.rejected_by is None and builder.has_day_ended(trade, trade.trade_date):
             item = builder.for_trade(trade, QueueCause.OVERDUE, **texts)
             if item.overdue:
                 yield item
@@ -199,8 +200,11 @@ class SettlementItems:
 
 def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakViewer) -> Iterator[QueueItem]:
     """Yield one item with all of a trade's exceptions. Only an overdue or manual one can be dismissed."""
-    found = find_settlement_issues(builder.view, trade, viewer, builder.institution, is_late=False)
+    find = partial(find_settlement_issues, builder.view, trade, viewer, builder.institution)
+    found = list(find(is_late=False))
     issues = [one for one in found if one.acts is not Acts.THEY or one.finding is not None]
+    if found and not issues and builder.has_day_ended(trade, trade.settlement_date):
+        issues = list(find(is_late=True))  # the instruction has failed, and the other side must be chased
     ssi = describe_fail("fail_contradicted_ssi")
     issues = [one for one in issues if one.said != ssi]  # ssi_items lists each of these instructions
     is_manual = all(one.finding is not None and one.finding.is_manual for one in issues)
@@ -213,7 +217,7 @@ def _list_fails(builder: QueueItemBuilder, trade: IndexedTrade, viewer: BreakVie
             key=build_item_key("settlement", trade.id, str(trade.changed), *(one.identity for one in texts)),
             group=fail_key(other, texts[0]),
             title=join_words("join_sentences", (one.title for one in texts)),
-            step=texts[0].step,
+            step=texts[0].step or (words("advice_their_fail") if issues[0].acts is Acts.THEY else None),
         )
         yield item.model_copy(update={"dismissible": item.key}) if item.overdue or is_manual else item
 

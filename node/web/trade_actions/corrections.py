@@ -397,14 +397,15 @@ def _restated(
 ) -> Iterator[Group]:
     """Yield replacements for the groups that hold a changed fund or the changed block, or for all."""
     places = {message.reference: found for message, found in _calculated(standing)}
+    before = {place: fund for place, fund, _ in _own(standing)}
     for together in standing.said:
         is_changed = any(place in changed for one in together for place in places.get(one.reference, ()))
         if is_whole or is_changed or (block is not None and last_block(together) is not None):
             yield tuple(
                 _with_their_days(
-                    message, _with(message, places.get(message.reference, ()), changed, block), standing.heard
+                    one, _with(one, places.get(one.reference, ()), before, changed, block), standing.heard
                 )
-                for message in together
+                for one in together
             )
 
 
@@ -427,24 +428,40 @@ def _with_their_days(before: Message, after: Message, heard: Sequence[Message]) 
 
 
 def _with(
-    message: Message, places: Sequence[str], changed: Mapping[str, FundFigures], block: BlockFigures | None
+    message: Message,
+    places: Sequence[str],
+    before: Mapping[str, FundFigures],
+    changed: Mapping[str, FundFigures],
+    block: BlockFigures | None,
 ) -> Message:
     changes: dict[str, object] = {"reference": UNNAMED, "replaces": message.reference}
     if isinstance(message, Confirmation | InvestorCalculation):
         funds = zip(places, message.funds, strict=True)
         changes["funds"] = tuple(changed.get(place, fund) for place, fund in funds)
     elif isinstance(message, AllocationInstruction):
-        changes["allocations"] = tuple(_allocated(part, changed) for part in message.allocations)
+        changes["allocations"] = tuple(_allocated(part, before, changed) for part in message.allocations)
     if block is not None and isinstance(message, Stating) and message.block is not None:
         changes["block"] = block
     return message.model_copy(update=changes)
 
 
-def _allocated(part: Allocation, changed: Mapping[str, FundFigures]) -> Allocation:
-    """Return an allocation with its edited quantity."""
-    own = changed.get(f"{account_key(part.account)}/0")
-    is_one = own is not None and part.price is None
-    return part.model_copy(update={"quantity": own.quantity}) if own is not None and is_one else part
+def _allocated(
+    part: Allocation, before: Mapping[str, FundFigures], changed: Mapping[str, FundFigures]
+) -> Allocation:
+    """Return an allocation with its edited quantity, and with the edited price if it states one."""
+    key = account_key(part.account)
+    if part.price is None:
+        own = changed.get(f"{key}/0")
+        return part.model_copy(update={"quantity": own.quantity}) if own is not None else part
+    for place, new in changed.items():
+        old = before[place]
+        if (account_key(old.account), old.quantity, old.price.value) == (
+            key,
+            part.quantity,
+            part.price.value,
+        ):
+            return part.model_copy(update={"quantity": new.quantity, "price": new.price})
+    return part
 
 
 def _not_adding_up(fund: EditedFund) -> EditedFund:

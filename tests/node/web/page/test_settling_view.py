@@ -1,7 +1,7 @@
 """The page tells what is agreed, what custodians were told, and what has settled."""
 
 from collections.abc import AsyncIterator
-from datetime import date, timedelta
+from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
@@ -146,3 +146,19 @@ async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Pat
         await scene.settled()
         assert len(scene.sp2.rows("SELECT 1 FROM delivery WHERE client = 'custodian'")) == 2
         assert day_of(scene.sp2, INVESTOR).settlement == ()
+
+
+async def test_a_fail_that_the_other_side_causes_enters_the_queue_after_the_settlement_date(scene: Scene):
+    [(reference,), _] = scene.sp2.rows("SELECT reference FROM instruction")
+    lacking = "SETT//PEND\r\n:16R:REAS\r\n:24B::PEND//CLAC\r\n:16S:REAS"
+    await scene.sp2.arrives("custodian", status(reference, lacking))
+    await scene.settled()
+    reader = WorkQueueReader(INVESTOR)
+    with viewed(scene.sp2) as view, TradeIndex(scene.sp2.folder) as index:
+        index.catch_up(view, 60)
+        due, [late] = (
+            reader.read(view, index, datetime(2026, 11, day, tzinfo=UTC)).items for day in (25, 26)
+        )
+    assert not due
+    assert (late.cause, late.overdue, late.dismissible) == ("settlement", True, late.key)
+    assert late.step.en == "Ask the other side when it will settle."

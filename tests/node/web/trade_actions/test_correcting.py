@@ -90,3 +90,14 @@ def test_a_fee_that_the_other_side_has_can_be_stated(talk: Talk):
     assert found.offer is not None
     talk.say(Role.INVESTOR, *found.offer.said[0])
     assert talk.status == "MAGR"
+
+
+def test_an_allocation_with_prices_follows_the_corrected_price():
+    talk = Talk(Replica(contract=NEWEST))
+    right, wrong = ([f"F1 20000 price={one} commission=100", "F2 10000 price=2844.5"] for one in (2846, 2864))
+    talk.say(Role.BROKER, {"notice": "R1"}, {"confirmation": "R1", "funds": right})
+    talk.say(Role.INVESTOR, {"instruction": "J1", "funds": wrong}, {"calculation": "J1", "funds": wrong})
+    [messages] = typed(talk, price="2846").offer.said
+    assert [plain(one.price.value) for one in messages[0].allocations] == ["2846", "2844.5"]
+    talk.say(Role.INVESTOR, *messages)
+    assert talk.status == "MAGR"
