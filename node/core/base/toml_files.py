@@ -44,8 +44,8 @@ def validate_model(
     try:
         return cast("Made", model.model_validate(given))
     except ValidationError as error:
-        faults = (f"{place}{field}: {text}" for field, text in explain_errors(error, model))
-        raise refused("\n".join(faults)) from error
+        faults = explain_errors(error, cast("AnyModel", model))
+        raise refused("\n".join(f"{place}{field}: {text}" for field, text in faults)) from error
 
 
 def explain_errors(error: ValidationError, model: AnyModel) -> Iterator[tuple[str, str]]:
