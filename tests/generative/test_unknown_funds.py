@@ -17,6 +17,7 @@ from scene import in_folder, running, until
 async def test_every_format(tmp_path: Path, role: str):
     scene = in_folder(tmp_path, MemoryLedger(), {}, SERVED, has_ssis=False)
     node, expected = scene.sp1, set()
+    written = dict[str, tuple[str, bytes]]()
     clients = (one for one in _clients_of(role, lists_bonds=False) if not one.drop_copy)
     node.clients = tuple(one.model_copy(update={"unknown_code_wait_seconds": 3600}) for one in clients)
     trade = Statement(
@@ -27,7 +28,8 @@ async def test_every_format(tmp_path: Path, role: str):
     async def send(party, action: str, reference: str, earlier: str | None = None) -> bytes:
         stated, before = trade.without(frozenset(party.lacks)), len(node.link.sent)
         draft = Draft(role, action, reference, earlier, stated, "JP3633400001", "7203", reference[:-1])
-        await node.arrives(party.client, party.write(draft))
+        written[reference] = party.client, party.write(draft)
+        await node.arrives(*written[reference])
         status = "cancelled" if action == "cancel" else "pending"
         query = "SELECT 1 FROM delivery JOIN submission USING (source) WHERE reference GLOB ? AND status = ?"
         await until(lambda: node.rows(query, f"{reference}*", status) or node.rows("SELECT 1 FROM refused"))
@@ -48,6 +50,8 @@ async def test_every_format(tmp_path: Path, role: str):
         assert node.rows("SELECT 1 FROM said") == []
         declare_fund(node, "F9")
         await until(lambda: not node.rows("SELECT 1 FROM waiting_message"))
+        for number in range(len(PARTIES[role])):
+            await node.arrives(*written[f"C{number}A"], "sent again after its cancellation")
         await scene.settled()
         assert node.rows("SELECT client, text FROM refused") == []
         assert node.rows("SELECT reason FROM set_aside") == []

@@ -164,6 +164,20 @@ def list_replaced_by_rejected(connection: sqlite3.Connection, client: str, refer
     return [name for (name,) in rows if name]
 
 
+def mark_superseded(connection: sqlite3.Connection, source: str, client: str, detail: str) -> None:
+    """Record that a waiting message was replaced or cancelled."""
+    query = """UPDATE submission SET echo = json_set(echo, '$."@superseded"', ?3)
+        WHERE source = ?1 AND client = ?2 AND fate = 'answered'"""
+    connection.execute(declare(query, "submission", text=1), (source, client, detail))
+
+
+def list_superseded(connection: sqlite3.Connection, client: str, reference: str) -> list[str]:
+    """List the details that `mark_superseded` has stored for a reference, except on archived days."""
+    query = """SELECT json_extract(echo, '$."@superseded"') FROM submission
+        WHERE client = ? AND reference = ? AND reference <> '' AND fate = 'answered'"""
+    return [one for (one,) in fetch_all(connection, declare(query, "submission"), client, reference) if one]
+
+
 def build_consent_echo(change: str, funds: Iterable[str]) -> dict[str, str]:
     """Return the echo fields that record a message's consent to a change for some funds."""
     return {CHANGE: change, _FUNDS: json.dumps(list(funds))}

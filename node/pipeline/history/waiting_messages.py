@@ -82,6 +82,15 @@ class WaitingMessage(BaseModel, frozen=True):
         return self.client, self.mapping, self.outline.group
 
 
+class SupersededMessage(BaseModel, frozen=True):
+    """A message that was replaced or cancelled while it waited. by: the reference of the message that did."""
+
+    source: str
+    outline: MessageOutline
+    by: str
+    is_cancelled: bool
+
+
 def save(connection: sqlite3.Connection, one: WaitingMessage) -> None:
     """Store a waiting message, and record it as answered without the ledger."""
     names = "\n".join(("", *sorted(one.outline.names.union(one.outline.funds, [one.original])), ""))

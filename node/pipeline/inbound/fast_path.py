@@ -26,6 +26,7 @@ class UnchangedSubmission(NamedTuple):
     plaintext: bytes
     sender: str
     parties: tuple[str, str]
+    reference: str
 
     def parse(self) -> ParsedSubmission:
         """Parse the bytes back into a full submission."""
@@ -68,8 +69,8 @@ def try_fast_path(
                 apply_rewrites(RewriteContext(no_store, client, item, parser, no_store.execute, has_book))
                 is item.submission
             ):
-                sender = item.submission.sender
+                sender, reference = item.submission.sender, item.submission.messages[0].reference
                 return UnchangedSubmission(
-                    item.name, item.source, item.echo, item.plaintext, sender, item.parties
+                    item.name, item.source, item.echo, item.plaintext, sender, item.parties, reference
                 )
     return item

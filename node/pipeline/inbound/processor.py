@@ -126,7 +126,7 @@ class MessageProcessor:
     def _screen(self, connection: sqlite3.Connection, raw: StoredArrival, number: int, item: ReadItem) -> str:
         """Process a new message, unless it has to wait for a code."""
         client = self._clients[raw.client]
-        if self.gate.is_concerned(client, item) and self._accepts():
+        if self.gate.is_concerned(connection, client, item) and self._accepts():
             item = item.parse() if isinstance(item, UnchangedSubmission) else item
             if isinstance(item, TradeItem):
                 if (screened := self.gate.screen(connection, client, raw.id, _source(item), item)) is None:

@@ -26,8 +26,9 @@ from node.pipeline.clients.direct_replies import DirectReply, build_answer_sourc
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.history import waiting_messages
 from node.pipeline.history.by_reference import find_submissions
-from node.pipeline.history.message_state import is_processed
-from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.history.message_state import is_processed, list_superseded, mark_superseded
+from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
+from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
 from node.pipeline.inbound.steps.correction import is_reference_known
@@ -81,13 +82,19 @@ class WaitingGate:
             for raw, lei in self._unrecorded.items():
                 self.journal.record_arrival(connection, lei, raw)
 
-    def is_concerned(self, client: Client, item: object) -> bool:
+    def is_concerned(self, connection: sqlite3.Connection, client: Client, item: object) -> bool:
         """Return whether a message needs screening."""
         if client.settings.drop_copy or not client.settings.link.answers:
             return False
         if client.institution.lei in self._institutions:
             return True
-        return bool(client.settings.unknown_code_wait_seconds) and self._inspector.may_lack_code(client, item)
+        if not client.settings.unknown_code_wait_seconds:
+            return False
+        if isinstance(item, ParsedSubmission):
+            return bool(list_superseded(connection, client.name, item.submission.messages[0].reference))
+        if isinstance(item, UnchangedSubmission):
+            return bool(list_superseded(connection, client.name, item.reference))
+        return self._inspector.may_lack_code(client, item)
 
     def screen(
         self, connection: sqlite3.Connection, client: Client, raw: int, source: str, item: TradeItem
@@ -97,9 +104,10 @@ class WaitingGate:
         seconds, outline = client.settings.unknown_code_wait_seconds or 0, found.outline
         if not (found.is_sound or outline.is_fragment) or (found.codes and not seconds):
             return found.item
-        if not (found.codes or related) or is_processed(connection, source, client.name):
+        repeated = _find_repeated(connection, client, source, outline)
+        if not (found.codes or related or repeated) or is_processed(connection, source, client.name):
             return item
-        count, last = waiting_messages.count_waiting(connection, client.institution.lei)
+        _, last = waiting_messages.count_waiting(connection, client.institution.lei)
         new = WaitingMessage(
             client=client.name,
             source=source,
@@ -112,18 +120,32 @@ class WaitingGate:
             outline=outline,
             original=outline.target,
         )
-        if ended := _list_superseded(connection, new, related):
+        if repeated and (reply := _answer_repeat(connection, client, new, repeated)):
+            return reply
+        return self._admit(connection, new, item, found, related)
+
+    def _admit(
+        self,
+        connection: sqlite3.Connection,
+        new: WaitingMessage,
+        item: TradeItem,
+        found: Inspection,
+        related: Sequence[WaitingMessage],
+    ) -> TradeItem | None:
+        """End the messages that a new one supersedes; return what to process, or None if it waits."""
+        client = self._clients[new.client]
+        if ended := _list_ended(connection, new, related):
             new = self._supersede(connection, new, ended)
-            if outline.is_fragment:  # it was inspected with the superseded message's fragments
+            if new.outline.is_fragment:  # it was inspected with the superseded message's fragments
                 found = self._inspector.inspect(connection, client, item)
         new = new.model_copy(update={"codes": found.codes})
         ahead = self._find_ahead(new, [one for one in related if one not in ended])
         self._note_parts(connection, new, related)
         if not found.is_sound or not (found.codes or ahead or _cancels_waiting(new)):
             return _retarget(found.item, new)
-        if count - len(ended) >= WAITING_MAX:
+        if waiting_messages.count_waiting(connection, new.institution)[0] >= WAITING_MAX:
             return found.item if found.codes else _reject(client, new, CodedText("waiting_too_many"))
-        self._unrecorded[raw] = new.institution
+        self._unrecorded[new.raw] = new.institution
         waiting_messages.save(connection, new)
         self._institutions.add(new.institution)
         return None
@@ -215,10 +237,22 @@ class WaitingGate:
                 drop_parts(connection, one)
             self.end(connection, one)
             raw_table.release_held(connection, ANSWERED, one.raw)
+            if outline.target and not is_resend(outline, one.outline):
+                self._remember(connection, one, outline.reference, is_cancelled=is_cancelled)
             if (one.client, one.outline.reference) != (new.client, outline.reference):
                 status = AnswerStatus.CANCELLED if is_cancelled else AnswerStatus.RECEIVED
                 self._reply(connection, one, status, CodedText("waiting_superseded", by=outline.reference))
         return new.model_copy(update={"turn": ended[0].turn, "original": original})
+
+    def _remember(
+        self, connection: sqlite3.Connection, one: WaitingMessage, by: str, *, is_cancelled: bool
+    ) -> None:
+        """Record a superseded message: matching never saw it, and would take its resend for a new trade."""
+        old = SupersededMessage(source=one.source, outline=one.outline, by=by, is_cancelled=is_cancelled)
+        detail = old.model_dump_json(exclude_defaults=True)
+        mark_superseded(connection, one.source, one.client, detail)
+        if self.journal is not None:
+            self.journal.record_superseded(connection, one, detail)
 
     def _note_parts(
         self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
@@ -253,12 +287,39 @@ class WaitingGate:
         queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)
 
 
+def _find_repeated(
+    connection: sqlite3.Connection, client: Client, source: str, outline: MessageOutline
+) -> SupersededMessage | None:
+    """Return the superseded message whose reference a new one repeats, preferring the same bytes."""
+    details = list_superseded(connection, client.name, outline.reference)
+    found = (
+        old
+        for old in map(SupersededMessage.model_validate_json, details)
+        if is_resend(outline, old.outline)
+        and (old.outline.group, old.outline.target) == (outline.group, outline.target)
+    )
+    return max(found, key=lambda old: old.source == source, default=None)
+
+
+def _answer_repeat(
+    connection: sqlite3.Connection, client: Client, new: WaitingMessage, old: SupersededMessage
+) -> DirectReply | None:
+    """Answer a message that repeats a superseded one's reference; None if it may use that again."""
+    if old.source == new.source:
+        status = AnswerStatus.CANCELLED if old.is_cancelled else AnswerStatus.RECEIVED
+        text = CodedText("waiting_superseded", by=old.by)
+        return DirectReply(new.mapping, new.echo, _answer(client, new, status, text))
+    if client.restates(new.mapping) or _is_submitted(connection, new, new.outline.reference):
+        return None
+    return _reject(client, new, CodedText("waiting_reused", by=old.by), Rule.NOT_ALLOWED)
+
+
 def _cancels_waiting(one: WaitingMessage) -> bool:
     """Return whether a cancellation has ended a waiting message, and so has nothing for the ledger."""
     return one.outline.is_cancellation and bool(one.outline.target) and not one.original
 
 
-def _list_superseded(
+def _list_ended(
     connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
 ) -> list[WaitingMessage]:
     """List the waiting messages that a new one ends. Two trades of one file are no resends of each other."""
@@ -315,8 +376,10 @@ def _summarize(one: WaitingMessage) -> MappingResult:
     return MappingResult((), (), outline.reference, outline.trade_date, outline.kinds)
 
 
-def _reject(client: Client, one: WaitingMessage, text: CodedText) -> DirectReply:
-    problem = build_problem(field="message", rule=Rule.UNAVAILABLE, text=text)
+def _reject(
+    client: Client, one: WaitingMessage, text: CodedText, rule: Rule = Rule.UNAVAILABLE
+) -> DirectReply:
+    problem = build_problem(field="message", rule=rule, text=text)
     return build_rejection(client, one.mapping, _summarize(one), one.source, one.echo, (problem,))
 
 

@@ -22,8 +22,14 @@ from node.core.store import part_table, raw_table
 from node.core.store.errors import ArchivedDayError
 from node.core.store.store import fetch_all
 from node.pipeline.history import waiting_messages
-from node.pipeline.history.message_state import is_processed
-from node.pipeline.history.waiting_messages import WaitingMessage
+from node.pipeline.history.message_state import (
+    MessageState,
+    find_senders,
+    is_processed,
+    mark_superseded,
+    record_message,
+)
+from node.pipeline.history.waiting_messages import SupersededMessage, WaitingMessage
 from node.pipeline.inbound.multipart import ANSWERED, HELD
 from node.pipeline.publishing.outbox import queue_record
 from node.pipeline.publishing.standby_updates import join_records, split_update
@@ -31,6 +37,7 @@ from node.pipeline.publishing.standby_updates import join_records, split_update
 PURPOSE: Final = "waiting messages"
 """Separates these boxes from those that name a block's senders."""
 _REPEATED_MICROSECONDS: Final = 86_400 * 1_000_000  # a restore repeats the rejections of this last period
+_SUPERSEDED_MICROSECONDS: Final = 7 * 86_400 * 1_000_000  # and recalls the superseded messages of this one
 
 log = structlog.get_logger(__name__)
 
@@ -56,6 +63,10 @@ class WaitingJournal:
         has_parts = bool(part_table.list_held(connection, one.group))
         fields = (one.client, one.source, one.deadline, is_late, has_parts)
         self._queue(connection, one.institution, "end", *fields)
+
+    def record_superseded(self, connection: sqlite3.Connection, one: WaitingMessage, detail: str) -> None:
+        """Record that a resend must not revive a message. detail: a SupersededMessage as JSON."""
+        self._queue(connection, one.institution, "superseded", one.client, detail)
 
     def _queue(self, connection: sqlite3.Connection, lei: str, *fields: object) -> None:
         day = self._today()
@@ -86,6 +97,10 @@ def restore_waiting(boxes: SelfCipher, connection: sqlite3.Connection, block: Bl
                         drop_parts(connection, one)
                     is_recent = epoch_microseconds() - block.time < _REPEATED_MICROSECONDS
                     _restore_end(connection, one, rejects_again=is_late and is_recent)
+            case ["superseded", client, detail]:
+                if epoch_microseconds() - block.time < _SUPERSEDED_MICROSECONDS:
+                    with suppress(ArchivedDayError):
+                        _restore_superseded(connection, client, detail, block.time)
             case _:
                 pass  # more pieces follow
 
@@ -106,6 +121,18 @@ def _restore_end(connection: sqlite3.Connection, one: WaitingMessage, *, rejects
     waiting_messages.delete(connection, one)
     is_ordered = is_processed(connection, one.source, one.client)
     raw_table.release_held(connection, "ordered" if is_ordered else ANSWERED, one.raw)
+
+
+def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str, at: int) -> None:
+    """Mark a message as superseded. The journal lacks its arrival if it ended within the same batch."""
+    old = SupersededMessage.model_validate_json(detail)
+    if client not in find_senders(connection, old.source):
+        origin, state, name = f"{at}:{old.source}", MessageState.ANSWERED, old.outline.reference
+        if raw := raw_table.insert(connection, client, origin, at, raw_table.NOTHING, b"", state=ANSWERED):
+            record_message(
+                connection, old.source, client, state, mapping="", echo={}, raw=raw, reference=name
+            )
+    mark_superseded(connection, old.source, client, detail)
 
 
 def _restore_arrival(

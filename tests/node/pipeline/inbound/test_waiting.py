@@ -256,3 +256,22 @@ async def test_unknown_securities_are_shown_to_the_operator_and_go_on_after_an_i
         assert any("9433" in one and "yakujo securities import" in one for one in status.findings)
         await until_waiting(scene, node, 0)
         assert (len(submitted(node)), rejected(node)) == (3, [])
+
+
+@pytest.mark.parametrize("is_one_file", [False, True])
+@pytest.mark.parametrize("second", [broker_cancellation, amended])
+async def test_a_resend_does_not_revive_a_superseded_message(scene: Scene, second, *, is_one_file: bool):
+    node, first, then = scene.sp1, in_new_fund(report("B-1")), second("B-2", "B-1")
+    async with running(scene):
+        for number, raw in enumerate((first + then, first) if is_one_file else (first, then, first)):
+            await node.arrives("broker", raw, f"file-{number}")
+            await scene.settled()
+        await add_fund(scene, node)
+        await restart(node, "lost")
+        for raw, text in ((first, "superseded by B-2"), (report("B-1"), "replaced or cancelled by B-2")):
+            await scene.settled()
+            before = len(node.link.sent)
+            await node.arrives("broker", raw, text)
+            await scene.settled()
+            assert any(text.encode() in one.raw for one in node.link.sent[before:])
+        assert submitted(node) == (["B-2"] if second is amended else [])
