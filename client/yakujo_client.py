@@ -1317,13 +1317,15 @@ class FundCompared(TypedDict):
 class FundEffect(TypedDict):
     """The values that a change alters, and the fund's open trades and live instructions.
 
-    waits: the change is proposed, and a colleague has to approve it on the page.
+    waits: the change is proposed, and two people have to approve it on the page. drop_copies: the third
+    parties that get copies of its trades, if the fund is new or changes custodian and your firm has any.
     """
 
     changes: list[AuditChange]
     open_trades: list[TouchedItem]
     instructions: list[TouchedItem]
     waits: bool
+    drop_copies: NotRequired[list[str]]
 
 
 class FundPage(TypedDict):
@@ -2501,11 +2503,15 @@ class SsiDifference(TypedDict):
 
 
 class SsiReview(TypedDict):
-    """The effect of a change of SSIs. affected: the first 200 of affected_count, live instructions first."""
+    """The effect of a change of SSIs. affected: the first 200 of affected_count, live instructions first.
+
+    suspect_values: changes that a spreadsheet makes by itself, such as lost leading zeros.
+    """
 
     differences: list[SsiDifference]
     affected: list[AffectedTrade]
     affected_count: int
+    suspect_values: list[SsiValue]
 
 
 class SsiValue(TypedDict):
@@ -3221,7 +3227,7 @@ class Client(Caller):
         return found
 
     def propose_fund(self, body: FundRequest, *, idempotency_key: str | None = None) -> FundEffect:
-        """Add, change or close a fund, or preview that. A colleague approves it on the page.
+        """Add, change or close a fund, or preview that. Two people approve it on the page.
 
         idempotency_key: A submission that is sent again with the same key is processed only once.
         """
@@ -3279,7 +3285,7 @@ class Client(Caller):
         return found
 
     def propose_ssis(self, body: SsisWanted) -> SsiReview:
-        """Preview or propose changes to your SSIs. A person approves them on the page."""
+        """Preview or propose changes to your SSIs. Two people approve them on the page."""
         found: SsiReview = json.loads(self._call("POST", "/v1/ssis", body=body))
         return found
 

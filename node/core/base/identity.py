@@ -3,6 +3,8 @@
 import unicodedata
 from collections.abc import Iterable
 
+CLIENT_LOGIN = "client "  # begins the login of a system that acts through the API
+
 
 def is_same_person(names: Iterable[str], others: Iterable[str]) -> bool:
     """Return whether any of a person's names (sign-in name, full name) is among another's.

@@ -33,7 +33,14 @@ class MasterList(NamedTuple):
 
 def read_securities(path: Path) -> MasterList:
     """Read a list file of securities. Raises SetupError."""
-    rows = read_list_rows(path, SECURITY_COLUMNS, ("isin",), SetupError, percentages=("coupon",))
+    try:
+        rows = read_list_rows(path, SECURITY_COLUMNS, ("isin",), SetupError, percentages=("coupon",))
+    except SetupError as error:
+        if ", ".join(SECURITY_COLUMNS) not in str(error):  # only a wrong header lists the columns
+            raise
+        raise SetupError(
+            f"{error}\nFor a vendor's list of securities, use `yakujo securities import`."
+        ) from error
     converted = [convert_security_row(row.cells) for row in rows]
     faults = [
         f"{path}: line {row.line}, {column}: {text}"

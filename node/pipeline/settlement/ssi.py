@@ -20,7 +20,7 @@ from canonical.settlement.standing_details import Keys, StandingDetail
 from node.consortium.encryption.document import DocumentKind, PrivateDocument, encrypt_document, new_document
 from node.consortium.encryption.document_store import long_lived_readers
 from node.consortium.network_state.state import NetworkState
-from node.core.base.identity import is_same_person
+from node.core.base.identity import CLIENT_LOGIN, is_same_person
 from node.core.ledger.entry import DocumentEntry
 from node.core.store.store import fetch_all
 from node.pipeline.funds.records import FundChange, FundRecord
@@ -60,12 +60,21 @@ class SsiDecision(Canonical):
     number: int
 
 
-_SAID: TypeAdapter[SsiProposal | SsiDecision] = TypeAdapter(
-    Annotated[SsiProposal | SsiDecision, Field(discriminator="said")]
-)
+class SsiEndorsement(Canonical):
+    """The first of two approvals of a proposal from the API. It has no effect; earlier releases skip it."""
+
+    said: Literal["endorsed"] = "endorsed"
+    person: Annotated[str, Field(min_length=1)]
+    full_name: str
+    at: int
+    about: str
 
 
-_Steps = Mapping[str, SsiProposal | SsiDecision]
+SsiStep = SsiProposal | SsiDecision | SsiEndorsement
+_SAID: TypeAdapter[SsiStep] = TypeAdapter(Annotated[SsiStep, Field(discriminator="said")])
+
+
+_Steps = Mapping[str, SsiStep]
 _INDEXED = (
     "SELECT id, content FROM standing_index CROSS JOIN standing_change USING (id)"
     " WHERE standing_index.institution = ?"
@@ -78,10 +87,17 @@ class SsiChange(NamedTuple):
     id: str
     proposed: SsiProposal
     answer: SsiDecision | None
+    endorsement: SsiEndorsement | None = None
+
+    @property
+    def needs_endorsement(self) -> bool:
+        """Whether no person stands behind the proposal yet: an approver may hold the API's token."""
+        return self.proposed.person.startswith(CLIENT_LOGIN) and self.endorsement is None
 
     def is_by(self, name: str, full_name: str) -> bool:
-        """Return whether this user made the proposal, under this login or at another provider."""
-        return is_same_person((name, full_name), (self.proposed.person, self.proposed.full_name))
+        """Return whether this user made or endorsed the proposal, under this login or at another provider."""
+        steps = (one for one in (self.proposed, self.endorsement) if one is not None)
+        return any(is_same_person((name, full_name), (one.person, one.full_name)) for one in steps)
 
 
 class ApprovedSsi(NamedTuple):
@@ -140,6 +156,8 @@ def _index_document(
     proposal, number = name.hex() if step is not None else "", 0
     if isinstance(step, SsiDecision):
         proposal, number = step.about, _bound(step.number)
+    elif isinstance(step, SsiEndorsement):
+        proposal = step.about
     query = "INSERT OR IGNORE INTO standing_index VALUES (?, ?, ?, ?, 0)"
     connection.execute(query, (name, lei, proposal, number))
     steps = _read_steps(connection, lei, proposal) if proposal else {}
@@ -204,9 +222,7 @@ def _read_steps(connection: sqlite3.Connection, lei: str, proposal: str) -> _Ste
     return dict(_parse_steps(fetch_all(connection, f"{_INDEXED} AND proposal = ?", lei, proposal)))
 
 
-def build_ssi_entry(
-    register: NetworkState, institution: str, said: SsiProposal | SsiDecision
-) -> DocumentEntry:
+def build_ssi_entry(register: NetworkState, institution: str, said: SsiStep) -> DocumentEntry:
     """Encrypt an SSI proposal or decision as a ledger entry for the institution's providers."""
     sides = (institution, institution)
     document = new_document(register.id, *sides, DocumentKind.STANDING_DETAILS, canonical_bytes(said))
@@ -228,11 +244,13 @@ def find_former_ssis(connection: sqlite3.Connection, institution: str, position:
     return [one.detail for one in list_approved_ssis(_pair_decisions(earlier))]
 
 
-def _pair_decisions(said: Mapping[str, SsiProposal | SsiDecision]) -> tuple[SsiChange, ...]:
+def _pair_decisions(said: Mapping[str, SsiStep]) -> tuple[SsiChange, ...]:
     answers = sorted(
         ((one.number, name, one) for name, one in said.items() if isinstance(one, SsiDecision)),
         key=lambda found: found[:2],
     )
+    endorsements = (one for one in said.values() if isinstance(one, SsiEndorsement))
+    earliest = {one.about: one for one in sorted(endorsements, key=lambda one: -one.at)}
     found = dict[str, SsiChange]()
     for _, _, answer in answers:
         proposed = said.get(answer.about)
@@ -242,9 +260,9 @@ def _pair_decisions(said: Mapping[str, SsiProposal | SsiDecision]) -> tuple[SsiC
         # An approved fund reaches counterparties, so a simultaneous rejection at another provider loses.
         if first is None or (proposed.funds and answer.approves and not first.approves):
             found.pop(answer.about, None)
-            found[answer.about] = SsiChange(answer.about, proposed, answer)
+            found[answer.about] = SsiChange(answer.about, proposed, answer, earliest.get(answer.about))
     waiting = (
-        SsiChange(name, one, None)
+        SsiChange(name, one, None, earliest.get(name))
         for name, one in said.items()
         if isinstance(one, SsiProposal) and name not in found
     )
@@ -292,14 +310,12 @@ def has_fund_ssis(connection: sqlite3.Connection, institution: str) -> bool:
     return bool(fetch_all(connection, query, institution))
 
 
-def _read_proposals(
-    connection: sqlite3.Connection, institution: str
-) -> Iterator[tuple[str, SsiProposal | SsiDecision]]:
+def _read_proposals(connection: sqlite3.Connection, institution: str) -> Iterator[tuple[str, SsiStep]]:
     query = "SELECT id, content FROM standing_change WHERE institution = ? ORDER BY position"
     return _parse_steps(fetch_all(connection, query, institution))
 
 
-def _parse_steps(rows: Iterable[tuple[bytes, str]]) -> Iterator[tuple[str, SsiProposal | SsiDecision]]:
+def _parse_steps(rows: Iterable[tuple[bytes, str]]) -> Iterator[tuple[str, SsiStep]]:
     for name, text in rows:
         try:
             yield name.hex(), _SAID.validate_json(text)

@@ -69,6 +69,8 @@ def parse_ssi(fields: Mapping[str, str | None], line: int | None = None) -> Stan
     chain = {name: typed.pop(name) for name in CHAIN}
     if wrong := dict(_check_chain(chain, has_agent=bool(side["agent"] or side["participant"]))):
         raise SsiFieldsError(wrong, line)
+    if typed["market"] == "UK" and (typed["place"] or any(side.values())):  # it can still be removed
+        raise SsiFieldsError({"market": "no trade has the market UK: write GB"}, line)
     side["chain"] = build_side(chain).chain
     try:
         return StandingDetail.model_validate({**typed, "own": side if any(side.values()) else None})

@@ -1,5 +1,7 @@
 """Handlers for SSI changes: one user proposes a change, and another approves it.
 
+A proposal from the API takes two approvers, because one of them may hold its token.
+
     "propose details": {"details": [StandingDetail, ...]}
     "answer details": {"change": its id, "approves": "Y" or ""}
 
@@ -25,7 +27,9 @@ from node.pipeline.publishing.outbox import queue_public
 from node.pipeline.settlement.ssi import (
     DETAILS_MAX,
     SsiDecision,
+    SsiEndorsement,
     SsiProposal,
+    SsiStep,
     build_ssi_entry,
     find_change,
     list_pending_changes,
@@ -43,7 +47,7 @@ _DETAILS: Final = TypeAdapter(tuple[StandingDetail, ...])
 
 log = structlog.get_logger(__name__)
 
-_Say = Callable[[StoreReader], SsiProposal | SsiDecision | ActionStatus]
+_Say = Callable[[StoreReader], SsiStep | ActionStatus]
 
 
 async def handle_ssi_proposal(tools: HandlerContext, person: User, what: Mapping[str, Any]) -> ActionResponse:
@@ -98,7 +102,7 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
     if not may_change(person, Permission.APPROVE):
         return ActionResponse(ActionStatus.FORBIDDEN)
 
-    def build(view: StoreReader) -> SsiDecision | ActionStatus:
+    def build(view: StoreReader) -> SsiStep | ActionStatus:
         change = find_change(view.connection, lei, name)
         if change is None:
             return ActionStatus.CHANGED
@@ -106,21 +110,29 @@ async def handle_ssi_approval(tools: HandlerContext, person: User, what: Mapping
             return ActionStatus.FORBIDDEN
         if change.answer is not None:
             return _status_for_user(change.answer, person, approves=approves)
-        funds = change.proposed.funds or ()
-        if approves and any(any(check_change(view.connection, view.register, lei, one)) for one in funds):
+        if approves and _is_overtaken(view, lei, change.proposed):
             return ActionStatus.CHANGED
-        if approves and not funds and SsiFunds(view.register, lei).list_unknown(change.proposed.details):
-            return ActionStatus.CHANGED
+        if approves and change.needs_endorsement:
+            return SsiEndorsement(**_by(person), about=name)
         number = next_decision_number(view.connection, lei)
         return SsiDecision(**_by(person), about=name, approves=approves, number=number)
 
     def find(view: StoreReader) -> ActionStatus | None:
         change = find_change(view.connection, lei, name)
+        if change is not None and change.is_by(person.name, person.full_name):
+            return ActionStatus.PROPOSED  # the user's endorsement has arrived
         return (
             _status_for_user(change.answer, person, approves=approves) if change and change.answer else None
         )
 
     return ActionResponse(await _write(tools, person, build, find))
+
+
+def _is_overtaken(view: StoreReader, lei: str, proposal: SsiProposal) -> bool:
+    """Return whether a proposal no longer fits the firm's funds."""
+    if proposal.funds:
+        return any(any(check_change(view.connection, view.register, lei, one)) for one in proposal.funds)
+    return bool(SsiFunds(view.register, lei).list_unknown(proposal.details))
 
 
 def _status_for_user(counts: SsiDecision, person: User, *, approves: bool) -> ActionStatus:

@@ -6,6 +6,7 @@ from http import HTTPStatus
 from typing import Annotated, Final, TypeVar
 
 from pydantic import Field
+from typing_extensions import override
 
 from adapters.links.http.call import (
     HttpRequest,
@@ -18,14 +19,14 @@ from adapters.links.http.call import (
 from canonical.problems import Problem, Rule, shortened
 from canonical.trade import BlockFigures, FundFigures
 from node.consortium.setup.page_settings import Act
+from node.core.base.identity import CLIENT_LOGIN
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
 from node.reporting.inspection.store_reader import StoreReader
 from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionResponse, ActionStatus
-from node.web.api.endpoints import Endpoint
+from node.web.api.firm_endpoints import FirmEndpoints
 from node.web.api.parameters import NoParameters
-from node.web.api.query_runner import QueryRunner
 from node.web.api.trades import load_trade_details
 from node.web.trade_actions.amendments import build_figure_form
 from node.web.trade_actions.available_actions import find_available_actions
@@ -127,27 +128,20 @@ class ActTaken(OutputModel):
     waits: bool
 
 
-class ActionEndpoints:
+class ActionEndpoints(FirmEndpoints):
     """The handlers of /v1/trades/{name}/acts, which list the available actions and take one."""
 
-    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
-        self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
+    path, bytes_max = PATH, BYTES_MAX
 
-    def endpoints(self) -> tuple[Endpoint, ...]:
-        """Return the GET and POST endpoints."""
-        seconds = 2 * self._seconds_max + 1
-        return (
-            Endpoint(PATH, Permission.INSTITUTION, self._offered, seconds),
-            Endpoint(PATH, Permission.INSTITUTION, self._act, seconds, BYTES_MAX),
-        )
-
-    async def _offered(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         parse_query(call, NoParameters)
         name, own = call.names["name"], with_right_to_act(rights)
         found = await self._questions.ask(lambda view: _acts_of(view, own, name))
         return json_response(_there(found))
 
-    async def _act(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         name, own = call.names["name"], with_right_to_act(rights)
         wanted = parse_body(call, ActWanted)
         if bool(wanted.act) is (wanted.seen is not None):
@@ -173,7 +167,7 @@ async def dispatch(
 ) -> ActionResponse:
     """Run an action handler for a client. Raises HttpError for a request that sends nothing at all."""
     person = User(
-        name=f"client {rights.client}",
+        name=f"{CLIENT_LOGIN}{rights.client}",
         full_name=rights.client,
         rights=with_right_to_act(rights),
         roles=frozenset({PageRole.ACT}),

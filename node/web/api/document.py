@@ -195,7 +195,7 @@ OPERATIONS = (
         "propose_fund",
         "post",
         "/v1/funds",
-        "Add, change or close a fund, or preview that. A colleague approves it on the page.",
+        "Add, change or close a fund, or preview that. Two people approve it on the page.",
         {202: FundEffect, 200: FundEffect},
         takes=FundRequest,
         refuses=(404, 408, 409, 413, 415),

@@ -6,6 +6,7 @@ from http import HTTPStatus
 from typing import Annotated, Final
 
 from pydantic import BaseModel, ConfigDict, Field
+from typing_extensions import override
 
 from adapters.bounded_problem import build_problem
 from adapters.links.http.call import (
@@ -19,18 +20,16 @@ from adapters.links.http.call import (
 from canonical.problems import Rule
 from canonical.settlement.standing_details import StandingDetail
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.funds.directory import FundDirectory, list_investors
 from node.pipeline.funds.records import Fund, FundChange
 from node.pipeline.settlement.ssi import find_ssis, list_pending_changes
 from node.reporting.inspection.store_reader import StoreReader
 from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.fund_changes import FundRequest, draft_change, list_custodians
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import BYTES_MAX, dispatch
-from node.web.api.endpoints import Endpoint
-from node.web.api.query_runner import QueryRunner
+from node.web.api.firm_endpoints import FirmEndpoints
 from node.web.audit_trail.changes import compare_details, compare_fund
 from node.web.audit_trail.models import AuditChange
 
@@ -81,35 +80,31 @@ class TouchedItem(OutputModel):
 class FundEffect(OutputModel):
     """The values that a change alters, and the fund's open trades and live instructions.
 
-    waits: the change is proposed, and a colleague has to approve it on the page.
+    waits: the change is proposed, and two people have to approve it on the page. drop_copies: the third
+    parties that get copies of its trades, if the fund is new or changes custodian and your firm has any.
     """
 
     changes: tuple[AuditChange, ...]
     open_trades: tuple[TouchedItem, ...]
     instructions: tuple[TouchedItem, ...]
     waits: bool = False
+    drop_copies: tuple[str, ...] | None = None
 
 
-class FundEndpoints:
+class FundEndpoints(FirmEndpoints):
     """The handlers of /v1/funds."""
 
-    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
-        self._questions, self._desk, self._seconds = questions, desk, 2 * seconds_max + 1
+    path, bytes_max = PATH, BYTES_MAX
 
-    def endpoints(self) -> tuple[Endpoint, ...]:
-        """Return the GET and POST endpoints."""
-        return (
-            Endpoint(PATH, Permission.INSTITUTION, self._list, self._seconds),
-            Endpoint(PATH, Permission.INSTITUTION, self._propose, self._seconds, BYTES_MAX),
-        )
-
-    async def _list(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         query = parse_query(call, FundsQuery)
         return json_response(
             await self._questions.ask(lambda view: load_funds(view, rights.institution, query))
         )
 
-    async def _propose(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         request, firm = parse_body(call, FundRequest), rights.institution
         change, ssis, errors = await self._questions.ask(lambda view: draft_change(view, firm, request))
         if errors:
@@ -142,7 +137,7 @@ def load_funds(view: StoreReader, firm: str, query: FundsQuery, investor: str = 
         funds=tuple(found[query.offset : end]),
         pending=tuple(
             PendingFund(id=name, person=proposed.full_name or proposed.person, fund=one.fund)
-            for name, proposed, _ in list_pending_changes(view.connection, firm)
+            for name, proposed, *_ in list_pending_changes(view.connection, firm)
             for one in proposed.funds or ()
         ),
         custodians=tuple(one.name for one in list_custodians(view, firm)),
@@ -170,4 +165,19 @@ def describe_effect(
         )
         for one in impact.instructions
     )
-    return FundEffect(changes=tuple(changes), open_trades=tuple(trades), instructions=tuple(instructions))
+    return FundEffect(
+        changes=tuple(changes),
+        open_trades=tuple(trades),
+        instructions=tuple(instructions),
+        drop_copies=_list_copy_receivers(view, firm, funds),
+    )
+
+
+def _list_copy_receivers(view: StoreReader, firm: str, funds: Sequence[FundChange]) -> tuple[str, ...] | None:
+    """Name the receivers of drop copies, which the provider's files decide whoever the custodian is."""
+    moved = (one for one in funds if one.before is None or one.before.custodian != one.fund.custodian)
+    codes = {one.fund.account.code for one in moved}
+    own = (one for one in view.settings.clients if one.institution == firm)
+    parties = [one for one in own if one.drop_copy and (one.copies or one.result)]
+    names = tuple(one.name for one in parties if not one.funds or codes.intersection(one.funds))
+    return names if codes and parties else None

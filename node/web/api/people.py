@@ -5,6 +5,8 @@ from datetime import datetime
 from http import HTTPStatus
 from typing import Final, Literal
 
+from typing_extensions import override
+
 from adapters.clock import epoch_microseconds
 from adapters.links.http.call import (
     HttpRequest,
@@ -17,17 +19,15 @@ from adapters.links.http.call import (
 from node.consortium.network_state.ledger_time import from_microseconds, to_microseconds
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.people_records import PeopleAction, list_people_records
-from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
+from node.pipeline.clients.permissions import AccessRights, PageRole
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.breaks.queue_item_builder import QueueItemBuilder
 from node.reporting.breaks.queue_models import QueueCause, QueuedProposal, QueueItem
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.people_requests import PersonWanted
 from node.web.api.actions import dispatch
-from node.web.api.endpoints import Endpoint
+from node.web.api.firm_endpoints import FirmEndpoints
 from node.web.api.operation import ApiOperation
 from node.web.api.parameters import NoParameters
-from node.web.api.query_runner import QueryRunner
 from node.web.users.people_changes import PeopleChange, list_people_changes
 from node.web.users.roster import Roster
 from node.web.users.roster_entry import RosterEntry
@@ -83,25 +83,18 @@ PEOPLE_OPERATIONS: Final = (
 )
 
 
-class PeopleEndpoints:
+class PeopleEndpoints(FirmEndpoints):
     """The handlers of /v1/people. A token can propose a change, but never approve one."""
 
-    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
-        self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
+    path, bytes_max = PATH, BYTES_MAX
 
-    def endpoints(self) -> tuple[Endpoint, ...]:
-        """Return the GET and POST endpoints."""
-        seconds = 2 * self._seconds_max + 1
-        return (
-            Endpoint(PATH, Permission.INSTITUTION, self._list, seconds),
-            Endpoint(PATH, Permission.INSTITUTION, self._propose, seconds, BYTES_MAX),
-        )
-
-    async def _list(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         parse_query(call, NoParameters)
         return json_response(await self._load(rights.institution))
 
-    async def _propose(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         wanted = parse_body(call, PersonWanted)
         response = await dispatch(self._desk, rights, "propose people", wanted.model_dump(mode="json"))
         if cause := response.more.get("cause"):

@@ -53,11 +53,14 @@ class ApprovalItems:
                 )
         for deed in list_upload_proposals(view, institution, today):
             yield _build_item(builder, _name_proposal(deed, UPLOAD_ACTION), deed.at, deed.words)
-        for name, proposed, _ in list_pending_changes(view.connection, institution):
+        for name, proposed, _, endorsement in list_pending_changes(view.connection, institution):
             full_name, funds = proposed.full_name or proposed.person, proposed.funds
             act, reference = ("fund", funds[0].fund.account.code) if funds else (SSI_ACTION, "SSI")
             proposal = QueuedProposal(id=name, act=act, person=proposed.person, full_name=full_name)
             item = _build_item(builder, proposal, proposed.at, reference)
+            if endorsement is not None:  # it is no longer for that user to approve
+                by = endorsement.model_dump(include={"person", "full_name"})
+                item = item.model_copy(update={"proposal": proposal.model_copy(update=by)})
             yield item.model_copy(update={"link": f"/settings/funds/change?id={name}"}) if funds else item
         yield from _list_rule_changes(builder, today)
 

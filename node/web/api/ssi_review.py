@@ -1,5 +1,6 @@
 """Describe a change of SSIs in advance: the difference, and the trades and instructions touched."""
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import cached_property
@@ -21,6 +22,7 @@ from node.reporting.trade_index.cash_flows import read_funds
 from node.reporting.trade_index.change_impact import ChangeImpact, ChangeScope, find_impact
 
 AFFECTED_MAX: Final = 200
+_DATE: Final = re.compile(r"\d{1,4}/\d\d?/\d{1,4}|\d\d?-[A-Z][a-z]{2}|[A-Z][a-z]{2}-\d\d|\d+月\d+日")
 
 
 class SsiValue(OutputModel):
@@ -55,11 +57,15 @@ class AffectedTrade(OutputModel):
 
 
 class SsiReview(OutputModel):
-    """The effect of a change of SSIs. affected: the first 200 of affected_count, live instructions first."""
+    """The effect of a change of SSIs. affected: the first 200 of affected_count, live instructions first.
+
+    suspect_values: changes that a spreadsheet makes by itself, such as lost leading zeros.
+    """
 
     differences: tuple[SsiDifference, ...]
     affected: tuple[AffectedTrade, ...]
     affected_count: int
+    suspect_values: tuple[SsiValue, ...] = ()
 
 
 class SsiReviewer:
@@ -84,8 +90,11 @@ class SsiReviewer:
         if changes:
             affected += sorted(self._list_instructions(after), key=lambda one: one.state != "live")
             affected += self._list_trades(after)
+        differences = tuple(self._compare(one, after) for one in changes)
+        suspect = (value for one in differences for value in one.fields if _is_suspect(value))
         return SsiReview(
-            differences=tuple(self._compare(one, after) for one in changes),
+            differences=differences,
+            suspect_values=tuple(dict.fromkeys(suspect)),
             affected=tuple(affected[:AFFECTED_MAX]),
             affected_count=len(affected),
         )
@@ -145,6 +154,16 @@ class SsiReviewer:
                 (trade, sorted({key.partition(":")[2] for one in sides for key in one.nets}) or [""])
             )
         return found
+
+
+def _is_suspect(value: SsiValue) -> bool:
+    """Return whether a code has lost its leading zeros or its digits after the 15th, or has become a date."""
+    before, after = value.before, value.after
+    if not (before and after) or before == after:
+        return False
+    digits = before.lstrip("0")
+    is_number = before.isdecimal() and after in (digits, digits[:15].ljust(len(digits), "0"))
+    return is_number or bool(_DATE.fullmatch(after) and not _DATE.fullmatch(before))
 
 
 def _choose(book: SsiBook, traded: Traded) -> object:

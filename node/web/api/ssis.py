@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final
 from zoneinfo import ZoneInfo
 
 from pydantic import ConfigDict, Field
+from typing_extensions import override
 
 from adapters.clock import current_time
 from adapters.links.http.call import (
@@ -22,19 +23,17 @@ from canonical.settlement.standing_details import StandingDetail
 from node.consortium.encryption.document import TEXT_BYTES_MAX
 from node.core.base.list_files import FAULTS_MAX, ListRow
 from node.core.base.output_model import OutputModel
-from node.pipeline.clients.permissions import AccessRights, Permission
+from node.pipeline.clients.permissions import AccessRights
 from node.pipeline.settlement.ssi import DETAILS_MAX, list_pending_changes, list_ssis
 from node.pipeline.settlement.ssi_input import format_ssi
 from node.pipeline.settlement.ssi_merge import MergedSsis, SsiFault, select_current
 from node.reporting.breaks.bilingual_text import words
 from node.reporting.inspection.store_reader import StoreReader
-from node.web.action_handlers.dispatcher import ActionDispatcher
 from node.web.action_handlers.protocol import ActionStatus
 from node.web.api.actions import dispatch
-from node.web.api.endpoints import Endpoint
+from node.web.api.firm_endpoints import FirmEndpoints
 from node.web.api.operation import ApiOperation
 from node.web.api.parameters import NoParameters
-from node.web.api.query_runner import QueryRunner
 from node.web.api.ssi_review import SsiReview, SsiReviewer
 
 PATH: Final = "/v1/ssis"
@@ -99,7 +98,7 @@ SSI_OPERATIONS: Final = (
         "propose_ssis",
         "post",
         PATH,
-        "Preview or propose changes to your SSIs. A person approves them on the page.",
+        "Preview or propose changes to your SSIs. Two people approve them on the page.",
         {200: SsiReview},
         takes=SsisWanted,
         refuses=(404, 408, 409, 413, 415),
@@ -107,25 +106,18 @@ SSI_OPERATIONS: Final = (
 )
 
 
-class SsiEndpoints:
+class SsiEndpoints(FirmEndpoints):
     """The handlers of /v1/ssis."""
 
-    def __init__(self, questions: QueryRunner, desk: ActionDispatcher, seconds_max: float) -> None:
-        self._questions, self._desk, self._seconds_max = questions, desk, seconds_max
+    path, bytes_max = PATH, BYTES_MAX
 
-    def endpoints(self) -> tuple[Endpoint, ...]:
-        """Return the GET and POST endpoints."""
-        seconds = 2 * self._seconds_max + 1
-        return (
-            Endpoint(PATH, Permission.INSTITUTION, self._list, seconds),
-            Endpoint(PATH, Permission.INSTITUTION, self._propose, seconds, BYTES_MAX),
-        )
-
-    async def _list(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _get(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         parse_query(call, NoParameters)
         return json_response(await self._questions.ask(lambda view: _load(view, rights.institution)))
 
-    async def _propose(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
+    @override
+    async def _post(self, call: HttpRequest, rights: AccessRights) -> HttpResponse:
         parse_query(call, NoParameters)
         wanted = parse_body(call, SsisWanted)
         merged, review = await self._questions.ask(lambda view: _review(view, rights.institution, wanted))

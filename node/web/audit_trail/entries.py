@@ -8,6 +8,7 @@ from adapters.clock import epoch_microseconds
 from canonical.message import Cancellation
 from node.consortium.network.act import AgreeRules
 from node.consortium.network_state.ledger_time import from_microseconds
+from node.core.base.identity import CLIENT_LOGIN
 from node.core.store.store import fetch_all
 from node.pipeline.history.own_references import find_original_reference, is_generated
 from node.pipeline.history.pending_submissions import find_pending_by_name
@@ -40,7 +41,6 @@ from node.web.uploads.approval import WHOLE_UPLOAD
 from node.web.uploads.saved_layouts import RESET_ACTION
 
 CHANGES_MAX: Final = 5_000  # a page ends after the entry that exceeds them
-_CLIENT: Final = "client "  # begins the login of a system that acts through the API
 
 
 def load_audit_page(view: StoreReader, index: TradeIndex, institution: str, search: AuditSearch) -> AuditPage:
@@ -82,13 +82,18 @@ def _ssi_entry(view: StoreReader, record: SsiRecord, position: int | None) -> Au
     answer, outcome = record.change.answer, AuditOutcome.AWAITING_APPROVAL
     if answer is not None:
         outcome = AuditOutcome.DONE if answer.approves else AuditOutcome.REJECTED
+    changes = list(compare_ssis(record.change, record.earlier))
+    if first := record.change.endorsement:
+        changes.append(
+            AuditChange(field="ssi_first_approver", before="", after=first.full_name or first.person)
+        )
     return AuditEntry(
         action="fund" if record.change.proposed.funds else "ssi",
         outcome=outcome,
         by=_step(view, record.change.proposed, position),
         approved=_step(view, answer, None) if answer is not None and answer.approves else None,
         rejected=_step(view, answer, None) if answer is not None and not answer.approves else None,
-        changes=tuple(compare_ssis(record.change, record.earlier)),
+        changes=tuple(changes),
     )
 
 
@@ -150,7 +155,11 @@ def _action_entry(view: StoreReader, action: UserAction, position: int | None) -
     return AuditEntry(
         action="upload" if is_upload else action.act,
         outcome=AuditOutcome.DONE if sent else _unsent_outcome(view, action, decision, position),
-        channel="api" if action.person.startswith(_CLIENT) else "bulk" if action.about == "bulk" else "page",
+        channel="api"
+        if action.person.startswith(CLIENT_LOGIN)
+        else "bulk"
+        if action.about == "bulk"
+        else "page",
         by=_step(view, action, position).model_copy(update={"comment": ""} if is_upload else {}),
         approved=answer if is_approved else None,
         rejected=None if is_approved else answer,

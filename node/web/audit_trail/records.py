@@ -160,7 +160,7 @@ def _ssi_changes(view: StoreReader, institution: str, wanted: _Filter, before: i
     positions: dict[str, int] = dict(fetch_all(view.connection, query, institution))
     every, found = list_ssi_changes(view.connection, institution), list[AuditRecord]()
     for place, change in enumerate(every):
-        steps = (one for one in (change.proposed, change.answer) if one is not None)
+        steps = (one for one in (change.proposed, change.endorsement, change.answer) if one is not None)
         if positions[change.id] < before and any(wanted.fits(s.full_name, s.person, s.at) for s in steps):
             found.append(AuditRecord(positions[change.id], SsiRecord(change, every[:place])))
     return sorted(found, key=lambda one: -(one.position or 0))

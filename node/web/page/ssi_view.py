@@ -78,7 +78,7 @@ class SsiRow:
 class PendingSsiChange:
     """An SSI change that awaits approval. at: in market time. unknown: the codes that name no fund."""
 
-    id: str
+    change: SsiChange
     person: str
     at: datetime
     review: SsiReview
@@ -163,13 +163,17 @@ def _build_row(reviewer: SsiReviewer, detail: StandingDetail, change: SsiChange)
         hashlib.sha256(canonical_bytes(detail)).hexdigest()[:16],
         detail.is_end,
         bool(reviewer.funds.list_unknown([detail])),
-        tuple(one.full_name or one.person for one in (change.proposed, change.answer) if one is not None),
+        tuple(
+            one.full_name or one.person
+            for one in (change.proposed, change.endorsement, change.answer)
+            if one is not None
+        ),
     )
 
 
 def _build_pending(reviewer: SsiReviewer, one: SsiChange, reader: Viewer, zone: ZoneInfo) -> PendingSsiChange:
     return PendingSsiChange(
-        id=one.id,
+        change=one,
         person=one.proposed.full_name or one.proposed.person,
         at=from_microseconds(one.proposed.at).astimezone(zone),
         review=reviewer.review(one.proposed.details),

@@ -1,5 +1,6 @@
 """The signed-in user of the web page."""
 
+from node.core.base.identity import CLIENT_LOGIN
 from node.core.base.output_model import OutputModel
 from node.pipeline.clients.permissions import AccessRights, PageRole, Permission
 from node.web.users.files import Language
@@ -21,7 +22,7 @@ class User(OutputModel):
     @property
     def is_client(self) -> bool:
         """Whether this stands for a system that uses the API. No login has a space."""
-        return self.name.startswith("client ")
+        return self.name.startswith(CLIENT_LOGIN)
 
     def may(self, right: Permission) -> bool:
         """Return whether the user has a right."""

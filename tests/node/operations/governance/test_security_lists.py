@@ -32,6 +32,7 @@ from node.consortium.setup.cards import SetupError
 from node.consortium.setup.node_folder import write_toml
 from node.core.rules.needed_version import find_version_problem
 from node.operations.governance.master_files import load_member_votes
+from node.operations.governance.master_lists import read_securities
 from node.pipeline.contracts.identity import contract_id
 
 DAY = date(2026, 11, 20)
@@ -203,3 +204,9 @@ def test_new_rules_wait_for_matching_5(document: dict[str, object], key: str):
 def test_names_by_language():
     assert (JGB.name_in("en"), JGB.name_in("ja")) == ("JGB 2030", "利付国債")
     assert Security(isin=ISIN, name="利付国債").name_in("en") == "利付国債"
+
+
+def test_a_vendors_list_is_pointed_to_the_import(tmp_path: Path):
+    (path := tmp_path / "vendor.csv").write_text("ISIN,Ticker\nGB00BH4HKS39,VOD\n")
+    with pytest.raises(SetupError, match="yakujo securities import"):
+        read_securities(path)

@@ -1,5 +1,6 @@
 """A message with an unknown code waits, and then goes on once and in order, or is rejected for good."""
 
+import asyncio
 import re
 import shutil
 from pathlib import Path
@@ -258,13 +259,15 @@ async def test_unknown_securities_are_shown_to_the_operator_and_go_on_after_an_i
         assert (len(submitted(node)), rejected(node)) == (3, [])
 
 
-@pytest.mark.parametrize("is_one_file", [False, True])
+@pytest.mark.parametrize("at_once", [False, True])
 @pytest.mark.parametrize("second", [broker_cancellation, amended])
-async def test_a_resend_does_not_revive_a_superseded_message(scene: Scene, second, *, is_one_file: bool):
+async def test_a_resend_does_not_revive_a_superseded_message(scene: Scene, second, *, at_once: bool):
     node, first, then = scene.sp1, in_new_fund(report("B-1")), second("B-2", "B-1")
     async with running(scene):
-        for number, raw in enumerate((first + then, first) if is_one_file else (first, then, first)):
-            await node.arrives("broker", raw, f"file-{number}")
+        for number, batch in enumerate(([first, then], [first]) if at_once else ([first], [then], [first])):
+            await asyncio.gather(
+                *(node.arrives("broker", raw, f"{number}-{n}") for n, raw in enumerate(batch))
+            )
             await scene.settled()
         await add_fund(scene, node)
         await restart(node, "lost")

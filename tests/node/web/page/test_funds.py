@@ -153,7 +153,10 @@ async def test_only_a_second_person_of_the_firm_approves(scene: Scene, firms: di
         assert (await firm.node.desk.handle_as(who, "answer details", answer)).told == status
     assert (await firm.clerk.post(f"{PATH}/answer", **answer)).status == 403
     assert (await firm.approver.post(PATH, code="P3", is_new="Y")).status == 403
-    assert await approve(firm, pending["P1"]) == "done"
+    assert [await approve(firm, pending["P1"]) for _ in range(2)] == ["proposed", "forbidden"]
+    assert "First approver" in (await firm.clerk.get(f"{PATH}/change?id={pending['P1']}")).text
+    second = person("sato", INVESTOR, "approve")
+    assert (await firm.node.desk.handle_as(second, "answer details", answer)).told == "done"
     assert await approve(firm, pending["P2"]) == "changed"
     assert "already identifies fund P1" in (await firm.approver.get(f"{PATH}/change?id={pending['P2']}")).text
 
@@ -186,3 +189,16 @@ async def test_the_form_marks_a_wrong_field(firms: dict[str, Desk], field: str, 
     form = {"is_new": "Y", "code": "X1", "custodian": "first", "ssi_since": "2026-01-01", field: text}
     shown = await firms[INVESTOR].clerk.post(PATH, **form)
     assert re.findall(r'id="(\w+)-wrong"', shown.text) == [field]
+
+
+async def test_settings_opens_the_first_section(firms: dict[str, Desk]):
+    assert (await firms[INVESTOR].clerk.get("/settings")).to == PATH
+
+
+async def test_the_effect_names_the_receivers_of_drop_copies(firms: dict[str, Desk], monkeypatch):
+    firm, new = firms[INVESTOR], {"is_new": True, "custodian": "first", "dry_run": True}
+    update = {"name": "bank", "result": "MT509", "funds": ("D1",)}
+    bank = next(one for one in firm.node.clients if one.name == "first").model_copy(update=update)
+    monkeypatch.setattr(firm.node, "clients", (*firm.node.clients, bank))
+    for code, expected in (("D1", ["bank"]), ("D2", [])):
+        assert (await call_api(firm, {"account": {"code": code}, **new}))["drop_copies"] == expected

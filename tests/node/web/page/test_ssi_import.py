@@ -10,6 +10,7 @@ import pytest_asyncio
 from acting_firms import Desk, firms
 from custodians import custodian_settings
 from instructed_custodians import status, told
+from managed_funds import list_pending
 from memory_ledger import MemoryLedger
 from messages import fix
 from network_setup import BROKER, INVESTOR, RIVAL, SERVED, founded
@@ -97,6 +98,27 @@ async def test_an_export_imports_unchanged_and_stays_with_its_firm(firms: dict[s
         assert (await api(firm, INVESTOR))["pending"] == pending
 
 
+async def test_one_person_with_a_token_changes_no_ssi(firms: dict[str, Desk]):
+    firm, row = firms[INVESTOR], SSI | {"account": "F2", "market": "US"}
+    await api(firm, INVESTOR, ssis=[row])
+    answer = {"change": list_pending(firm.node)[-1], "approves": "Y"}
+    for expected in ("proposed", "forbidden"):
+        assert (await firm.approver.post("/settlement/answer", **answer)).to.endswith(expected)
+    assert row not in (await api(firm, INVESTOR))["ssis"]
+    for path in ("/settlement", "/audit"):
+        assert "First approver" in (await firm.clerk.get(path)).text
+    await firm.node.desk.handle_as(person("sato", INVESTOR, "approve"), "answer details", answer)
+    assert row in (await api(firm, INVESTOR))["ssis"]
+
+
+async def test_the_review_warns_of_an_account_that_a_spreadsheet_has_altered(firms: dict[str, Desk]):
+    for account, warns in (("00111", False), ("111", True), ("1-2", False), ("2-Jan", True)):
+        review = await change(
+            firms[INVESTOR], SSI | {"account": "F2", "market": "GB", "safekeeping": account}
+        )
+        assert ("A spreadsheet may have altered it" in review) is warns
+
+
 async def test_a_contradicted_instruction_is_kept_or_replaced(scene: Scene, firms: dict[str, Desk]):
     firm = firms[INVESTOR]
     for node, client, write in ((scene.sp1, "broker", report), (scene.sp2, "fix", allocation)):
@@ -138,6 +160,7 @@ async def test_a_contradicted_instruction_is_kept_or_replaced(scene: Scene, firm
         ({"account": "F9", "agent": "OTHRJPJT"}, "details_fault_unknown_fund"),
         ({"market": "US"}, "details_fault_empty"),
         ({"market": "US", "remove": "yes"}, "details_fault_nothing_to_remove"),
+        ({"market": "uk", "place": "CRSTGB22"}, "details_wrong_market"),
         ({"remove": "perhaps"}, "details_wrong_remove"),
     ],
 )
