@@ -88,7 +88,7 @@ class Terms(Canonical):
     matching_model: always None before matching/3: older nodes do not know the field.
     transaction_type: always None before matching/4. bond: always None before matching/5.
     From matching/6 on, venue is only where the trade was executed, and listing_market where the security is
-    listed (FIX 207). per_piece: a bond is counted and priced by the piece, not by face amount.
+    listed (FIX 207). per_piece: the quantity is stated in units, not as a face amount, even for a bond.
     security_terms: set by the sender's node from its cross-reference, unless the members have voted a kind.
     """
 

@@ -37,7 +37,7 @@ from canonical.contracts.matching.v4 import reminding as reminding_v4
 from canonical.contracts.matching.v5 import contract as matching_v5
 from canonical.contracts.matching.v5 import records as records_v5
 from canonical.contracts.matching.v6 import contract as matching_v6
-from canonical.contracts.matching.v6 import erasure, reminders, side
+from canonical.contracts.matching.v6 import erasure, pending, reminders, side
 from canonical.contracts.state import View
 from canonical.market import Market
 from canonical.message import Reminder
@@ -162,5 +162,6 @@ RECORDS: dict[str, type[Canonical]] = {
         records_v5.AgreedSecurity,
         side.History,
         side.Revision,
+        pending.Requests,
     )
 }

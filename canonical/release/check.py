@@ -73,7 +73,8 @@ class ReleaseCheck:
         stated = (one.block for role in Role for one in self._evidence.list_statements(role))
         summed = map(self._evidence.sum_single_funds, Role)
         blocks = [one for one in chain(stated, summed) if one is not None] or [self._record.block]
-        blocks += [self._record.block] if self._is_unstated else []
+        is_resized = self._rules.follows_amendments and self._evidence.has_agreed_cancellation()
+        blocks += [self._record.block] if self._is_unstated or is_resized else []
         parts = [part.figures for part in self._record.parts]
         others = self._evidence.list_stepped_out()
         own = [(one.quantity, one.price.value) for one in parts]

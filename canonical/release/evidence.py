@@ -12,6 +12,7 @@ from canonical.message import (
     AllocationResponse,
     BlockResponse,
     CalculationRequest,
+    Cancellation,
     ChangeResponse,
     Confirmation,
     ExecutionNotice,
@@ -118,8 +119,11 @@ class Evidence:
     def list_amendments(self) -> list[Statement]:
         """List the replacing statements in force that the counterparty has accepted or crossed."""
         in_force = {key: one for each in (self._block, *self._funds.values()) for key, one in each.items()}
+        cancelling = {role for role, kind, _ in self._messages if kind is Kind.CANCELLATION}
         replacing = [
-            (key[0], one) for key, one in in_force.items() if isinstance(one, Statement) and one.replaces
+            (key[0], one)
+            for key, one in in_force.items()
+            if isinstance(one, Statement) and (one.replaces or (one.block is None and key[0] in cancelling))
         ]
         days = {(role, one.terms.settlement_date) for role, one in replacing}
         return [
@@ -129,6 +133,19 @@ class Evidence:
             if other is not role
             and ((other, one.reference) in self._acceptances or (other, one.terms.settlement_date) in days)
         ]
+
+    def has_agreed_cancellation(self) -> bool:
+        """Return whether a cancellation was accepted or crossed, so that a stated block may be outdated."""
+        cancellations = {
+            (key[0], key[2]) for key, one in self._messages.items() if isinstance(one, Cancellation)
+        }
+        return {role for role, _ in cancellations} == set(Role) or any(
+            (role, one.answers) in cancellations
+            for key, one in self._messages.items()
+            if isinstance(one, _Response) and (one.affirmed if isinstance(one, Affirmation) else one.agreed)
+            for role in Role
+            if role is not key[0]
+        )
 
     def rests_on_consents(self) -> bool:
         """Return whether consents have replaced every message that stated the whole block."""

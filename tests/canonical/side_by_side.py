@@ -354,6 +354,13 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         (p.statuses[0] == "MISM" and p.is_rejected("answer that first")) or p.is_rejected("other funds")
     ),
     "amendment by message": amends_one_message,
+    "several requests": lambda p: p.request is not None and p.statuses == ("rejection", "CREQ"),
+    "cancelled fund": lambda p: (
+        p.request is not None
+        and p.request.messages[0].kind is Kind.CANCELLATION
+        and p.statuses[0] in ("PEND", "MISM")
+        and p.statuses[1] == "MAGR"
+    ),
     "lower quantity": lowers_only_fund,
     "cancellation after adoption": cancels_after_adoption,
     "routine affirmation": lambda p: (

@@ -251,7 +251,7 @@ def test_a_confirmation_that_repeats_an_agreed_report_stands_for_its_fund():
         desk.broker(confirmation=f"C{number}", block=False, funds=[fund])
     assert nets(desk.amend("C1", "B 400 commission=0")) == [600_660, 400_000]
     desk.broker(cancellation="X", cancels="C0")
-    assert desk.investor(change_response="S", answers="X", agreed=True).status == "PEND"
+    assert nets(desk.investor(change_response="S", answers="X", agreed=True)) == [400_000]
 
 
 def test_cancelling_another_fund_is_no_consent():
@@ -259,7 +259,7 @@ def test_cancelling_another_fund_is_no_consent():
     desk.agree_singly(FUNDS, has_notice=True)
     desk.broker(cancellation="X", cancels="C0")
     assert "other funds" in desk.investor(cancellation="Y", cancels="K", account="B").problems[0].text
-    assert desk.investor(cancellation="Z", cancels="K", account="A").status == "PEND"
+    assert nets(desk.investor(cancellation="Z", cancels="K", account="A")) == [400_440]
 
 
 def test_equal_isins_decide_whatever_the_local_codes():
@@ -416,8 +416,8 @@ def test_a_condition_lasts_while_a_party_states_it_itself(own: str):
     assert play(steps).agreed.parts[0].conditions == (stamped if own else None)
 
 
-def test_a_second_request_is_advised_to_wait():
-    steps = [*SINGLES, single("K2", "A 600 tax=0", replaces="K"), single("L2", "B 400 tax=0", replaces="L")]
+def test_a_second_request_about_one_message_is_advised_to_wait():
+    steps = [*SINGLES, single("K2", "A 600 tax=0", replaces="K"), single("K3", "A 600 tax=1", replaces="K")]
     assert "K2 waits for the other side's consent: send this again" in play(steps).problems[0].text
 
 

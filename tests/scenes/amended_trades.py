@@ -212,8 +212,8 @@ CORRECTIONS: dict[str, list[Step]] = {
     "another fund's confirmation leaves a cancellation pending": [
         *ACCEPTED,
         cancel("broker", "K"),
-        single("L2", "B 400", replaces="L").gives("rejection", *AMENDED),
-        answer("manager", "XK").gives("PEND"),
+        single("L2", "B 400", replaces="L"),
+        answer("manager", "XK").gives("MAGR", 400_440),
     ],
     **{
         f"consent lowers the quantity of {name}": [
@@ -279,18 +279,49 @@ CORRECTIONS: dict[str, list[Step]] = {
         figures("J2", ["A 700", "B 300"], replaces="J"),
         answer("broker", "J2"),
         cancel("broker", "K"),
-        cancel("broker", "L").gives("rejection", 700_770, 300_330),
+        cancel("broker", "L").gives("CREQ", 700_770, 300_330),
         single("K2", "A 700").gives("MAGR", 700_770, 300_330),
         single("L2", "B 300").gives("MAGR", 700_770, 300_330),
     ],
-    "a fund that both have cancelled needs a new allocation": [
+    "a fund that both have cancelled is stated anew by both": [
         mt515("C", "A 600"),
         mt515("D", "B 400"),
         *ACCEPTED[3:],
         cancel("broker", "C"),
         answer("manager", "XC").gives("MAGR", 400_440),
         mt515("C2", FREE_A[0]),
-        figures("I", FREE_A[:1], quantity="600").gives("MAGR", 600_000),
+        figures("I", FREE_A[:1], quantity="600").gives("MAGR", 400_440, 600_000),
+    ],
+    "a cancelled fund is confirmed anew": [
+        *SINGLES,
+        cancel("broker", "L"),
+        answer("manager", "XL").gives("MAGR", 600_660),
+        single("L2", FREE_B[1]).gives("CREQ", 600_660),
+        answer("manager", "L2").gives("MAGR", 600_660, 400_000),
+    ],
+    "a cancelled fund is allocated anew": [
+        *CONSENTED[:2],
+        Step("manager", [{"cancellation": "X", "cancels": "J", "account": "B"}]),
+        answer("broker", "X").gives("MAGR", 600_660),
+        figures("I", ["B 400"], quantity="400").gives("CREQ", 600_660),
+        answer("broker", "I").gives("MAGR", *USUAL),
+    ],
+    "only the request that has consent is carried out": [
+        *SINGLES,
+        single("K2", FREE_A[0], replaces="K"),
+        cancel("broker", "L"),
+        answer("manager", "XL", agreed=False).gives("CREQ", *USUAL),
+        answer("manager", "K2").gives("MAGR", *AMENDED),
+    ],
+    "a cancellation refuses the counterparty's amendment": [
+        *CONSENTED[:3],
+        cancel("manager", "J").gives("CREQ", *USUAL),
+        answer("broker", "XJ").gives("CANA"),
+    ],
+    "an order's second block is confirmed singly": [
+        *ONE_FUND,
+        single("L", "A 1000", price="1100"),
+        figures("I", ["A 1000"], price="1100").gives("MAGR", 1_101_210),
     ],
     "equal confirmations need no second consent": [
         *ACCEPTED,
@@ -408,7 +439,7 @@ CORRECTIONS: dict[str, list[Step]] = {
         figures("J2", FREE_B[1:], replaces="J", quantity="400"),
         answer("broker", "J2").gives("MAGR", 600_000, 400_000),
         cancel("manager", "I"),
-        answer("broker", "XI").gives("PEND"),
+        answer("broker", "XI").gives("MAGR", 400_000),
         report("S3", FREE_B[1:], replaces="S2", quantity="400").gives("MAGR", 400_000),
     ],
     "both parties amend single funds in turn": [

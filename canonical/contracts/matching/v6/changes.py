@@ -3,7 +3,8 @@
 A request is an ordinary replacement, cancellation or adoption. It is filed, and has no effect until consent.
 """
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 from canonical.contracts.matching.v6.admission import (
     COUNTERPARTY,
@@ -11,7 +12,6 @@ from canonical.contracts.matching.v6.admission import (
     RejectedError,
     ResponseMessage,
     StatementMessage,
-    build_source,
     is_acceptance,
     reject,
 )
@@ -22,21 +22,39 @@ from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.figures import select_amounts
 from canonical.contracts.matching.v6.lifecycle import Event, Phase
 from canonical.contracts.matching.v6.pairing import is_same_deal
+from canonical.contracts.matching.v6.pending import (
+    REQUESTS_MAX,
+    Request,
+    list_agreed_sides,
+    list_requests,
+    list_sources,
+    list_withdrawn,
+    merge_changes,
+    read_as_replacement,
+    select_changes,
+    store_requests,
+)
 from canonical.contracts.matching.v6.processing import ConsentNeededError, Effects, Processor
 from canonical.contracts.matching.v6.restatement import Funds, collect_changed, digest_details, read_funds
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
+from canonical.contracts.matching.v6.single_changes import (
+    find_cancelled_fund,
+    follow_funds,
+    is_outdated,
+    is_removed,
+    renew_repetition,
+)
 from canonical.contracts.matching.v6.single_funds import total_broker_blocks
 from canonical.contracts.matching.v6.statement import collect_accounts, read_statement
 from canonical.contracts.matching.v6.storage import (
     Change,
     Values,
     account_key,
-    change_key,
     discard,
     security_key,
 )
-from canonical.contracts.matching.v6.supersession import collect_cancelling, expect_funds, note_restatement
+from canonical.contracts.matching.v6.supersession import note_restatement
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.encoding import digest
 from canonical.message import CalculationRequest, Cancellation, ChangeResponse, Role, TrustBankAffirmation
@@ -53,7 +71,30 @@ class ChangeHandler:
     context: Context
     effects: Effects
 
-    def request(self, side: TradeSide, messages: list[AdmittedMessage]) -> None:
+    def state_anew(self, messages: list[AdmittedMessage]) -> bool:
+        """File a new message about a cancelled fund as an amendment. Return False for other entries."""
+        book, stated = self.book, [one.message for one in messages]
+        role = messages[0].source.author
+        sides = list_agreed_sides(book, role, stated)
+        if not sides or any(book.register.list_records(role, one.reference) for one in stated):
+            return False
+        accounts = collect_accounts(stated)
+        found = [
+            (side, one) for side in sides for one in list_requests(book, side) if {one.account} == accounts
+        ]
+        if len(found) == 1 and role is Role.BROKER:
+            side, cancellation = found[0]
+            book.register.retire(*list_sources(cancellation.change))
+            self.request(side, read_as_replacement(messages, cancellation.change), cancellation)
+            return True
+        if len(sides) == 1 and is_removed(book, sides[0], accounts):
+            self.request(sides[0], messages)
+            return True
+        return False
+
+    def request(
+        self, side: TradeSide, messages: list[AdmittedMessage], instead_of: Request | None = None
+    ) -> None:
         """File a request, or carry it out with the counterparty's of the same kind. Raises RejectedError."""
         book, first = self.book, messages[0].source
         for one in messages:
@@ -61,47 +102,80 @@ class ChangeHandler:
                 text = "this response comes with a change request of your own: send it separately"
                 raise reject("answers", one.message.answers, Rule.NOT_ALLOWED, text)
             book.record_message(one, side.id, is_request=True)
-        entry, trade = self.context.entry, book.get_trade_id(side)
+        stated = tuple(one.message for one in messages)
         change = Change(
-            by=first.author,
-            position=entry.position,
-            raw=first.raw,
-            messages=entry.submission.messages,
-            cancels=False,
+            by=first.author, position=messages[0].position, raw=first.raw, messages=stated, cancels=False
         )
-        trial = self._try_out(side, change)
-        self._withdraw_cancellation(side, change)
-        own = trial.find_by_role(trial.get(side.id), change.by)
-        if own is not None and self._is_restatement(side, change, trial):
-            self._restate(side, messages)
+        pending = [one for one in list_requests(book, side) if one != instead_of]
+        is_crossing = any(one.change.by is not change.by for one in pending)
+        trial = self._try_out(side, [change])
+        if not is_crossing and self._take_as_equal(side, messages, change, trial):
+            if instead_of is not None:
+                self._settle(side, pending)
             return
-        change = change.model_copy(update={"cancels": own is not None and not own.headers})
-        if (pending := book.state.get(change_key(trade), Change)) is not None:
-            self._cross(side, pending, change)
-            return
-        book.advance(side, Event.WITHDRAW)
-        book.state.put(change_key(trade), change)
-        self.effects.changes[trade] = change, ChangeState(by=change.by, cancels=change.cancels)
+        change = replace(change, cancels=_is_emptied(trial, side, change.by))
+        account = find_cancelled_fund(book, side, change)
+        if is_crossing:
+            earlier = select_changes(pending)
+            cancels = _is_emptied(self._try_out(side, earlier), side, earlier[0].by)
+            if cancels or account or not change.cancels:
+                self._cross(side, earlier, change, cancels=cancels)
+                return
+            while pending:  # to cancel the trade is to refuse its amendment
+                self._refuse(side, pending.pop(0).change)
+        is_final = change.cancels and not is_outdated(side, change)
+        self._file(side, [*pending, Request(change=change, account=None if is_final else account)])
 
-    def _withdraw_cancellation(self, side: TradeSide, change: Change) -> None:
-        """End the request to cancel an outdated confirmation, if a change confirms its fund anew."""
-        book, accounts = self.book, collect_accounts(change.messages)
-        if side.role is change.by and accounts and accounts == collect_cancelling(book, side):
-            self._decline(side, book.state.must(change_key(book.get_trade_id(side)), Change))
-            expect_funds(side, accounts)
+    def _file(self, side: TradeSide, requests: list[Request]) -> None:
+        """File the last of a party's requests, unless it depends on the answer to an earlier one."""
+        *earlier, change = (one.change for one in requests)
+        withdrawn = set(list_withdrawn(change.messages))
+        for one in earlier:
+            waiting = one.messages[0].reference
+            is_about_same = list_withdrawn(one.messages)[:1] == list_withdrawn(change.messages)[:1] != []
+            is_rival = is_about_same and (one.cancels or bool(collect_accounts(change.messages)))
+            is_greater = change.cancels and not one.cancels
+            if not is_greater and (waiting in withdrawn or is_rival or len(earlier) >= REQUESTS_MAX):
+                text = (
+                    f"your {waiting} waits for the other side's consent: send this again once it is answered"
+                )
+                raise reject("reference", change.messages[0].reference, Rule.NOT_ALLOWED, text)
+        if earlier:
+            self._try_out(side, select_changes(requests))
+        if side.phase is not Phase.CHANGE_REQUESTED:
+            self.book.advance(side, Event.WITHDRAW)
+        store_requests(self.book, side, requests)
+        self._report(side, change)
 
-    def _try_out(self, side: TradeSide, change: Change) -> Book:
-        """Return a copy of the book in which a change is applied."""
+    def _report(self, side: TradeSide, change: Change, *, refused: bool = False) -> None:
+        state = ChangeState(by=change.by, cancels=change.cancels, refused=refused)
+        self.effects.changes.setdefault(self.book.get_trade_id(side), []).append((change, state))
+
+    def _try_out(self, side: TradeSide, changes: Sequence[Change]) -> Book:
+        """Return a copy of the book in which some changes are applied."""
         trial = ChangeHandler(self.context.open_book(self.book.state.view), self.context, Effects())
         copy = trial.book.get(side.id)
         for one in trial.book.list_pair(copy):
             one.phase = Phase.AMENDING
-        trial._apply(change)
+        for change in changes:
+            trial._apply(copy, change)
         return trial.book
+
+    def _take_as_equal(
+        self, side: TradeSide, messages: list[AdmittedMessage], change: Change, trial: Book
+    ) -> bool:
+        """Accept a change that only repeats its author's report or consent. Return False for any other."""
+        if (repetition := renew_repetition(self.book, side, messages)) is not None:
+            self.effects.repetitions.append((side.id, repetition))
+        elif self._is_restatement(side, change, trial):
+            self._restate(side, messages)
+        else:
+            return False
+        return True
 
     def _is_restatement(self, side: TradeSide, change: Change, trial: Book) -> bool:
         """Return whether a change only states what its author has consented to. trial: has it applied."""
-        if side.phase is Phase.CHANGE_REQUESTED or side.role is not change.by or side.superseded is None:
+        if side.role is not change.by or side.superseded is None:
             return False
         current = {one.reference for one in side.sources}
         if any(not isinstance(one, StatementMessage) or one.replaces in current for one in change.messages):
@@ -130,27 +204,29 @@ class ChangeHandler:
             self.book.record_message(one, side.id)
         self.effects.restatements[side.id] = new
 
-    def _apply(self, change: Change) -> None:
-        processor = Processor(self.book, self.context, self.effects, change.messages)
+    def _apply(self, side: TradeSide, change: Change) -> None:
+        book = self.book
+        is_addition = side.role is change.by and not list_withdrawn(change.messages)
+        processor = Processor(
+            book, self.context, self.effects, change.messages, side.id if is_addition else None
+        )
         for number, (message, source) in enumerate(zip(change.messages, list_sources(change), strict=True)):
+            filed = book.register.find(source.author, source.reference, source.kind)
+            as_sent = filed.digest if filed else digest(message)
             try:
-                processor.process(AdmittedMessage(message, source, digest(message), change.position, number))
+                processor.process(AdmittedMessage(message, source, as_sent, change.position, number))
             except ConsentNeededError as error:  # it would change a second agreed trade
                 raise RejectedError(*error.problems) from error
 
-    def _cross(self, side: TradeSide, pending: Change, change: Change) -> None:
-        """Carry out both sides' requests, unless they contradict each other."""
-        reference = change.messages[0].reference
-        if pending.by is change.by:
-            waiting = pending.messages[0].reference
-            text = f"your {waiting} waits for the other side's consent: send this again once it is answered"
-            raise reject("reference", reference, Rule.NOT_ALLOWED, text)
-        if pending.cancels is not change.cancels:
-            asked = "cancel" if pending.cancels else "amend"
+    def _cross(self, side: TradeSide, earlier: list[Change], change: Change, *, cancels: bool) -> None:
+        """Carry out both sides' requests, unless they contradict each other. cancels: the earlier ones do."""
+        reference, pending = change.messages[0].reference, merge_changes(earlier)
+        if cancels is not change.cancels:
+            asked = "cancel" if cancels else "amend"
             text = f"the other side has asked to {asked} this trade: accept or reject that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
         before = {one.by: self._read_funds(side, one.by) for one in (pending, change)}
-        if not self._carry_out(side, (pending, change)):
+        if not self._carry_out(side, (*earlier, change)):
             return
         theirs, ours = (self._collect_funds(side, one) for one in (pending, change))
         if (theirs and ours and theirs.isdisjoint(ours)) or any(
@@ -164,7 +240,11 @@ class ChangeHandler:
         trade = read_trade(self.book, self.context, side)
         if trade.broker.has_amounts:
             follow_amendment(trade, requests[Role.BROKER], list_sources(requests[Role.INVESTOR])[0])
-        if fields := _list_contradictions(read_trade(self.book, self.context, side), pending, change):
+        trade = read_trade(self.book, self.context, side)
+        fields = _list_contradictions(trade, pending, change)
+        if len(earlier) > 1 and compare_trade(trade).status is not TradeStatus.MATCH_AGREED:
+            fields = fields or ["account"]  # it does not answer all of the requests
+        if fields:
             names = ", ".join(fields[:5])
             text = f"the other side has asked for an amendment with another {names}: answer that first"
             raise reject("reference", reference, Rule.NOT_ALLOWED, text)
@@ -194,7 +274,8 @@ class ChangeHandler:
         ):
             self.book.record_message(incoming, found[0].id)
             self.effects.cancellations.setdefault(found[0].id, []).append(source)
-            self._decline(*found)
+            self.book.register.retire(*list_sources(found[1].change))
+            self._settle(found[0], [one for one in list_requests(self.book, found[0]) if one != found[1]])
             return True
         if not isinstance(message, ResponseMessage | ChangeResponse) or isinstance(
             message, TrustBankAffirmation
@@ -205,57 +286,74 @@ class ChangeHandler:
                 text = "the other side asks for no change under this reference"
                 raise reject("answers", message.answers, Rule.UNKNOWN_REFERENCE, text)
             return False
-        side, change = found
+        side, request = found
         self.book.record_message(incoming, side.id)
+        requests = list_requests(self.book, side)
         if not is_acceptance(message):
-            self._decline(side, change)
-            state = ChangeState(by=change.by, cancels=change.cancels, refused=True)
-            self.effects.changes[self.book.get_trade_id(side)] = change, state
+            self._refuse(side, request.change)
+            self._settle(side, [one for one in requests if one != request])
+        elif request.change.cancels:
+            self._accept(side, [request.change], source)
         else:
-            self._accept(side, change, source)
+            self._settle(side, [replace(one, consent=source) if one == request else one for one in requests])
         return True
 
-    def _accept(self, side: TradeSide, change: Change, consent: Source) -> None:
+    def _refuse(self, side: TradeSide, change: Change) -> None:
+        self.book.register.retire(*list_sources(change))
+        self._report(side, change, refused=True)
+
+    def _settle(self, side: TradeSide, requests: list[Request]) -> None:
+        """Ask for the next answer. After the last one, carry out the requests that have consent."""
+        if (waiting := store_requests(self.book, side, requests)) is not None:
+            self._report(side, waiting)
+        elif consents := [one.consent for one in requests if one.consent]:
+            self._accept(side, select_changes(requests), consents[-1])
+        else:
+            self.book.advance(side, Event.DECLINE)
+
+    def _accept(self, side: TradeSide, changes: list[Change], consent: Source) -> None:
+        change = merge_changes(changes)
         before = self._read_funds(side, change.by)
-        if self._carry_out(side, (change,), consent):
+        if self._carry_out(side, changes, consent):
             changed = collect_changed(before, self._read_funds(side, change.by))
             accept_amendment(read_trade(self.book, self.context, side), change, consent, changed)
 
-    def _find_request(self, author: Role, reference: str) -> tuple[TradeSide, Change] | None:
+    def _find_request(self, author: Role, reference: str) -> tuple[TradeSide, Request] | None:
         for record in self.book.register.list_records(author, reference):
             if record.asks and record.live and (side := self.book.find(record.half)):
-                change = self.book.state.get(change_key(self.book.get_trade_id(side)), Change)
-                return (side, change) if change is not None else None  # erased with the counterparty's day
+                requests = list_requests(self.book, side)  # none, if erased with the counterparty's day
+                return next(
+                    ((side, one) for one in requests if record.source in list_sources(one.change)), None
+                )
         return None
 
-    def _decline(self, side: TradeSide, change: Change) -> None:
-        self.book.advance(side, Event.DECLINE)
-        self.book.state.delete(change_key(self.book.get_trade_id(side)))
-        self.book.register.retire(*list_sources(change))
-
-    def _carry_out(self, side: TradeSide, changes: tuple[Change, ...], *consent: Source) -> bool:
+    def _carry_out(self, side: TradeSide, changes: Sequence[Change], *consent: Source) -> bool:
         """Apply requests that have consent. Return False if they cancel the trade."""
         book, before = self.book, read_trade(self.book, self.context, side)
         sides = book.list_pair(side)
         stated = [source for one in sides for source in list_in_force(one)]
         preserve_revision(before)
         book.advance(side, Event.CONSENT)
-        discard(book.state, change_key(before.id), *(security_key(one.id) for one in sides))
-        held = [_read_amounts(before, one.by) for one in changes]
+        needless = [one.change for one in list_requests(book, side) if one.change not in changes]
+        book.register.retire(*(source for one in needless for source in list_sources(one)))
+        store_requests(book, side, ())
+        discard(book.state, *(security_key(one.id) for one in sides))
+        held = {one.by: _read_amounts(before, one.by) for one in changes}
         for change in changes:
-            self._apply(change)
+            self._apply(side, change)
         if all(one.headers for one in sides):
             total_broker_blocks(book, ())
+            follow_funds(before, changes)
             after = read_trade(book, self.context, side)
             self.effects.amendments[before.id] = {
                 account
-                for change, old in zip(changes, held, strict=True)
-                for account, amounts in _read_amounts(after, change.by).items()
-                if amounts != old.get(account) or _is_adoption(change)
+                for role, old in held.items()
+                for account, amounts in _read_amounts(after, role).items()
+                if amounts != old.get(account) or any(one.by is role and _is_adoption(one) for one in changes)
             }
             return True
         book.advance(side, Event.EMPTY)
-        requests = (source for change in changes for source in list_sources(change))
+        requests = (source for change in (*changes, *needless) for source in list_sources(change))
         self.effects.cancelled_trades[before.id] = (
             before.terms,
             tuple(dict.fromkeys((*requests, *consent, *stated))),
@@ -265,6 +363,11 @@ class ChangeHandler:
             book.register.retire(*list_in_force(one))
             book.remove(one)
         return False
+
+
+def _is_emptied(trial: Book, side: TradeSide, role: Role) -> bool:
+    own = trial.find_by_role(trial.get(side.id), role)
+    return own is not None and not own.headers
 
 
 def _list_contradictions(trade: Trade, pending: Change, change: Change) -> list[str]:
@@ -298,8 +401,3 @@ def _is_adoption(change: Change) -> bool:
 
 def _states_block(change: Change) -> bool:
     return any(isinstance(one, StatementMessage) and one.block for one in change.messages)
-
-
-def list_sources(change: Change) -> tuple[Source, ...]:
-    """List the messages of a change request."""
-    return tuple(build_source(message, change.by, change.raw) for message in change.messages)

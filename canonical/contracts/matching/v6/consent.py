@@ -16,7 +16,7 @@ from canonical.contracts.matching.v6.responses import accept_figures, keep_own_d
 from canonical.contracts.matching.v6.restatement import collect_changed, digest_details, read_funds
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
-from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, collect_accounts
 from canonical.contracts.matching.v6.storage import Change, Header, Line, Response, Values, pack_figures
 from canonical.contracts.matching.v6.supersession import mark_outdated, supersede
 from canonical.contracts.matching.v6.trade import (
@@ -81,8 +81,17 @@ def accept_amendment(trade: Trade, change: Change, consent: Source, changed: set
 
 def _awaits_funds(trade: Trade, requester: TradeSide, change: Change) -> bool:
     """Return whether an investor has reduced only some of its messages, so that other funds may follow."""
-    is_partial = any(one.raw != change.raw for one in requester.sources)
-    return change.by is Role.INVESTOR and trade.allocated is not None and is_partial
+    is_partial = any(not _is_part_of(one, change) for one in requester.sources)
+    return (
+        change.by is Role.INVESTOR
+        and trade.allocated is not None
+        and is_partial
+        and bool(collect_accounts(change.messages))
+    )
+
+
+def _is_part_of(source: Source, change: Change) -> bool:
+    return any((one.reference, one.kind) == (source.reference, source.kind) for one in change.messages)
 
 
 def _accept_terms(own: TradeSide, requester: TradeSide) -> Terms:
@@ -180,7 +189,7 @@ def follow_amendment(trade: Trade, change: Change, consent: Source) -> Values | 
     A broker that confirms by notice and single confirmations can amend only one of them at a time.
     """
     broker = trade.sides[0]
-    amended = [one for one in broker.statements if one.source.raw == change.raw]
+    amended = [one for one in broker.statements if _is_part_of(one.source, change)]
     block, day = broker.block, broker.terms.settlement_date
     days: dict[Statement, date] = {}
     if _amends_single_funds(trade, amended):
@@ -208,9 +217,13 @@ def follow_amendment(trade: Trade, change: Change, consent: Source) -> Values | 
 def _amends_single_funds(trade: Trade, amended: list[Statement]) -> bool:
     """Return whether an amendment is about some funds. A block that only totals them may come with it."""
     broker, count = trade.sides[0], sum(len(one.lines) for one in amended)
-    if count == 1 < len(broker.lines) and sends_singly(trade.book, broker):
+    if (
+        count == len({one.source.raw for one in amended if one.lines}) > 0
+        and len(broker.lines) > 1
+        and sends_singly(trade.book, broker)
+    ):
         return True
-    return bool(amended) and all(one.is_single for one in amended)
+    return all(one.is_single for one in amended)
 
 
 def _accrues_interest(trade: Trade) -> bool:

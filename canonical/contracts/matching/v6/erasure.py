@@ -17,6 +17,7 @@ from canonical.contracts.matching.v6.storage import (
     history_key,
     mentions_key,
     report_key,
+    requests_key,
     revision_key,
     side_key,
 )
@@ -60,7 +61,7 @@ def extend_erasure(earlier: Erase) -> Erase:
     """Let an earlier version erase this one's records too, for a network that has voted its way back."""
 
     def erase(view: View, names: tuple[str, ...]) -> dict[str, Canonical | None]:
-        keys = (key(name) for name in names for key in (history_key, revision_key))
+        keys = (key(name) for name in names for key in (history_key, revision_key, requests_key))
         return earlier(view, names) | {key: None for key in keys if view(key) is not None}
 
     return erase
@@ -68,7 +69,7 @@ def extend_erasure(earlier: Erase) -> Erase:
 
 def _erase(book: Book, side: TradeSide) -> None:
     state, other = book.state, book.find(side.counterpart)
-    discard(state, change_key(book.get_trade_id(side)))
+    discard(state, change_key(book.get_trade_id(side)), requests_key(book.get_trade_id(side)))
     if side.phase is Phase.CHANGE_REQUESTED:
         book.advance(side, Event.DECLINE)
     elif side.phase is Phase.REVISED:  # the trust bank can no longer affirm it

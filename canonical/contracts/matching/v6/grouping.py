@@ -8,7 +8,7 @@ from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.figures import format_line
 from canonical.contracts.matching.v6.pairing import ORDER_LINKS, break_tie, contradict, is_same_deal
-from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
+from canonical.contracts.matching.v6.parts import derive_parts, sum_funds, sum_quantities
 from canonical.contracts.matching.v6.repetition import repeats_singles
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly
@@ -18,10 +18,12 @@ from canonical.contracts.matching.v6.storage import (
     Card,
     Header,
     LinksByKind,
+    Standing,
     account_of,
     encode_link,
     link_key,
 )
+from canonical.contracts.matching.v6.supersession import select_added
 from canonical.identifiers import LinkKind
 from canonical.message import Kind, Message, Role
 from canonical.problems import Rule
@@ -77,8 +79,22 @@ class SideSearch:
         return self.book.look_up(link_key(self.book.relationship, link) for link in links)
 
     def _search_by_link(self) -> list[TradeSide]:
-        found = self._keep_fitting(self._list_own(self._look_up(self.statement.header.links)))
+        cards = self._look_up(self.statement.header.links)
+        found = [
+            one for one in self._keep_fitting(self._list_own(cards)) if not self._is_other_block(one, cards)
+        ]
         return break_tie(found, lambda one: not one.is_locked, self._has_room)
+
+    def _is_other_block(self, side: TradeSide, cards: list[Card]) -> bool:
+        """Return whether a confirmation is beyond an agreed side: its price is new, or it is awaited."""
+        new = self.statement
+        if not (side.is_locked and new.is_single) or select_added(side, new):
+            return False
+        if not side.lines or (side.block and sum_funds(side) < Decimal(side.block["quantity"])):
+            return False  # the calculation has confirmed the rest
+        is_awaited = any(one.role == Role.INVESTOR and one.standing != Standing.AGREED for one in cards)
+        prices = {line.figures.values.get("price") for line in side.lines}
+        return is_awaited or all(line.figures.values.get("price") not in prices for line in new.stated_lines)
 
     def _search_by_economics(self) -> list[TradeSide]:
         """Find the one side with equal economics, or without a block and with such a counterpart."""

@@ -19,10 +19,12 @@ from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_
 from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.repetition import (
+    carry_repetitions,
     drop_confirmed,
     drop_from_reports,
     find_reported_side,
     get_part_key,
+    is_spare,
     note_repetition,
 )
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
@@ -88,7 +90,7 @@ class Effects:
     requests: list[tuple[str, CalculationRequest, Source]] = field(default_factory=list)
     continued: list[str] = field(default_factory=list)
     # By trade:
-    changes: dict[str, tuple[Change, ChangeState]] = field(default_factory=dict)
+    changes: dict[str, list[tuple[Change, ChangeState]]] = field(default_factory=dict)
     amendments: dict[str, set[str]] = field(default_factory=dict)  # the funds with other amounts
     cancelled_trades: dict[str, tuple[Terms, tuple[Source, ...]]] = field(default_factory=dict)
 
@@ -96,9 +98,17 @@ class Effects:
 class Processor:
     """Applies the messages of one submission in order. Its statements all go to one side."""
 
-    def __init__(self, book: Book, context: Context, effects: Effects, messages: Sequence[Message]) -> None:
+    def __init__(
+        self,
+        book: Book,
+        context: Context,
+        effects: Effects,
+        messages: Sequence[Message],
+        side: str | None = None,
+    ) -> None:
         self._book, self._context, self._effects, self._messages = book, context, effects, messages
-        self._side: str | None = None
+        self._side = side
+        self._report: Statement | None = None  # the agreed report that the submission withdraws
         self._replaced: dict[str, dict[Kind, str]] = {}
 
     def process(self, incoming: AdmittedMessage) -> None:
@@ -143,13 +153,15 @@ class Processor:
         """Add a statement to a side, so that each part counts once."""
         book = self._book
         if new.is_report:
-            new = drop_confirmed(new, side)
+            new = drop_confirmed(
+                carry_repetitions(book, side, self._report, new) if self._report else new, side
+            )
         if (code := find_duplicate_account(side, new)) is not None:
             text = (
                 "this account stands in another message of yours for this block: replace or cancel that one"
             )
             raise reject("account", code, Rule.DUPLICATE, text)
-        if message.replaces is None and (added := select_added(book, side, new)):
+        if message.replaces is None and (added := select_added(side, new)):
             _check_unlocked(side, "reference", message.reference)
             drop_consented(book, side, added, (), new.source)
         if message.block is not None:
@@ -252,6 +264,10 @@ class Processor:
     def _withdraw(self, record: MessageRecord, by: Source, field: str) -> None:
         book, source = self._book, record.source
         side = book.find(record.half)
+        if side is not None and field == "cancels" and is_spare(book, side, source):
+            book.register.retire(source)
+            book.touch(side)
+            return
         if side is not None:
             _check_unlocked(side, field, source.reference)
             source = side.resolve(source)
@@ -260,6 +276,8 @@ class Processor:
             return
         if (statement := side.find_statement(source)) is not None:
             drop_details(book.state, side.id, statement.lines.values())
+            if statement.is_report and side.phase is Phase.AMENDING:
+                self._report = statement
         side.content.responses = tuple(one for one in side.responses if one.source != source)
         # An affirmation or a consent also has an effect on its author's side.
         for one in book.list_pair(side):
@@ -342,6 +360,8 @@ class Processor:
         kinds, dependent = {one.source.kind for one in cancelled}, {Kind.CALCULATION_REQUEST}
         if side.phase is Phase.AMENDING and kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
             dependent.add(Kind.EXECUTION_NOTICE)
+        if self._report is not None and not any(one.is_report for one in side.statements):
+            dependent.add(Kind.CONFIRMATION)  # the single ones only repeat the cancelled report
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
         is_spent = side.superseded is not None and not (side.lines or has_own_block(side))
         if is_bust or is_spent or (cancelled and all(one.kind in dependent for one in remaining)):

@@ -93,6 +93,51 @@ def note_repetition(side: TradeSide, single: Statement) -> None:
     )
 
 
+def map_repetitions(book: Book, statements: Iterable[Statement]) -> dict[Source, list[Line]]:
+    """Return the reported lines that each repetition in force stands for."""
+    return {
+        one.by: [report.lines[number] for number in one.repeated if number in report.lines]
+        for report in statements
+        for one in report.adjustments
+        if one.repeated is not None and book.register.list_in_force(one.by.author, one.by.reference)
+    }
+
+
+def is_spare(book: Book, side: TradeSide, source: Source) -> bool:
+    """Return whether a message is a repetition whose fund is removed, or has a later one."""
+    repetitions = map_repetitions(book, side.statements)
+    latest = {get_part_key(line): by for by, lines in repetitions.items() for line in lines}
+    return source in repetitions and source not in latest.values()
+
+
+def is_reported(statements: Iterable[Statement], single: Statement) -> bool:
+    """Return whether a report has all lines of a single confirmation, and settles them alike."""
+    return any(
+        one.is_report
+        and len(repeated := _map_repeated(one, single)) == len(single.lines)
+        and is_same_deal(one.header.terms, single.header.terms)
+        and not any(
+            _describe_difference(one, one.lines[n], single, single.lines[m]) for n, m in repeated.items()
+        )
+        for one in statements
+    )
+
+
+def carry_repetitions(book: Book, side: TradeSide, old: Statement, new: Statement) -> Statement:
+    """Return an amended report, for whose lines the earlier single confirmations of their funds stand."""
+    outdated = [one for one in side.statements if one.is_single and not is_reported([new], one)]
+    book.restate(side, [one for one in side.statements if one not in outdated])
+    singles = map_repetitions(book, [old]) | {one.source: list(one.lines.values()) for one in outdated}
+    keys, adjustments = [get_part_key(line) for line in new.stated_lines], list[Adjustment]()
+    for source, lines in singles.items():
+        own, accounts = set(map(get_part_key, lines)), {line.account for line in lines}
+        numbers = [n for n, key in enumerate(keys) if key in own] or [
+            n for n, key in enumerate(keys) if key[0] in accounts
+        ]
+        adjustments.append(Adjustment(reason=Reason.REPEATED, by=source, repeated=tuple(numbers)))
+    return new.with_adjustments(tuple(adjustments))
+
+
 def repeats_singles(lines: Iterable[Line], side: TradeSide) -> bool:
     """Return whether a side has no report yet, and a report's lines repeat all that it has confirmed."""
     if any(one.is_report or (one.lines and not one.is_single) for one in side.statements):
@@ -125,16 +170,20 @@ def _drop(report: Statement, numbers: Collection[int], by: Source) -> Statement:
     )
 
 
-def _check_settles_alike(report: Statement, line: Line, single: Statement, other: Line) -> None:
-    """Raise RejectedError if equal figures are to settle in two ways."""
+def _describe_difference(report: Statement, line: Line, single: Statement, other: Line) -> str | None:
     ours, theirs = line.figures.values, other.figures.values
     if ours.get(PAID_CURRENCY) != theirs.get(PAID_CURRENCY):
-        change = "in another currency"
-    elif report.header.terms.settlement_date != single.header.terms.settlement_date:
-        change = "on another date"
-    elif merge_conditions(parse_conditions(ours), None) != merge_conditions(parse_conditions(theirs), None):
-        change = "under other conditions"
-    else:
+        return "in another currency"
+    if report.header.terms.settlement_date != single.header.terms.settlement_date:
+        return "on another date"
+    if merge_conditions(parse_conditions(ours), None) != merge_conditions(parse_conditions(theirs), None):
+        return "under other conditions"
+    return None
+
+
+def _check_settles_alike(report: Statement, line: Line, single: Statement, other: Line) -> None:
+    """Raise RejectedError if equal figures are to settle in two ways."""
+    if (change := _describe_difference(report, line, single, other)) is None:
         return
     text = (
         f"another confirmation of yours settles this account {change}: replace that one, or correct "

@@ -8,7 +8,6 @@ from typing import Any
 from canonical.contracts.matching.v6.admission import COUNTERPARTY, reject
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.calculation import require_calculation
-from canonical.contracts.matching.v6.changes import list_sources
 from canonical.contracts.matching.v6.comparison import Comparison, State, compare_trade, is_unanswered
 from canonical.contracts.matching.v6.context import Context
 from canonical.contracts.matching.v6.details import add_details
@@ -23,6 +22,7 @@ from canonical.contracts.matching.v6.pairing import (
     list_shared_kinds,
 )
 from canonical.contracts.matching.v6.parts import derive_parts, flatten
+from canonical.contracts.matching.v6.pending import list_sources
 from canonical.contracts.matching.v6.processing import Effects
 from canonical.contracts.matching.v6.revisions import (
     advance_trade,
@@ -186,9 +186,12 @@ class Reporter:
             found.status, found.waiting = TradeStatus.CHANGE_REQUESTED, None
         report, cancellations = _summarize(found, side), self._list_cancellations(self.book.list_pair(side))
         self.book.state.put(report_key(trade.id), report)
-        if trade.id in self.effects.changes:
-            yield add_details(trade, _build_change_result(trade, found, *self.effects.changes[trade.id]))
-        elif report != last or cancellations or record is not None:
+        changes = self.effects.changes.get(trade.id, [])
+        if (
+            record is not None
+            or trade.id in self.effects.amendments
+            or (not changes and (report != last or cancellations))
+        ):
             funds = found.funds
             if last is not None and not side.is_locked and found.waiting is None:
                 digests = zip(funds, report.funds.items(), strict=True)
@@ -197,6 +200,10 @@ class Reporter:
             yield add_details(
                 trade, _build_result(trade, found, funds, cancellations=cancellations, agreed=record)
             )
+        for number, (change, state) in enumerate(changes):
+            is_only = len(changes) == 1 and trade.id not in self.effects.amendments
+            subject = "" if is_only else f"/change/{number}"
+            yield add_details(trade, _build_change_result(trade, found, change, state, subject))
 
     def _add_cancelled_funds(self, trade: Trade, funds: tuple[FundState, ...]) -> tuple[FundState, ...]:
         """Answer a cancellation for each fund that its author no longer names."""
@@ -303,12 +310,18 @@ def _build_result(
     )
 
 
-def _build_change_result(trade: Trade, found: Comparison, change: Change, state: ChangeState) -> Result:
+def _build_change_result(
+    trade: Trade, found: Comparison, change: Change, state: ChangeState, subject: str = ""
+) -> Result:
     """Build the result about a change, addressed to the request and to the counterparty's messages."""
     stated = (*found.block.sources, *(source for fund in found.funds for source in fund.sources))
     sources = (*list_sources(change), *dict.fromkeys(one for one in stated if one.author is not change.by))
     return _build_result(
-        trade, replace(found, block=found.block.model_copy(update={"sources": sources})), (), change=state
+        trade,
+        replace(found, block=found.block.model_copy(update={"sources": sources})),
+        (),
+        subject,
+        change=state,
     )
 
 

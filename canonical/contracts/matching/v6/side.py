@@ -47,7 +47,7 @@ class SupersededMessages(Canonical):
     messages: those about the whole block. parts: those about single funds. added: the consent's accounts that
     the party has yet to state. is_summed: the party's block is the total of its single funds.
     details: a digest of its own settlement details, by account. restatements: the later ones among the
-    messages and parts, which equal the consent and are in force.
+    messages and parts, which equal the consent and are in force. named: its accounts before any consent.
     """
 
     messages: tuple[Source, ...]
@@ -55,6 +55,7 @@ class SupersededMessages(Canonical):
     details: dict[str, str]
     parts: tuple[SupersededPart, ...] = ()
     added: tuple[str, ...] = ()
+    named: tuple[str, ...] = ()
     is_summed: bool = False
     restatements: tuple[Source, ...] = ()
 

@@ -105,6 +105,11 @@ def revision_key(trade: str) -> str:
     return f"half/{trade}/revision"
 
 
+def requests_key(trade: str) -> str:
+    """Return the key of a trade's `Requests`."""
+    return f"half/{trade}/requests"
+
+
 def discard(state: Working, *keys: str) -> None:
     """Delete records. One that is not there leaves no change."""
     for key in keys:

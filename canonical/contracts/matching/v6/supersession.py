@@ -8,9 +8,9 @@ from canonical.contracts.matching.v6.parts import derive_parts, flatten, sum_fun
 from canonical.contracts.matching.v6.repetition import get_part_key, is_repetition
 from canonical.contracts.matching.v6.side import SupersededMessages, SupersededPart, TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly, total_investor_block
-from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement, collect_accounts
-from canonical.contracts.matching.v6.storage import Change, Line, change_key
-from canonical.message import Cancellation, Kind, Role
+from canonical.contracts.matching.v6.statement import Adjustment, Reason, Statement
+from canonical.contracts.matching.v6.storage import Line
+from canonical.message import Kind, Role
 from canonical.source import Source
 
 
@@ -34,6 +34,7 @@ def supersede(
         details=details,
         parts=parts,
         added=tuple(dict.fromkeys(added)),
+        named=tuple(sorted({*side.accounts, *(earlier.named if earlier else ())})),
         is_summed=sends_singly(book, side),
     )
 
@@ -76,10 +77,12 @@ def mark_outdated(side: TradeSide, accounts: Collection[str]) -> None:
 
 
 def is_redundant(side: TradeSide, part: SupersededPart) -> bool:
-    """Return whether a confirmation is outdated, and its fund is removed or has a newer one."""
+    """Return whether a message's fund is removed, or it is outdated and the fund has a newer one."""
     lines = select_consented(side, [(part.account, part.price)]) or {
         number: one for number, one in _get_consent(side).lines.items() if one.account == part.account
     }
+    if part.account not in side.accounts:
+        return True
     return part.is_outdated and lines.keys() <= _select_confirmed(side, part.account).keys()
 
 
@@ -100,24 +103,6 @@ def forget_parts(book: Book, side: TradeSide, parts: Collection[SupersededPart])
         restatements=tuple(one for one in superseded.restatements if one.raw not in raws),
     )
     book.touch(side)
-
-
-def collect_cancelling(book: Book, side: TradeSide) -> set[str]:
-    """Return the funds of a side's pending request, if that only cancels an outdated confirmation."""
-    change = book.state.get(change_key(book.get_trade_id(side)), Change)
-    if side.superseded is None or change is None or change.by is not side.role:
-        return set()
-    cancelled = [one.cancels for one in change.messages if isinstance(one, Cancellation)]
-    if len(cancelled) != 1 or collect_accounts(change.messages):
-        return set()
-    parts = side.superseded.parts
-    return {one.account for one in parts if one.is_outdated and one.source.reference in cancelled}
-
-
-def expect_funds(side: TradeSide, accounts: Collection[str]) -> None:
-    """Let a party state funds of its consent anew, with any amounts."""
-    old = _get_superseded(side)
-    side.content.superseded = replace(old, added=tuple(dict.fromkeys((*old.added, *sorted(accounts)))))
 
 
 def note_restatement(
@@ -174,14 +159,14 @@ def select_consented(side: TradeSide, parts: Iterable[tuple[str, str | None]]) -
     }
 
 
-def select_added(book: Book, side: TradeSide, new: Statement) -> dict[int, Line]:
+def select_added(side: TradeSide, new: Statement) -> dict[int, Line]:
     """Select the consent's line that a new message is about, if no current message stands for that line."""
     if len(new.lines) != 1 or not new.has_amounts or side.superseded is None:
         return {}
     [line] = new.lines.values()
     parts = [one for one in side.superseded.parts if one.account == line.account]
     taken = _select_confirmed(side, line.account)
-    is_added = line.account in (*side.superseded.added, *collect_cancelling(book, side))
+    is_added = line.account in side.superseded.added
     return {
         number: one
         for number, one in select_consented(side, [get_part_key(line)]).items()

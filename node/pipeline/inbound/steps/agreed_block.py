@@ -41,12 +41,17 @@ def with_own_block(connection: sqlite3.Connection, said: Submission, *, derives_
     """Add the investor's restated allocation to its consent, if the broker confirms fund by fund.
 
     Only the investor states the block then, and the consent replaces its earlier messages.
-    derives_block: the matching derives it from amended confirmations, so only a cancelled one needs this.
+    derives_block: the matching derives it from the confirmations, and needs no allocation.
     """
     word = said.messages[0]
     if not isinstance(word, Affirmation | ChangeResponse) or said.sender != word.investor.lei:
         return said
-    if len(said.messages) > 1 or not is_consent(word) or not is_about_change(connection, word):
+    if (
+        derives_block
+        or len(said.messages) > 1
+        or not is_consent(word)
+        or not is_about_change(connection, word)
+    ):
         return said
     between = relationship(word.broker.lei or "", word.investor.lei or "")
     theirs = next(find_sides_by_reference(connection, between, Role.BROKER, word.answers), None)
@@ -57,8 +62,6 @@ def with_own_block(connection: sqlite3.Connection, said: Submission, *, derives_
     if change is None or change.cancels:
         return said  # nothing is left of the trade
     asking = find_confirmation(connection, word, word.answers)
-    if derives_block and asking is not None:
-        return said
     quantities = {fund.account: fund.quantity for fund in asking.funds} if asking is not None else {}
     for statement in reversed(own.statements):
         for messages in find_ledger_submissions(connection, statement.source.reference, said.sender, word):

@@ -17,6 +17,7 @@ def find_correction_blocker(
     """Return the problem if a pending change or a consent blocks a correction or cancellation.
 
     cancels_consent: the matching takes the cancellation of a consent as a request to cancel the trade.
+    Such a matching also lets several requests wait.
     """
     first = said.messages[0]
     field = "cancels" if isinstance(first, Cancellation) else "replaces"
@@ -26,7 +27,8 @@ def find_correction_blocker(
     if not name or find_message_records(connection, between, role, first.reference):
         return None  # a resend
     for record in find_message_records(connection, between, role, name):
-        text = _asks(connection, record, first, said.sender) if record.live else ""
+        may_wait = record.live and (record.asks or not cancels_consent)
+        text = _asks(connection, record, first, said.sender) if may_wait else ""
         if not (cancels_consent and isinstance(first, Cancellation) and first.account is None):
             text = text or _consents(connection, record)
         if text:

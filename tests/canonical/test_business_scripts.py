@@ -1,0 +1,142 @@
+"""Ordinary changes of an agreed trade, in each way of stating it. `YAKUJO_SCRIPTS` sets the sample's size."""
+
+import os
+import random
+from itertools import product
+from typing import NamedTuple
+
+import pytest
+from amended_trades import Step, answer, cancel, figures, mt515, notice, report, single
+from release_checks import iter_agreements
+from trades import BROKER, INVESTOR, Replica, message, submission
+
+from canonical.result import Result
+
+
+class Fund(NamedTuple):
+    """One fund's figures. The tax is a tenth of the commission."""
+
+    quantity: int
+    price: int = 1000
+    commission: int = 500
+
+
+Funds = dict[str, Fund]
+CHANGES = {
+    "price": lambda funds: {name: one._replace(price=one.price + 10) for name, one in funds.items()},
+    "commission": lambda funds: change_first(funds, commission=100),
+    "quantity": lambda funds: change_first(funds, quantity=-100),
+    "removal": lambda funds: dict(sorted(funds.items())[1:]),
+    "other fund": lambda funds: CHANGES["removal"](funds) | {chr(ord(max(funds)) + 1): funds[min(funds)]},
+    "cancellation": lambda _: {},
+}
+STYLES = ("AS", "AK", "notice AK", "MT515", "AS AK", "AS late AK")
+MOVES = list(product(("broker", "manager"), CHANGES, ("consent", "consent and repeat", "refusal")))
+
+
+def change_first(funds: Funds, quantity: int = 0, commission: int = 0) -> Funds:
+    old = funds[min(funds)]
+    return funds | {min(funds): Fund(old.quantity + quantity, old.price, old.commission + commission)}
+
+
+class Script:
+    """Both parties' systems, which know only their own messages. A key is a party, or a fund."""
+
+    def __init__(self, style: str, correction: str) -> None:
+        self.style, self.correction = style.split(), correction
+        self.replica, self.accepted = Replica(stored=True, contract="matching/6"), []
+        self.sent: dict[str, tuple[str, Funds]] = {}
+        self.funds = {"A": Fund(600), "B": Fund(500), "C": Fund(400), "D": Fund(700)}
+        self.nets, self.status, self.log = {}, None, []
+        self.is_single = style != "AS"
+        if "notice" in style:
+            self.send(notice("N", quantity="2200", links={"client_order": "O1", "execution": "E"}))
+        keys = [*(["broker"] if "AS" in style else []), *(self.funds if self.is_single else ())]
+        keys.insert(1 if "late" in style else len(keys), "manager")
+        for key in keys:
+            self.state(key, self.funds)
+
+    def send(self, step: Step) -> str:
+        """Send a message, which must be accepted, and return its reference."""
+        entry = submission(BROKER if step.party == "broker" else INVESTOR, *map(message, step.messages))
+        outcomes = self.replica.apply(entry)
+        self.log.append(step.messages[-1])
+        assert outcomes[0].kind == "receipt", outcomes[0].problems[0].text
+        for one in iter_agreements(self.replica, self.accepted, entry, outcomes):
+            assert not one.check(), one.check()
+            self.nets = {part.figures.account.code[-1]: part.figures.net.amount for part in one.record.parts}
+        for one in (each for each in outcomes if isinstance(each, Result) and self.nets):
+            self.status = one.status
+            assert self.status in ("MAGR", "CREQ", "CANA"), f"reopened as {self.status}"
+        return entry.messages[0].reference
+
+    def state(self, key: str, funds: Funds) -> list[str]:
+        """Bring one message up to date, and return the reference that does so."""
+        funds = {name: one for name, one in funds.items() if key in (name, "broker", "manager")}
+        old, stated = self.sent.get(key, (None, {}))
+        if funds == stated:
+            return []
+        if old and (not funds or (key in funds and self.correction == "cancel and new")):
+            del self.sent[key]
+            step = cancel("manager" if key == "manager" else "broker", old)
+            step.messages[0]["cancellation"] = f"X{len(self.log)}"
+            reference = self.send(step)
+            return self.state(key, funds) or [reference]
+        lines = [f"{name} {one.quantity} commission={one.commission}" for name, one in funds.items()]
+        more = {
+            "quantity": str(sum(one.quantity for one in funds.values())),
+            "price": str(funds[min(funds)].price),
+        }
+        build = {"broker": report, "manager": figures}.get(key, mt515 if "MT515" in self.style else single)
+        more |= {"replaces": old} if old else {}
+        self.sent[key] = (
+            self.send(build(f"M{len(self.log)}", lines[0] if key in funds else lines, **more)),
+            funds,
+        )
+        return [self.sent[key][0]]
+
+    def confirm(self, funds: Funds, names: set[str]) -> list[str]:
+        """Bring some single confirmations up to date."""
+        return [one for name in sorted(names) for one in self.state(name, funds)]
+
+    def move(self, party: str, change: str, reply: str) -> None:
+        """Request a change, answer it, and check the record against the script's own arithmetic."""
+        new, before = CHANGES[change](self.funds), dict(self.sent)
+        names = {name for name in new | self.funds if new.get(name) != self.funds.get(name)}
+        if party == "manager" or ("AS" in self.style and not (self.is_single and change == "removal")):
+            requests = self.state(party, new)
+        elif "notice" in self.style and not new:
+            self.confirm(new, {min(names)})
+            requests = [self.send(Step("broker", [{"cancellation": f"X{len(self.log)}", "cancels": "N"}]))]
+            requests += [f"X{len(self.log) - 2}"] * (reply == "refusal")
+        else:
+            requests = self.confirm(new, names)
+        for one in requests:
+            assert self.status == "CREQ", "the request is lost"
+            self.send(answer("manager" if party == "broker" else "broker", one, agreed=reply != "refusal"))
+        if reply == "refusal":
+            self.sent = before
+        else:
+            self.funds = new
+            if new and self.is_single and ("repeat" in reply or change == "other fund"):
+                for name in sorted(names):
+                    if (sent := self.state(name, new)) and self.status == "CREQ" and name not in before:
+                        self.send(answer("manager", sent[0]))
+        assert self.status == ("MAGR" if self.funds else "CANA"), self.status
+        due = {name: one.quantity * one.price + one.commission * 11 // 10 for name, one in self.funds.items()}
+        assert not due or self.nets == due, "wrong amounts"
+
+
+SCRIPTS = list(product(STYLES, ("replace", "cancel and new")))
+
+
+@pytest.mark.parametrize(("style", "correction"), SCRIPTS)
+def test_the_record_is_what_both_parties_last_meant(style: str, correction: str):
+    scripts = list(product(MOVES, repeat=3))
+    for moves in random.Random(style + correction).sample(
+        scripts, int(os.environ.get("YAKUJO_SCRIPTS", "2"))
+    ):
+        script = Script(style, correction)
+        for move in moves:
+            if script.funds:
+                script.move(*move)
