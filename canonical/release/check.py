@@ -74,7 +74,8 @@ class ReleaseCheck:
         summed = map(self._evidence.sum_single_funds, Role)
         blocks = [one for one in chain(stated, summed) if one is not None] or [self._record.block]
         is_resized = self._rules.follows_amendments and self._evidence.has_agreed_cancellation()
-        blocks += [self._record.block] if self._is_unstated or is_resized else []
+        if self._is_amended_by_fund or is_resized:  # nobody restates the total or the average
+            blocks.append(self._record.block)
         parts = [part.figures for part in self._record.parts]
         others = self._evidence.list_stepped_out()
         own = [(one.quantity, one.price.value) for one in parts]
@@ -88,7 +89,6 @@ class ReleaseCheck:
         if self._is_unstated:
             return None  # nobody states an average, and each part's price is checked
         average = total(units * price for units, price in priced) / quantity
-        blocks += [self._record.block] if self._is_amended_by_fund else []  # nobody restates the average
         averages = {average, total(units * price for units, price in own) / settled if own else average}
         if not any(self._is_average(each, one, parts) for each in averages for one in blocks):
             scale = 100 if self._record.terms.bond is not None else 1

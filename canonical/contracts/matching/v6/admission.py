@@ -150,6 +150,11 @@ class Register:
             if (record := self.find(source.author, source.reference, source.kind)) is not None:
                 self.store(record.model_copy(update={"live": False, "asks": False}))
 
+    def reinstate(self, source: Source) -> None:
+        """Put a message that a consent has superseded in force again."""
+        if (record := self.find(source.author, source.reference, source.kind)) is not None:
+            self.store(record.model_copy(update={"live": True}))
+
 
 def merge_problems(problems: list[Problem], messages: int) -> RejectedError:
     """Build one rejection for an entry. It counts as a duplicate only if all its messages are."""

@@ -42,6 +42,7 @@ from canonical.contracts.matching.v6.single_changes import (
     find_cancelled_fund,
     follow_funds,
     is_outdated,
+    is_rebooked,
     is_removed,
     renew_repetition,
 )
@@ -87,7 +88,9 @@ class ChangeHandler:
             book.register.retire(*list_sources(cancellation.change))
             self.request(side, read_as_replacement(messages, cancellation.change), cancellation)
             return True
-        if len(sides) == 1 and is_removed(book, sides[0], accounts):
+        if len(sides) == 1 and (
+            is_removed(book, sides[0], accounts) or is_rebooked(book, sides[0], accounts)
+        ):
             self.request(sides[0], messages)
             return True
         return False

@@ -19,12 +19,14 @@ from canonical.contracts.matching.v6.grouping import SideSearch, find_duplicate_
 from canonical.contracts.matching.v6.lapses import lapse_affirmed_lines
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, TRANSITIONS, Event, Phase
 from canonical.contracts.matching.v6.repetition import (
+    Singles,
     carry_repetitions,
     drop_confirmed,
     drop_from_reports,
     find_reported_side,
     get_part_key,
     is_spare,
+    map_singles,
     note_repetition,
 )
 from canonical.contracts.matching.v6.responses import ANSWERED_KINDS, apply_response
@@ -108,7 +110,7 @@ class Processor:
     ) -> None:
         self._book, self._context, self._effects, self._messages = book, context, effects, messages
         self._side = side
-        self._report: Statement | None = None  # the agreed report that the submission withdraws
+        self._singles: Singles | None = None  # those of the agreed report that the submission withdraws
         self._replaced: dict[str, dict[Kind, str]] = {}
 
     def process(self, incoming: AdmittedMessage) -> None:
@@ -153,9 +155,9 @@ class Processor:
         """Add a statement to a side, so that each part counts once."""
         book = self._book
         if new.is_report:
-            new = drop_confirmed(
-                carry_repetitions(book, side, self._report, new) if self._report else new, side
-            )
+            if self._singles is not None:
+                new = carry_repetitions(book, side, self._singles, new)
+            new = drop_confirmed(new, side)
         if (code := find_duplicate_account(side, new)) is not None:
             text = (
                 "this account stands in another message of yours for this block: replace or cancel that one"
@@ -276,8 +278,9 @@ class Processor:
             return
         if (statement := side.find_statement(source)) is not None:
             drop_details(book.state, side.id, statement.lines.values())
-            if statement.is_report and side.phase is Phase.AMENDING:
-                self._report = statement
+            is_consent = side.role is Role.BROKER and source != record.source
+            if (statement.is_report or is_consent) and side.phase is Phase.AMENDING:
+                self._singles = map_singles(book, side, statement)
         side.content.responses = tuple(one for one in side.responses if one.source != source)
         # An affirmation or a consent also has an effect on its author's side.
         for one in book.list_pair(side):
@@ -360,7 +363,7 @@ class Processor:
         kinds, dependent = {one.source.kind for one in cancelled}, {Kind.CALCULATION_REQUEST}
         if side.phase is Phase.AMENDING and kinds >= {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION}:
             dependent.add(Kind.EXECUTION_NOTICE)
-        if self._report is not None and not any(one.is_report for one in side.statements):
+        if self._singles is not None and not any(one.is_report for one in side.statements):
             dependent.add(Kind.CONFIRMATION)  # the single ones only repeat the cancelled report
         is_bust = len(self._messages) == len(cancelled) == 1 and _is_bust(side, cancelled[0])
         is_spent = side.superseded is not None and not (side.lines or has_own_block(side))

@@ -17,6 +17,9 @@ from canonical.message import Kind, Role
 from canonical.problems import Rule
 from canonical.source import Source
 
+Singles = dict[Source, list[tuple[str, str | None]]]
+"""Single confirmations, each with the accounts and prices of its lines."""
+
 
 def find_reported_side(book: Book, single: Statement, given: LinksByKind) -> TradeSide | None:
     """Find the side whose report a single confirmation repeats.
@@ -123,14 +126,26 @@ def is_reported(statements: Iterable[Statement], single: Statement) -> bool:
     )
 
 
-def carry_repetitions(book: Book, side: TradeSide, old: Statement, new: Statement) -> Statement:
+def map_singles(book: Book, side: TradeSide, withdrawn: Statement) -> Singles:
+    """Return the single confirmations that stand for the lines of a report, or of the broker's consent."""
+    lines = map_repetitions(book, [withdrawn])
+    singles: Singles = {}
+    if side.superseded is not None and side.superseded.consent == withdrawn.source:
+        lines |= {one.source: list(one.lines.values()) for one in side.statements if one.is_single}
+        for part in side.superseded.parts:
+            singles.setdefault(part.source, []).append((part.account, part.price))
+    return singles | {source: list(map(get_part_key, each)) for source, each in lines.items()}
+
+
+def carry_repetitions(book: Book, side: TradeSide, earlier: Singles, new: Statement) -> Statement:
     """Return an amended report, for whose lines the earlier single confirmations of their funds stand."""
     outdated = [one for one in side.statements if one.is_single and not is_reported([new], one)]
     book.restate(side, [one for one in side.statements if one not in outdated])
-    singles = map_repetitions(book, [old]) | {one.source: list(one.lines.values()) for one in outdated}
+    singles = earlier | {one.source: list(map(get_part_key, one.lines.values())) for one in outdated}
     keys, adjustments = [get_part_key(line) for line in new.stated_lines], list[Adjustment]()
-    for source, lines in singles.items():
-        own, accounts = set(map(get_part_key, lines)), {line.account for line in lines}
+    for source, own in singles.items():
+        book.register.reinstate(source)
+        accounts = {account for account, _ in own}
         numbers = [n for n, key in enumerate(keys) if key in own] or [
             n for n, key in enumerate(keys) if key[0] in accounts
         ]

@@ -44,8 +44,21 @@ def is_removed(book: Book, side: TradeSide, accounts: set[str]) -> bool:
         return True
     if other.superseded is None or not accounts <= set(other.superseded.named) - other.accounts:
         return False
-    near = book.list_neighbours(other)  # an open block of the counterparty comes first
-    return not any(one.role == other.role and one.standing != Standing.AGREED for one in near)
+    return not _has_open_block(book, other)
+
+
+def is_rebooked(book: Book, side: TradeSide, accounts: set[str]) -> bool:
+    """Return whether a broker confirms a new fund while its cancellation of another one is pending."""
+    other = book.find(side.counterpart)
+    if other is None or side.role is not Role.BROKER or accounts <= side.accounts:
+        return False
+    return any(one.account for one in list_requests(book, side)) and not _has_open_block(book, other)
+
+
+def _has_open_block(book: Book, side: TradeSide) -> bool:
+    return any(
+        one.role == side.role and one.standing != Standing.AGREED for one in book.list_neighbours(side)
+    )
 
 
 def renew_repetition(book: Book, side: TradeSide, messages: Sequence[AdmittedMessage]) -> Statement | None:
@@ -68,13 +81,13 @@ def renew_repetition(book: Book, side: TradeSide, messages: Sequence[AdmittedMes
 
 
 def follow_funds(before: Trade, changes: Sequence[Change]) -> None:
-    """Let a requester's block shrink or grow with the funds that it has cancelled or added singly."""
+    """Let a requester's block shrink or grow with the funds that it has changed singly."""
     after = read_trade(before.book, before.context, before.sides[0])
     for old, new in ((before.broker, after.broker), (before.investor, after.investor)):
         if new.side is None or old.block is None or not (old.is_complete and new.parts):
             continue
         messages = (message for one in changes if one.by is new.side.role for message in one.messages)
         states_block = any(isinstance(one, StatementMessage) and one.block for one in messages)
-        if not states_block and old.parts.keys() != new.parts.keys():
+        if not states_block and (new is after.broker or old.parts.keys() != new.parts.keys()):
             difference = sum_quantities(new.parts) - sum_quantities(old.parts)
             before.book.set_quantity(new.side, Decimal(old.block["quantity"]) + difference)
