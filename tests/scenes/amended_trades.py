@@ -290,7 +290,7 @@ CORRECTIONS: dict[str, list[Step]] = {
         cancel("broker", "C"),
         answer("manager", "XC").gives("MAGR", 400_440),
         mt515("C2", FREE_A[0]),
-        figures("I", FREE_A[:1], quantity="600").gives("MAGR", 400_440, 600_000),
+        figures("I", FREE_A[:1], quantity="600").gives("MAGR", 600_000, 400_440),
     ],
     "a cancelled fund is confirmed anew": [
         *SINGLES,

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "1a2010341610f759b606191918768adb2b0904ddfcc7415046d256cfcfd05d20"
+JUDGED = "12cd4ab5cd7b7ff17b5d2891b952dbf7b790a6b7b9f4e0c27696ac7c10713d69"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.
