@@ -239,12 +239,12 @@ def amends_one_message(pair: Pair) -> bool:
     return isinstance(amended, ExecutionNotice) or (isinstance(amended, Confirmation) and not amended.block)
 
 
-def lowers_only_fund(pair: Pair) -> bool:
+def lowers_quantity(pair: Pair) -> bool:
     if pair.request is None or pair.request.by != "investor" or pair.statuses[0] == "MAGR":
         return False
     new = list_funds(pair.request.messages[-1])
     old = (sum(fund.quantity for fund in list_funds(one)) for one in list_withdrawn(pair))
-    return pair.statuses[1] == "MAGR" and len(new) == 1 and new[0].quantity < max(old, default=0)
+    return pair.statuses[1] == "MAGR" and 0 < sum(one.quantity for one in new) < max(old, default=0)
 
 
 def has_adjustment(pair: Pair, reason: Reason) -> bool:
@@ -330,6 +330,12 @@ def withdraws_repetition(pair: Pair) -> bool:
     return pair.was_agreed and is_single and has_adjustment(pair, Reason.REPEATED)
 
 
+def withdraws_repeated_report(pair: Pair) -> bool:
+    is_report = any(isinstance(one, Confirmation) and one.block for one in list_withdrawn(pair))
+    has_single = any(isinstance(one, Confirmation) and not one.block for one in pair.messages)
+    return pair.was_agreed and is_report and has_single and pair.statuses[1] in ("CREQ", "MAGR")
+
+
 def cancels_execution(pair: Pair) -> bool:
     notices = (one for one in list_withdrawn(pair) if isinstance(one, ExecutionNotice))
     return isinstance(pair.last, Cancellation) and any(
@@ -361,7 +367,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         and p.statuses[0] in ("PEND", "MISM")
         and p.statuses[1] == "MAGR"
     ),
-    "lower quantity": lowers_only_fund,
+    "lower quantity": lowers_quantity,
     "cancellation after adoption": cancels_after_adoption,
     "routine affirmation": lambda p: (
         p.was_agreed
@@ -384,6 +390,7 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
             for one in set(list_differences(p.old)) - set(list_differences(p.new))
         )
     ),
+    "repeated report": withdraws_repeated_report,
     "cancelled execution": cancels_execution,
     "equal notices": joins_equal_notice,
     "unchanged fund": keeps_tolerated_amount,
@@ -400,6 +407,11 @@ CORRECTIONS: dict[str, Callable[[Pair], object]] = {
         p.six.rules.agreeing.confirm_by_calculation
         and (
             has_adjustment(p, Reason.CONSENTED)
+            or (
+                p.last.kind is Kind.CHANGE_RESPONSE
+                and p.statuses == ("PEND", "MISM")
+                and list_changed_fields(p) == {"account"}
+            )
             or (p.last.kind is Kind.CONFIRMATION and p.statuses == ("rejection", "MAGR"))
         )
     ),

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "12cd4ab5cd7b7ff17b5d2891b952dbf7b790a6b7b9f4e0c27696ac7c10713d69"
+JUDGED = "6903ed79cfe5a19c7e50bc1d36bf94ce20944f0ddf5ac0a757c929348175f1c6"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -67,9 +67,11 @@ def store_requests(book: Book, side: TradeSide, requests: Sequence[Request]) -> 
 
 
 def select_changes(requests: Iterable[Request]) -> list[Change]:
-    """Select the changes to apply. One that cancels the trade makes the others needless."""
+    """Select the changes to apply, additions first. One that cancels the trade makes the others needless."""
     changes = [one.change for one in requests]
-    return [one for one in changes if one.cancels][:1] or changes
+    return [one for one in changes if one.cancels][:1] or sorted(
+        changes, key=lambda one: bool(list_withdrawn(one.messages))
+    )
 
 
 def merge_changes(changes: Sequence[Change]) -> Change:

@@ -52,7 +52,8 @@ def is_rebooked(book: Book, side: TradeSide, accounts: set[str]) -> bool:
     other = book.find(side.counterpart)
     if other is None or side.role is not Role.BROKER or accounts <= side.accounts:
         return False
-    return any(one.account for one in list_requests(book, side)) and not _has_open_block(book, other)
+    is_pending = any(one.account and not one.change.cancels for one in list_requests(book, side))
+    return is_pending and not _has_open_block(book, other)
 
 
 def _has_open_block(book: Book, side: TradeSide) -> bool:
