@@ -243,7 +243,7 @@ def lowers_quantity(pair: Pair) -> bool:
     if pair.request is None or pair.request.by != "investor" or pair.statuses[0] == "MAGR":
         return False
     new = list_funds(pair.request.messages[-1])
-    old = (sum(fund.quantity for fund in list_funds(one)) for one in list_withdrawn(pair))
+    old = (sum(fund.quantity for fund in list_funds(one)) for one in pair.messages)
     return pair.statuses[1] == "MAGR" and 0 < sum(one.quantity for one in new) < max(old, default=0)
 
 
