@@ -56,7 +56,7 @@ class _Query(FundsQuery):
 def views(sources: PageData) -> tuple[PageView, ...]:
     """Return the views of the Funds section."""
     return (
-        PageView("/settings", Permission.INSTITUTION, _open_first_section),
+        PageView("/settings", Permission.INSTITUTION, partial(_serve, sources, _show_list)),
         PageView(PATH, Permission.INSTITUTION, partial(_serve, sources, _show_list), section="funds_title"),
         PageView(f"{PATH}/new", Permission.INSTITUTION, partial(_serve, sources, _show_new)),
         PageView(f"{PATH}/edit", Permission.ACT, partial(_serve, sources, _show_existing)),
@@ -72,10 +72,6 @@ def routes(
         guard.act(PATH, Permission.ACT, partial(_propose, sources, node, framed)),
         guard.act(f"{PATH}/answer", Permission.APPROVE, partial(_answer, node)),
     )
-
-
-async def _open_first_section(_call: HttpRequest, _reader: Viewer) -> HttpResponse:
-    return HttpResponse(HTTPStatus.SEE_OTHER, b"", headers={"Location": PATH})
 
 
 async def _serve(

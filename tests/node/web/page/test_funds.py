@@ -192,7 +192,7 @@ async def test_the_form_marks_a_wrong_field(firms: dict[str, Desk], field: str, 
 
 
 async def test_settings_opens_the_first_section(firms: dict[str, Desk]):
-    assert (await firms[INVESTOR].clerk.get("/settings")).to == PATH
+    assert f"{PATH}/new" in (await firms[INVESTOR].clerk.get("/settings")).text
 
 
 async def test_the_effect_names_the_receivers_of_drop_copies(firms: dict[str, Desk], monkeypatch):
