@@ -30,6 +30,7 @@ LISTED = {
         "alarm": "Send a test alarm to all recipients",
     },
     "Connect and support clients": {
+        "client": "Add a client from a sample file or FIX log",
         "page": "Manage the users of the node's web page",
         "practise": "Act as a client's counterparty in a trial network",
         "map": "Write the mapping for a client's files",

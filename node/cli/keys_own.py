@@ -72,7 +72,12 @@ def add(
     keys with that delegation, or with `yakujo reload`.
     """
     refuse_on_standby(folder)
-    settings = load_owner_settings(folder)
+    keys = add_keys(folder, load_owner_settings(folder), institution).delegation_fingerprint(institution)
+    make_console().print(f"{folder / CARD_FILE}: keys for {institution}, {keys}")
+
+
+def add_keys(folder: Path, settings: NodeSettings, institution: str) -> MemberCard:
+    """Create the SP's keys for an institution, and return its rewritten card."""
     check_names(settings.sp, [institution])
     keys = add_institution(settings.keys_folder, institution, load_key_protection(settings))
     path = folder / CARD_FILE
@@ -80,7 +85,7 @@ def add(
     card = build_card(settings.sp, keys, bic)
     write_toml(path, card)
     link_card(folder, settings.sp)
-    make_console().print(f"{path}: keys for {institution}, {card.delegation_fingerprint(institution)}")
+    return card
 
 
 def renew(folder: Folder = HERE) -> None:

@@ -94,9 +94,20 @@ def new(
     if as_json:
         print_json(found)
     elif output:
-        print_new_mapping(make_console(), found, files, check_mapping_file(str(output)), sample)
+        faults = check_mapping_file(str(output)) or _try_draft(str(output), read_client_file(sample))
+        print_new_mapping(make_console(), found, files, faults, sample)
     else:
         print(found.file, end="")
+
+
+def _try_draft(file: str, raw: bytes) -> list[MappingFinding]:
+    """Report it as a mistake if a draft rejects messages of its type in its own sample."""
+    draft = select_mapping(file, raw)
+    native = draft.mapping.message
+    messages = try_mappings(raw, {native: draft}).messages
+    count = sum(one.rejected and one.message == native for one in messages)
+    text = f"it rejects {count} of the sample's messages: `yakujo map try` shows why"
+    return [MappingFinding(file=file, line=None, rule="", text=text)] if count else []
 
 
 @map.command()

@@ -4,5 +4,6 @@ Each part imports only the parts above it.
 
 fix_tools       readable FIX logs, rules of engagement, and a draft of a client's settings
 mapping_tools   drafts a mapping from a sample, tries it and checks it
+new_client      drafts a client's file with all its mappings, and tries its sample
 shadow          runs the node in parallel with the system that it is to replace
 """

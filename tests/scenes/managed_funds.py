@@ -6,9 +6,9 @@ from network_setup import INVESTOR, identity_of
 from page_users import person
 from scene import Node, Scene
 
-from node.cli.fund_grant import build_grant_entry
 from node.core.keys.identity import sign_statement
 from node.core.ledger.entry import Entry, encode_entry
+from node.operations.governance.fund_grants import build_grant_entry
 from node.pipeline.funds.records import FundGrant
 from node.pipeline.settlement.ssi import list_pending_changes
 from node.reporting.inspection.store_reader import StoreReader

@@ -26,13 +26,13 @@ from adapters.format import FormatSettings
 from adapters.link import LinkSettings
 from adapters.links.http.limits import HttpLimits
 from adapters.one_of import OneOf
-from adapters.secret_files import is_credential
 from adapters.settings_text import HOST, pattern_validator
 from adapters.toml_text import parse_toml
 from canonical.identifiers import Bic, Lei
 from canonical.message import Kind
 from node.consortium.setup.addresses import MailAddress, WebAddress
 from node.consortium.setup.page_settings import CLOSED, PageSettings, Port
+from node.consortium.setup.relative_paths import anchor_mappings, anchor_paths
 from node.consortium.setup.security_list import SecurityList
 from node.consortium.setup.standby_settings import StandbySettings
 from node.consortium.setup.toml_folder import find_listing_error, toml_files
@@ -463,7 +463,8 @@ def _clients(path: Path, wrong: list[str]) -> tuple[ClientSettings, ...]:
 
 def load_client_settings(path: Path) -> ClientSettings:
     """Load one client's settings file. Raises SettingsError."""
-    return load_settings_file(path, ClientSettings)
+    client = load_settings_file(path, ClientSettings)
+    return client.model_copy(update={"mappings": anchor_mappings(client.mappings, path.parent)})
 
 
 def load_settings_file(path: Path, model: type[Model], said: bytes = b"") -> Model:
@@ -482,19 +483,7 @@ def _tree(path: Path, said: bytes = b"") -> dict[str, Any]:
 
 def _load(path: Path, model: type[Model], tree: dict[str, Any]) -> Model:
     try:
-        return _anchored(model.model_validate(tree), path.parent)
+        return anchor_paths(model.model_validate(tree), path.parent)
     except ValidationError as error:
         faults = [f"{path}: {place}: {text}" for place, text in explain_errors(error, model)]
         raise SettingsError("\n".join(faults).replace(f"{path}: {WHOLE}: ", f"{path}: ")) from error
-
-
-def _anchored(model: Model, folder: Path) -> Model:
-    """Return a copy of `model` with relative paths resolved against `folder`."""
-    changes: dict[str, Any] = {}
-    for name in type(model).model_fields:
-        value = getattr(model, name)
-        if isinstance(value, Path) and not is_credential(value):
-            changes[name] = folder / value
-        elif isinstance(value, BaseModel):
-            changes[name] = _anchored(value, folder)
-    return model.model_copy(update=changes)

@@ -9,7 +9,7 @@ from canonical.message import Role
 from node.consortium.network.network_file import Institution, Network
 from node.consortium.network.placeholder import build_placeholder_network
 from node.consortium.network_state.state import NetworkState
-from node.consortium.setup.settings import NodeSettings
+from node.consortium.setup.settings import ClientSettings, NodeSettings
 from node.core.base.output_model import OutputModel
 from node.onboarding.fix_tools.client_draft import ADMINISTRATIVE, ClientDraft, draft_client_file
 from node.onboarding.fix_tools.conventions import FixConvention, InferenceConfidence, infer_conventions
@@ -97,6 +97,21 @@ def analyze_log(
         file=draft.text(),
         dialect=tuple(draft_dialect(trial.client, refused)),
     )
+
+
+def find_log_problems(path: Path, client: ClientSettings, role: Role) -> list[str]:
+    """List why a client's settings would reject its first messages in a log, apart from master data."""
+    heard = [RecordedHeader.of(message) for message in read_fix_log(path).messages]
+    link = client.link
+    parties = identify_parties(heard, link.target_comp_id if isinstance(link, FixLinkSettings) else "")
+    if parties.role is not role:
+        return [f"{parties.client} has the role {parties.role.value} in the log: correct --role or --sender"]
+    network = build_placeholder_network(_SOMEBODY[Role.BROKER], _SOMEBODY[Role.INVESTOR])
+    placeholder = Client(client.model_copy(update={"institution": _SOMEBODY[role]}), network, None)
+    own = (one for one in heard if one.sender == parties.client and one.target in (parties.other, ""))
+    business = [one for one in own if one.type not in ADMINISTRATIVE][:READ_MAX]
+    refused = TrialParser(placeholder, network, master_data=False).refused(business)
+    return [f"line {one.line}, {one.type}, {one.field}: {one.text}" for one in refused]
 
 
 def _institution(

@@ -7,6 +7,7 @@ at the last copy. Otherwise it is kept, and reported.
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from copy import deepcopy
+from os.path import normpath
 from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeAlias
 
@@ -102,7 +103,7 @@ class SettingsCopy:
             if (named := _get(tree, key)) is not None and not is_credential(Path(named)):
                 self._plan_named(key, (path.parent / named).resolve(), content)
         if theirs.mappings:
-            folder = Path(tree[_MAPPINGS])
+            folder = Path(normpath(path.parent / tree[_MAPPINGS]))
             self._wanted |= dict.fromkeys(set(toml_files(folder, "**/*.toml")) - self._wanted.keys())
             self._wanted |= {folder / name: content for name, content in theirs.mappings.items()}
 

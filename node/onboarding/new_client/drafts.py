@@ -1,0 +1,111 @@
+"""Draft a client's settings and mappings: from a FIX log, from a file, or for a custodian."""
+
+import re
+import tomllib
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from adapters.catalog import LAYOUTS
+from canonical.message import Role
+from node.consortium.network.network_file import Institution
+from node.consortium.setup.package_data import shared_folder
+from node.onboarding.fix_tools.log_analysis import analyze_log
+from node.onboarding.mapping_tools.client_file import read_client_file
+from node.onboarding.mapping_tools.new_mapping import NewMapping, SampleError, draft_new_mapping
+from node.onboarding.mapping_tools.selection import LoadedMapping, select_mapping
+from node.onboarding.mapping_tools.trial import try_mappings
+from node.onboarding.new_client.answer_mappings import draft_answer_mapping
+from node.onboarding.new_client.client_files import NewClient
+
+_INBOUND = "trades"
+_WAIT_SECONDS = 86_400
+_EXAMPLES = {"swift_mt": "mt", "iso20022": "iso20022"}  # as in the names of conf/clients
+_EXTENSIONS = {"delimited": "csv", "fixed_width": "txt"}
+_COPIES = {("delimited", Role.INVESTOR): {"execution_notice": "notice", "confirmation": "confirmation"}}
+
+
+def is_fix_log(sample: Path) -> bool:
+    """Return whether a sample has FIX messages."""
+    return read_client_file(sample).startswith(b"8=FIX")
+
+
+def draft_fix_client(name: str, lei: str, log: Path, sender: str, link: Mapping[str, Any]) -> NewClient:
+    """Draft a FIX session's client. sender: its CompID, if known. link: settings that no log shows."""
+    found = analyze_log(log, None, sender, lei)
+    settings = tomllib.loads(found.file) | {"name": name}
+    settings["link"] |= link
+    session = "FIX {role} on {host}:{port}, between {sender_comp_id} and the client {target_comp_id}"
+    _, *notes = re.findall(r"^# (.*)$", found.file, re.MULTILINE)  # the first comment is a heading
+    guesses = [f"{one.name} guesses the meaning of the client's own codes" for one in found.dialect]
+    mappings = {one.name: one.text for one in found.dialect}
+    for path in (shared_folder("mappings") / str(settings["mappings"])).glob("*.toml") if mappings else ():
+        mappings.setdefault(path.name, f'extends = "{path.parent.name}/{path.stem}"\n')
+    remarks = (session.format(**settings["link"]), *notes, *guesses)
+    return NewClient(settings, mappings, remarks, log.read_bytes())
+
+
+def draft_file_client(name: str, firm: Institution, sample: Path, fields: Path | None = None) -> NewClient:
+    """Draft a client that exchanges files in folders. fields: its field list. Raises SampleError."""
+    raw = read_client_file(sample)
+    found = draft_new_mapping(raw, _INBOUND, firm.role, fields.read_bytes() if fields else None)
+    if found.format in LAYOUTS:
+        client = _draft_layout(found, raw, firm.role)
+    elif found.format in _EXAMPLES:
+        side = "broker" if firm.role is Role.BROKER else "manager"
+        client = NewClient(_read_example(f"{side}-{_EXAMPLES[found.format]}"), sample=raw)
+    else:
+        raise SampleError(f"no client can be drafted for the format {found.format}: copy an example's file")
+    client.settings.update(name=name, institution=firm.lei)
+    client.settings["link"].update(_name_folders(name), pattern=f"*{sample.suffix}")
+    return client
+
+
+def draft_custodian(name: str, lei: str, bic: str) -> NewClient:
+    """Draft a custodian that gets an institution's instructions as SWIFT MT files."""
+    settings = _read_example("custodian") | {"name": name, "institution": lei, "bic": bic}
+    settings["link"] |= _name_folders(name)
+    return NewClient(settings)
+
+
+def _draft_layout(found: NewMapping, raw: bytes, role: Role) -> NewClient:
+    remarks: list[str] = []
+    if shipped := _find_shipped(found, raw):
+        message, text = shipped.mapping.message, f'extends = "{shipped.name}"\n'
+        layout = shipped.mapping.layout
+    else:
+        message, text, tables = found.message, found.file, tomllib.loads(found.file)
+        layout = tables["layout"]
+        remarks += [f"{one.at} is read as {one.to}: {one.why}" for one in found.unsure]
+        remarks += [f"no rule reads the field {one}" for one in found.unused]
+        if (currency := tables.get("currency")) and "at" not in currency:
+            remarks.append(f"no field has a currency, so all trades are read as {currency.get('default')}")
+    copies = _COPIES.get((found.format, role), {})
+    outbound = [*(one.removesuffix(".toml") for one in found.beside), *copies.values()]
+    mappings = {f"{one}.toml": draft_answer_mapping(found.format, one, layout, raw) for one in outbound}
+    settings = {
+        "format": found.format,
+        "unknown_code_wait_seconds": _WAIT_SECONDS,
+        "reads": {message: _INBOUND},
+        "copies": copies,
+        "link": {"kind": "folder", "extension": _EXTENSIONS.get(found.format, found.format)},
+    }
+    return NewClient(settings, {f"{_INBOUND}.toml": text, **mappings}, tuple(remarks), raw)
+
+
+def _find_shipped(found: NewMapping, raw: bytes) -> LoadedMapping | None:
+    """Return a shipped mapping that accepts the sample and uses all its fields."""
+    for one in (select_mapping(name, raw) for name in found.fitting):
+        trial = try_mappings(raw, {one.mapping.message: one})
+        has_unused = any(field.unused for message in trial.messages for field in message.fields)
+        if one.mapping.format == found.format and not trial.rejected and not has_unused:
+            return one
+    return None
+
+
+def _read_example(name: str) -> dict[str, Any]:
+    return tomllib.loads((shared_folder("conf") / "clients" / f"{name}.toml").read_text(encoding="utf-8"))
+
+
+def _name_folders(name: str) -> dict[str, str]:
+    return {f"{one}_folder": f"../exchange/{name}/{one}" for one in ("in", "out", "error", "archive")}

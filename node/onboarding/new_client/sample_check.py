@@ -1,0 +1,53 @@
+"""Load a drafted client as the node would, and read its sample with it."""
+
+from adapters.errors import YakujoError
+from canonical.message import Kind, Role
+from node.consortium.network.network_file import Institution, Network, copy_network
+from node.consortium.setup.settings import load_client_settings
+from node.onboarding.fix_tools.log_analysis import find_log_problems
+from node.onboarding.mapping_tools.check import check_mapping_file
+from node.onboarding.mapping_tools.selection import load_client_mappings
+from node.onboarding.mapping_tools.trial import try_mappings
+from node.onboarding.new_client.client_files import ClientFiles
+from node.onboarding.new_client.drafts import is_fix_log
+from node.pipeline.clients.canonical_client import build_client
+from node.pipeline.clients.client import clear_mapping_cache
+
+_TRADES = {
+    Role.BROKER: {Kind.EXECUTION_NOTICE, Kind.CONFIRMATION},
+    Role.INVESTOR: {Kind.ALLOCATION_INSTRUCTION, Kind.INVESTOR_CALCULATION},
+}
+
+
+def find_draft_problems(
+    files: ClientFiles, firm: Institution, network: Network, provider_bic: str | None
+) -> list[str]:
+    """List all that keeps a draft from use. The sample's parties, securities and funds are not looked up."""
+    if firm.lei not in network.by_lei:
+        network = copy_network(network, institutions=(*network.institutions, firm))
+    clear_mapping_cache()
+    try:
+        settings = load_client_settings(files.draft)
+        own = (files.mappings / f"{name}.toml" for name in settings.reads.values())
+        if findings := [one for path in own if path.exists() for one in check_mapping_file(str(path))]:
+            return [f"{one.file}:{one.line or 1}: {one.text}" for one in findings]
+        build_client(settings, network, provider_bic)
+        if settings.drop_copy:
+            return []
+        if is_fix_log(files.sample):
+            return find_log_problems(files.sample, settings, firm.role)
+        return _try_file(files, firm.role, network)
+    except YakujoError as error:
+        return str(error).splitlines()
+
+
+def _try_file(files: ClientFiles, role: Role, network: Network) -> list[str]:
+    mappings = load_client_mappings(str(files.draft), files.draft.parent)
+    trial = try_mappings(files.sample.read_bytes(), mappings, network)
+    if trial.rejected:
+        fields = (one for message in trial.messages for one in message.fields if one.problem)
+        causes = (f"{f'line {one.line}, ' if one.line else ''}{one.native}: {one.problem}" for one in fields)
+        return [f"{trial.rejected} of the sample's {len(trial.messages)} messages are rejected", *causes]
+    if _TRADES[role].isdisjoint(kind for message in trial.messages for kind in message.kinds):
+        return [f"the sample has no trade of the role {role.value}: give another sample or --role"]
+    return []

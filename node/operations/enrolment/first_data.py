@@ -1,0 +1,69 @@
+"""Read a new institution's lists of funds and SSIs as proposals, which its signature approves."""
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from adapters.clock import epoch_microseconds
+from canonical.message import Role
+from canonical.settlement.standing_details import StandingDetail
+from node.consortium.network.network_file import Institution
+from node.consortium.setup.cards import SetupError
+from node.core.base.list_files import read_list_rows
+from node.core.base.toml_files import validate_model
+from node.operations.governance.master_lists import read_fund_list
+from node.pipeline.funds.records import Fund, FundChange, build_key
+from node.pipeline.settlement.ssi import DETAILS_MAX, SsiProposal
+from node.pipeline.settlement.ssi_input import COLUMNS, SsiFieldsError, parse_ssi_rows
+
+
+def propose_first_data(
+    firm: Institution, funds: Path | None, ssis: Path | None, person: str, notify: Callable[[str], None]
+) -> tuple[SsiProposal, ...]:
+    """Read the lists, funds first. person: who prepared them. notify: gets remarks. Raises SetupError."""
+    if funds is None and ssis is None:
+        return ()
+    if firm.identity_key:
+        raise SetupError(
+            f"{firm.name} is in the network already: its staff change funds and SSIs on the page"
+        )
+    if not person.strip():
+        raise SetupError("give --prepared-by: the full name of the firm's person who prepared the lists")
+    if funds is not None and firm.role is Role.BROKER:
+        raise SetupError("a broker has no funds: leave out --funds")
+    changes = _read_funds(funds, firm.lei, notify) if funds else ()
+    details = _read_ssis(ssis) if ssis else ()
+    unknown = {one.account for one in details if one.account} - {one.fund.account.code for one in changes}
+    if unknown and firm.role is Role.INVESTOR:
+        raise SetupError(f"{ssis} has accounts that --funds does not list: {', '.join(sorted(unknown))}")
+    propose = partial(SsiProposal, person=person, full_name=person, at=epoch_microseconds())
+    size = DETAILS_MAX
+    return (
+        *(propose(details=(), funds=changes[at : at + size]) for at in range(0, len(changes), size)),
+        *(propose(details=details[at : at + size]) for at in range(0, len(details), size)),
+    )
+
+
+def _read_funds(path: Path, lei: str, notify: Callable[[str], None]) -> tuple[FundChange, ...]:
+    rows = read_fund_list(path, notify).tables
+    funds = [validate_model(Fund, {**row, "investor": lei}, SetupError, f"{path}: ") for row in rows]
+    holders: dict[str, Fund] = {}
+    for fund in funds:
+        for one in fund.codes:
+            if (other := holders.setdefault(build_key(one.code), fund)) is not fund:
+                both = f"{other.account.code} or {fund.account.code}"
+                raise SetupError(f"{path}: {one.code} could mean {both}: give each fund its own codes")
+    return tuple(FundChange(fund=fund) for fund in funds)
+
+
+def _read_ssis(path: Path) -> tuple[StandingDetail, ...]:
+    try:
+        details = parse_ssi_rows(read_list_rows(path, COLUMNS, ("since",), SetupError))
+    except SsiFieldsError as error:
+        raise SetupError(f"{path}, {error}") from error
+    first: dict[object, StandingDetail] = {}
+    for one in details:
+        if first.setdefault((one.keys, one.since), one) != one:
+            text = f"two SSIs for {one.account or 'all funds'} apply to the same trades from {one.since} on"
+            raise SetupError(f"{path}: {text}: keep one")
+    return tuple(first.values())
