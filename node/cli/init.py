@@ -83,7 +83,8 @@ def _found(folder: Path, provider: NewProvider, name: str | None, time_zone: str
     network = found_alone(folder, provider, name, time_zone)
     print_prose(f"Founded the network {name} in {folder}, with {provider.sp} as its only member.")
     print_prose(f"network id {network.id.hex()}")
-    print_prose(f"Next: `yakujo run {folder}`. The ledger has one replica, so set up `yakujo backup`.")
+    print_prose(f"Next: `yakujo run {folder}`, then `yakujo client add` for each client.")
+    print_prose("The ledger has one replica, so set up `yakujo backup`.")
 
 
 def _make_member(
