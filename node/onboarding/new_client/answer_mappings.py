@@ -11,6 +11,7 @@ import tomli_w
 from node.consortium.setup.package_data import shared_folder
 
 _JAPANESE = re.compile("[\u3040-\u30ff\u4e00-\u9fff\uff66-\uff9f]")
+_WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 _COLUMNS = {
     "結果番号": "Result ID", "取引参照番号": "Reference", "明細番号": "Allocation ID",
     "ファンドコード": "Fund", "約定番号": "Trade ID", "約定日": "Trade Date", "結果": "Status",
@@ -45,6 +46,8 @@ def draft_answer_mapping(form: str, name: str, layout: Mapping[str, Any], sample
         own["encoding"], text = _decode(sample, own.get("encoding", "utf-8"))
         headings = "".join(layout["columns"]) if layout.get("header", True) else text
         if not _JAPANESE.search(headings):
+            if sample.startswith(_WORKBOOKS):
+                own["encoding"] = "utf-8-sig"  # Excel reads it in every country
             return tomli_w.dumps(_translate({**shipped, "layout": shipped["layout"] | own}))
     changes = {"layout": shipped["layout"] | own} if own else {}
     return tomli_w.dumps({"extends": f"{form}/{name}", **changes})

@@ -77,7 +77,8 @@ def _draft_layout(found: NewMapping, raw: bytes, role: Role) -> NewClient:
         message, text, tables = found.message, found.file, tomllib.loads(found.file)
         layout = tables["layout"]
         remarks += [f"{one.at} is read as {one.to}: {one.why}" for one in found.unsure]
-        remarks += [f"no rule reads the field {one}" for one in found.unused]
+        if found.unused:
+            remarks.append(f"no rule reads these fields: {', '.join(found.unused)}")
         if (currency := tables.get("currency")) and "at" not in currency:
             remarks.append(f"no field has a currency, so all trades are read as {currency.get('default')}")
     copies = _COPIES.get((found.format, role), {})
@@ -97,7 +98,8 @@ def _find_shipped(found: NewMapping, raw: bytes) -> LoadedMapping | None:
     """Return a shipped mapping that accepts the sample and uses all its fields."""
     for one in (select_mapping(name, raw) for name in found.fitting):
         trial = try_mappings(raw, {one.mapping.message: one})
-        has_unused = any(field.unused for message in trial.messages for field in message.fields)
+        unused = (field.native for message in trial.messages for field in message.fields if field.unused)
+        has_unused = any(not name.startswith("trailer/") for name in unused)  # the layout checks its totals
         if one.mapping.format == found.format and not trial.rejected and not has_unused:
             return one
     return None

@@ -3,8 +3,9 @@
 import shutil
 from pathlib import Path
 
+import openpyxl
 import pytest
-from manual_shell import CONF
+from manual_shell import CONF, ROOT
 from running_node import CommandResult, yakujo
 
 from node.consortium.setup.cards import SetupError
@@ -50,6 +51,29 @@ def test_a_japanese_sample_is_answered_in_its_encoding(encoding: str):
     assert done.returncode == 0, done.stderr
     layout = select_mapping("sp1/mappings/new/result.toml").mapping.layout
     assert (layout["encoding"], layout["columns"][0]) == (encoding, "結果番号")
+
+
+def test_an_english_workbook_is_answered_in_unicode():
+    book = openpyxl.Workbook()
+    for line in SAMPLE.read_text().splitlines():
+        book.worksheets[0].append(line.split(","))
+    book.save("trades.xlsx")
+    assert add(*KNOWN, sample=Path("trades.xlsx")).returncode == 0
+    assert select_mapping("sp1/mappings/new/result.toml").mapping.layout["encoding"] == "utf-8-sig"
+
+
+@pytest.mark.parametrize("form", ["json", "fixed_width", "xml", "iso20022", "mt"])
+def test_other_formats_are_drafted(form: str):
+    [sample] = (ROOT / "tests/golden/faces/two-funds" / form).glob("*/1/message.*")
+    firm = KNOWN[1] if form in ("json", "fixed_width") else "YAKUJOTRIALBROKER023"
+    done = add("--institution", firm, sample=sample)
+    assert "The draft reads the sample" in done.stdout, done.stderr
+
+
+def test_fixed_width_records_are_drafted_from_their_field_list():
+    orders = CONF / "samples" / "orders"
+    done = add(*KNOWN, "--fields", str(orders / "fields.csv"), sample=orders / "orders.txt")
+    assert "The draft reads the sample" in done.stdout, done.stderr
 
 
 def test_a_draft_that_rejects_its_sample_is_not_called_correct():
