@@ -5,7 +5,13 @@ from dataclasses import dataclass
 
 from adapters.errors import YakujoError
 from canonical.message import Role
-from node.consortium.network.act import AdmitInstitution, GovernanceAct, proposal_id
+from node.consortium.network.act import (
+    AdmitInstitution,
+    Delegate,
+    GovernanceAct,
+    StartRelationship,
+    proposal_id,
+)
 from node.consortium.network.act_descriptions import SHORT_DIGITS
 from node.consortium.network_state.state import NetworkState
 from node.consortium.setup.cards import SetupError
@@ -77,7 +83,8 @@ class Enrolment:
         firm, state = self.request.firm, load_current_state(self.settings)
         if absent := [lei for lei in self.request.counterparties if lei not in state.now.by_lei]:
             raise EnrolmentPendingError(f"{firm.name} waits for the admission of {', '.join(absent)}")
-        for act in (self.consent.delegation, *self.consent.relationships):
+        acts: list[Delegate | StartRelationship] = [self.consent.delegation, *self.consent.relationships]
+        for act in acts:
             if act.number >= state.next_number(firm.lei):
                 state = self._submit(act)
         if firm.lei not in state.served_by(self.settings.sp):
