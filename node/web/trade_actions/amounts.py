@@ -6,11 +6,12 @@ from itertools import chain
 from typing import NamedTuple
 
 from canonical.amounts import Charge, Money, Price, difference
-from canonical.calculation.arithmetic import EXACT, average_price, gross_of
+from canonical.calculation.arithmetic import EXACT, average_price, gross_of, rounded
 from canonical.currencies import MINOR_UNITS
 from canonical.fund_amounts import FUND_AMOUNTS, add_up_net
 from canonical.release.arithmetic import AmountError, find_amount_error
 from canonical.rules import Rules
+from canonical.rules.rounding import Mode
 from canonical.trade import FundFigures, Terms
 from node.web.trade_actions.offers import PartyTradeState, TradeAction
 from node.web.trade_actions.restatement import Calculated, figures_by_account
@@ -63,6 +64,16 @@ def recalculate(
             "net": Money(amount=_net(edited, terms, gross), currency=currency),
         }
     )
+
+
+def scale_interest(before: FundFigures, edited: FundFigures) -> FundFigures:
+    """Return an edited fund with accrued interest in proportion to its face amount, unless that was typed."""
+    interest = before.accrued
+    if interest is None or edited.accrued != interest or edited.quantity == before.quantity:
+        return edited
+    exact = EXACT.divide(EXACT.multiply(interest.amount, edited.quantity), before.quantity)
+    amount = rounded(exact, MINOR_UNITS[interest.currency], Mode.HALF_UP)
+    return edited.model_copy(update={"accrued": type(interest)(amount=amount, currency=interest.currency)})
 
 
 def derive_block_price(

@@ -23,7 +23,7 @@ from canonical.release.arithmetic import find_amount_error
 from canonical.rules import Rules
 from canonical.trade import Allocation, BlockFigures, FundFigures, Terms
 from node.consortium.setup.page_settings import Act
-from node.web.trade_actions.amounts import derive_block_price, recalculate
+from node.web.trade_actions.amounts import derive_block_price, recalculate, scale_interest
 from node.web.trade_actions.offers import PartyTradeState, TradeAction, assign_references, is_valid_message
 from node.web.trade_actions.restatement import (
     UNNAMED,
@@ -226,12 +226,14 @@ class _FundEditor:
             return self._own
         fund = _changed(self._own, changes)
         try:
+            if self._theirs is None or self._theirs.quantity != fund.quantity:  # else matching checks it
+                fund = scale_interest(self._own, fund)
             if not self._agrees_as_typed(fund):
                 fund = recalculate(self._own, fund, changes, self._terms, self._rules)
         except ValidationError:
             figures |= {name: replace(figures[name], now="", fault=FigureFault.RANGE) for name in changes}
             return None
-        for name, amount in (("gross", fund.gross), ("net", fund.net)):
+        for name, amount in (("gross", fund.gross), ("accrued", fund.accrued), ("net", fund.net)):
             if amount is not None and (now := plain(amount.amount)) != figures[name].now:
                 figures[name] = replace(figures[name], now=now, calculated=now)
         if error := find_amount_error(fund, self._terms, self._rules.average_price.decimals):

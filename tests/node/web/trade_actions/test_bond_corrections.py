@@ -58,6 +58,13 @@ def test_a_bond_is_corrected_in_percent_with_signed_interest():
     assert dearer.funds[0].price.value == Decimal("0.985")
 
 
+def test_accrued_interest_follows_the_face_amount_unless_it_is_typed():
+    [doubled] = typed(quantity="200,000", settlement_amount="14,692,500").offer.funds
+    assert (doubled.accrued.amount, doubled.net.amount) == (-50, 97_950)
+    [stated] = typed(quantity="200,000", accrued="-40", settlement_amount="14,694,000").offer.funds
+    assert (stated.accrued.amount, stated.net.amount) == (-40, 97_960)
+
+
 def test_a_stale_settlement_amount_is_not_sent():
     form = typed(accrued="-20")
     assert form.offer is None
