@@ -56,8 +56,10 @@ _NAMES_MIN: Final = 4  # of the five above; a position or price list has only th
 _SIDE: Final = re.compile(r"[買売](?:付け?|い|り)?|b|s|buy|sell|bought|sold|(?:ver)?kauf|achat|vente")
 _FIGURES_MIN: Final = 2  # numeric cells in a trade row
 _UNDECODED: Final = re.compile("[\0\ufffd\ud800-\udfff]")
-_WESTERN: Final = re.compile(rb"(?<=[A-Za-z])[\xc0-\xff]{1,2}|[\xc0-\xff](?=[a-z]{2})|[\x80\xa0\xa3\xb0]")
-"""Accented letters within words, and the signs for euro, pound and number, in Windows-1252."""
+_WESTERN: Final = re.compile(
+    rb"(?<=[A-Za-z])[\xc0-\xff]{1,2}|[\xc0-\xff](?=[a-z]{2})|[\x80\xa0\xa3\xb0]|\x89(?![@-~\x80-\xfc])"
+)
+"""Accented letters within words, and the signs for euro, pound, number and per mille, in Windows-1252."""
 
 
 def read_grid(raw: bytes, *, bytes_max: int, rows_max: int) -> Grid:

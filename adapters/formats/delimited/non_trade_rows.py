@@ -247,7 +247,12 @@ def _is_around(row: DelimitedRow, header: FileHeader) -> bool:
     if row.problem is not None:
         return False
     has_lead = "".join(row.cells[header.lead : header.lead + 1]).strip()
-    return _is_about_columns(row) or is_note(row, header) or (not has_lead and _numbers(row) is not None)
+    if _is_about_columns(row):
+        return True
+    if is_note(row, header):
+        reject_scaled_figures(row)
+        return True
+    return not has_lead and _numbers(row) is not None
 
 
 def _is_about_columns(row: DelimitedRow) -> bool:

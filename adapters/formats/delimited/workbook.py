@@ -14,10 +14,11 @@ from adapters.bounded_problem import build_problem
 from adapters.formats.delimited.dialect import HEADER_ROWS_MAX, find_known_columns
 from adapters.formats.delimited.header import find_header_row, parse_header_row
 from adapters.formats.delimited.layout import DelimitedLayout
-from adapters.formats.delimited.non_trade_rows import is_non_trade_row
+from adapters.formats.delimited.non_trade_rows import is_non_trade_row, reject_scaled_figures
 from adapters.formats.delimited.rows import (
     SPLIT,
     WHOLE_FILE,
+    DelimitedRow,
     FileRejectedError,
     SheetRow,
     check_size,
@@ -69,6 +70,8 @@ def read_workbook_rows(raw: bytes, layout: DelimitedLayout) -> Sequence[SheetRow
         raise FileRejectedError(report_several_sheets([sheet.name for sheet in meant]))
     if filled and not any(sheet in fitting for sheet in shown):
         raise FileRejectedError(report_hidden_sheet(filled[0].name))
+    for sheet in meant:
+        reject_scaled_figures(DelimitedRow(1, [sheet.name]))
     return max(meant or shown, key=lambda sheet: sheet.names).rows if shown else []
 
 

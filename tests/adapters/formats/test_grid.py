@@ -45,6 +45,10 @@ def test_a_single_trade_below_titles_is_read(encoding: str, first: str):
     assert [cell.text for cell in grid.rows[3].cells] == ["0123", "1;5", "2,5"]
 
 
+def test_a_western_file_keeps_its_per_mille_sign():
+    assert grid_of("Stück;Provision in ‰\n1;2\n".encode("cp1252")).rows[0].cells[1].text == "Provision in ‰"
+
+
 def test_a_western_file_keeps_its_euro_sign():
     grid = grid_of("Stück;Kurs (€)\n1;2\n".encode("cp1252"))
     assert [cell.text for cell in grid.rows[0].cells] == ["Stück", "Kurs (€)"]

@@ -194,6 +194,7 @@ BELOW: dict[str, tuple[Callable[[Table], list[str]], str]] = {
     "a trailer with one more row": (lambda _: ["T", "3"], "If it counts the header or itself too, tell"),
     "other columns": (lambda rows: rows[0][::-1], "in another order"),
     "thousands of yen": (lambda rows: ["", *["千円"] * (len(rows[0]) - 1)], "figures in thousands"),
+    "footnote with a unit": (lambda _: ["※数量は千株単位"], "figures in thousands"),
 }
 
 

@@ -213,3 +213,10 @@ def test_a_part_that_is_shorter_than_the_zip_file_says_is_damaged():
     shorter = raw.replace(size.to_bytes(4, "little"), (size - 300).to_bytes(4, "little"))
     [text] = texts(shorter)
     assert "damaged" in text
+
+
+def test_a_sheet_whose_name_states_thousands_is_rejected():
+    def rename(sheet: Any) -> None:
+        sheet.title = "約定(千株)"
+
+    assert "figures in thousands" in str(read(saved(rename)))
