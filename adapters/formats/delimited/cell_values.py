@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from adapters.formats.delimited.grid import GridCell
-from adapters.formats.delimited.hints import find_hints
+from adapters.formats.delimited.hints import PENCE, find_hints
 from adapters.mapping.human_input import is_dash, normalize_number, parse_ordered_date, parse_typed_date
 from canonical.amounts import DIGITS_MAX
 
@@ -54,6 +54,8 @@ def read_number_text(text: str, mark: str) -> Number | None:
         if not currency:
             return None
         digits = _CURRENCY.sub(r"\1\4", digits, count=1)
+    elif digits.endswith("p"):
+        digits, currency = digits[:-1].rstrip(), PENCE
     is_percent = digits.endswith("%")
     digits = _SPACED.sub(lambda groups: groups[0].replace(" ", ""), digits.removesuffix("%"))
     digits = digits.translate(_SWAPPED) if mark == COMMA else digits

@@ -14,7 +14,15 @@ from node.onboarding.mapping_tools.column_guess import CURRENCY
 from node.pipeline.clients.minor_units import QUOTED_IN_MINOR_UNITS
 from node.web.uploads.findings import Finding
 from node.web.uploads.layout import Layout
-from node.web.uploads.meanings import AMOUNTS, PRICE, SETTLEMENT_AMOUNT, SETTLEMENT_CURRENCY, is_quantity
+from node.web.uploads.meanings import (
+    AMOUNTS,
+    GROSS,
+    NET,
+    PRICE,
+    SETTLEMENT_AMOUNT,
+    SETTLEMENT_CURRENCY,
+    is_quantity,
+)
 from node.web.uploads.questions import Option, Question, Scope, options_of
 from node.web.uploads.units import AS_WRITTEN, MINOR
 
@@ -66,11 +74,21 @@ def is_price_in_minor_unit(layout: Layout, row: GridRow, currency: str, *, is_bo
     if is_bond or not currency:
         return False
     is_chosen, is_usual = layout.units[layout.columns[PRICE][0]].is_minor, currency in QUOTED_IN_MINOR_UNITS
-    is_stated = any(_stated_in(layout, row)) or any(note.hints.currency for note in layout.notes)
-    if is_chosen == is_usual or (is_usual and is_stated):
+    if is_chosen == is_usual or (is_usual and _shows_price_unit(layout, row)):
         return is_chosen
     options = (Option(AS_WRITTEN, "", currency), *options_of("price_unit", MINOR))
     return layout.form.ask(Question("price_unit", currency, options)) == MINOR
+
+
+def _shows_price_unit(layout: Layout, row: GridRow) -> bool:
+    """Tell whether a price has its own currency, or an amount checks it. Pence often stand beside "GBP"."""
+    stating = {layout.meanings[index] for index, _ in _stated_in(layout, row)}
+    if PRICE in stating or any(note.hints.currency for note in layout.notes):
+        return True
+    if stating and not layout.currency_texts.isdisjoint(MINOR_PRICE_UNITS):  # the file marks its pence
+        return True
+    amounts = (row.cells[index] for meaning in (GROSS, NET) for index in layout.columns.get(meaning, ()))
+    return bool(stating) and not all(is_blank(cell.text) for cell in amounts)
 
 
 def _states_minor_unit(layout: Layout, row: GridRow) -> bool:

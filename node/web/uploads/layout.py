@@ -29,7 +29,7 @@ from adapters.formats.delimited.leftovers import find_header_leftover
 from adapters.formats.delimited.table import Table, column_letter
 from canonical.message import Role
 from canonical.problems import shortened
-from node.onboarding.mapping_tools.column_guess import SECURITY, format_examples
+from node.onboarding.mapping_tools.column_guess import CURRENCY, SECURITY, format_examples
 from node.web.uploads.findings import Finding
 from node.web.uploads.master_data import MasterDataLookup
 from node.web.uploads.meanings import (
@@ -97,6 +97,12 @@ class Layout:
     def column(self, meaning: str) -> int | None:
         """Return the first column with a meaning; None where there is none."""
         return self.columns.get(meaning, [None])[0]
+
+    @cached_property
+    def currency_texts(self) -> frozenset[str]:
+        """The values of the currency column."""
+        columns = self.columns.get(CURRENCY, ())
+        return frozenset(row.cells[index].text for index in columns for row in self.table.trade_rows)
 
     @cached_property
     def fund_columns(self) -> dict[int, str]:

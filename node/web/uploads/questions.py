@@ -102,9 +102,10 @@ class Questionnaire:
         """Return an answer that was given or saved, without asking; empty where there is none."""
         return self.given.get(question.key) or self.saved.get(question.key, "")
 
-    def saved_for_column(self, topic: str, column: int) -> set[str]:
-        """Return the units that were saved for a column, whatever their files stated."""
-        return {answer for key, answer in self.saved.items() if key.startswith(f"{topic}-{column}x")}
+    def known_for_column(self, topic: str, column: int) -> set[str]:
+        """Return the units that were given or saved for a column, whatever their files stated."""
+        known = (*self.saved.items(), *self.given.items())
+        return {answer for key, answer in known if answer and key.startswith(f"{topic}-{column}x")}
 
     @property
     def open(self) -> tuple[Question, ...]:

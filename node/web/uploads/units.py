@@ -8,9 +8,10 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
+from functools import cached_property
 from typing import Final, NamedTuple
 
-from adapters.formats.delimited.cell_values import POINT, is_blank, read_number
+from adapters.formats.delimited.cell_values import COMMA, POINT, is_blank, read_number
 from adapters.formats.delimited.column_names import normalize_name
 from adapters.formats.delimited.hints import (
     PENCE,
@@ -30,6 +31,7 @@ from node.web.uploads.meanings import (
     ACCRUED,
     BLOCK_QUANTITY,
     CHARGES,
+    COMMISSION,
     GROSS,
     NET,
     PRICE,
@@ -115,11 +117,11 @@ class UnitFinder:
         if self.states_pence(index):
             options = [one for one in options if one.value.startswith((MINOR, OTHER))]
         proposed = found.proposal if any(one.value == found.proposal for one in options) else ""
-        if form.saved_for_column(topic, index) - {AS_WRITTEN, proposed}:
-            proposed = ""  # an earlier file with these columns had another unit
+        if form.known_for_column(topic, index) - {AS_WRITTEN, proposed}:
+            proposed = ""  # the column had another unit, under other text or in another market
         name = " / ".join(self.table.names[index]) or column_letter(index)
         example = " · ".join(shortened(text) for text in found.units if text != name)
-        evidence = f"{meaning} {sorted(map(without_dates, found.units))}"
+        evidence = f"{meaning} {sorted(map(without_dates, found.units))} {self._list_reach(meaning, found)}"
         question = Question(topic, name, options, Scope.UNIT, proposed, example, evidence, index)
         answer = form.ask(question, is_implied=proposed == AS_WRITTEN) or AS_WRITTEN
         if answer == MINOR and meaning == PRICE:
@@ -130,6 +132,21 @@ class UnitFinder:
         """Tell whether a column's header, or the format of each of its cells, says pence."""
         of_formats = {find_format_hints(code).currency for code in self._formats(index)}
         return find_header_hints(self.table.names[index]).currency == PENCE or of_formats == {PENCE}
+
+    def _list_reach(self, meaning: str, found: _Evidence) -> list[str]:
+        """Return the markets to which an answer is limited; none if the file itself states the unit."""
+        if found.proposal not in ("", AS_WRITTEN):
+            return []
+        by_country = meaning in CHARGES or not found.units
+        return sorted({f"{country if by_country else ''} {kind}" for country, kind in self._markets})
+
+    @cached_property
+    def _markets(self) -> set[tuple[str, str]]:
+        """The countries and kinds of the table's securities."""
+        index = self._column(SECURITY, SECURITY_NAME)
+        texts = () if index is None else {row.cells[index].text for row in self.table.trade_rows}
+        isins = filter(None, map(self.known.security, texts))
+        return {(isin[:2], str(self.known.kind_of(isin))) for isin in isins}
 
     def _collect(self, index: int) -> _Evidence:
         meaning, names, found = self.meanings[index], self.table.names[index], _Evidence()
@@ -145,7 +162,17 @@ class UnitFinder:
             found.add("÷ 100", MINOR)
         if not found.units and meaning in (*CHARGES, ACCRUED) and self._repeats_in_trade(index):
             found.add(name, "")
+        if not found.units and meaning == COMMISSION and self._looks_like_rate(index):
+            found.add("< 1", "")
         return found
+
+    def _looks_like_rate(self, index: int) -> bool:
+        """Tell whether all of a column's numbers are below 1, and no net amount checks them."""
+        cells = (row.cells[index] for row in self.table.trade_rows)
+        numbers = (read_number(cell, POINT) or read_number(cell, COMMA) for cell in cells)
+        return (
+            self._column(NET) is None and 0 < max((abs(one.value) for one in numbers if one), default=0) < 1
+        )
 
     def _formats(self, index: int) -> list[str]:
         cells = (row.cells[index] for row in self.table.trade_rows)

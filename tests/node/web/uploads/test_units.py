@@ -83,6 +83,34 @@ def test_the_answer_about_a_currency_holds_for_one_security(tmp_path: Path):
     assert (question.subject, question.proposed) == ("IE00B5BMR087", "")
 
 
+@pytest.mark.parametrize(("topic", "unit"), [("quantity_unit", "1000"), ("amount_unit", "per_share")])
+def test_a_unit_that_the_file_does_not_state_holds_for_one_market(tmp_path: Path, topic: str, unit: str):
+    new_york, frankfurt = (
+        saved.text([*PLAIN, "Ccy", "Commission"], row("F1", 1000, 300, currency, 2, isin=isin))
+        for currency, isin in (("USD", APPLE), ("EUR", "DE0007164600"))
+    )
+    form = confirmed(new_york).form
+    first = read(new_york, form.answers | {key: unit for key in form.answers if key.startswith(topic)})
+    assert read_after(first, new_york, tmp_path).can_be_sent
+    [question] = read_after(first, frankfurt, tmp_path).form.open
+    assert (question.topic, question.proposed) == (topic, "")
+
+
+def test_a_commission_below_one_may_be_a_rate():
+    file = saved.text([*PLAIN, "Ccy", "Commission"], row("F1", 1000, 30, "USD", 0.03, isin=APPLE))
+    assert open_topics(confirmed(file)) == ["amount_unit"]
+    [trade] = confirmed(file, amount_unit="per_share").sending
+    assert trade.messages[-1].funds[0].net.amount == 30_030
+
+
+@pytest.mark.parametrize(("price", "asked"), [("412.5", ["price_unit"]), ("412.5p", []), ("£4.1250", [])])
+def test_a_price_beside_gbp_may_be_in_pence(price: str, asked: list[str]):
+    file = saved.text([*PLAIN, "Ccy"], row("F1", 100, price, "GBP", isin="GB0007980591"))
+    assert open_topics(confirmed(file)) == asked
+    [trade] = confirmed(file, price_unit="minor").sending
+    assert trade.messages[0].block.price.value == Decimal("4.125")
+
+
 def test_a_layout_that_release_0_4_0_saved_reads_the_same_without_a_question(tmp_path: Path):
     layouts, file = LayoutFolder(tmp_path, INVESTOR), saved.japanese_text()
     layouts.save(SavedLayout.model_validate_json(Path(__file__).with_name("layout_0_4_0.json").read_bytes()))
