@@ -118,16 +118,21 @@ def prepare_admission(folder: Path, act: AdmitMember, address: str | None, wait_
     settings = load_without_clients(folder / NODE_FILE)
     ledger, sp = settings.ledger, act.member.sp
     with open_reader(settings) as view:
-        if not isinstance(ledger, EmbeddedLedger) or not (address or view.network.lone_founder):
+        if not isinstance(ledger, EmbeddedLedger):
             return
         build_act_entries(view, [act], None)  # rejects a vote without effect
         is_deciding = is_deciding_vote(view.register, act, settings.sp)
         sequence = read_ledger_head(view.connection).sequence
+    if not (address or view.network.lone_founder):
+        if is_deciding:
+            _warn_unless_caught_up(settings, act, sequence, wait_seconds)
+        return
     if not ledger.routes:
         text = f"{sp} cannot reach this node, yet every later vote would need it: see `yakujo invite`"
-        if address or is_running(settings.data_folder):
+        is_from_init_alone = not view.network.institutions
+        if address or is_from_init_alone or is_running(settings.data_folder):
             raise SetupError(text)
-        print_prose(text, stderr=True)  # a stopped node may get its routes before it starts
+        print_prose(text, stderr=True)  # earlier releases let a stopped node get its routes after the vote
         return
     if is_deciding:
         reported = _wait_until_caught_up(settings, act, sequence, wait_seconds)
@@ -173,6 +178,20 @@ def _wait_until_caught_up(settings: NodeSettings, act: AdmitMember, sequence: in
             "release and reaches the members' cluster ports, then repeat this command"
         )
     return report.address
+
+
+def _warn_unless_caught_up(settings: NodeSettings, act: AdmitMember, sequence: int, seconds: float) -> None:
+    """Wait for a candidate, but allow the vote anyway: earlier releases do not report their progress."""
+    sp = act.member.sp
+    if seconds and is_running(settings.data_folder):
+        print_prose(f"Waiting up to {seconds:g} s until the node of {sp} has read the ledger.", stderr=True)
+        if asyncio.run(wait_for_candidate(settings, act.member, sequence, seconds)):
+            return
+    print_prose(
+        f"{sp} has not reported that it has read the ledger, but counts towards every majority after this "
+        "vote. Check that its node runs.",
+        stderr=True,
+    )
 
 
 def _embedded(settings: NodeSettings) -> EmbeddedLedger:

@@ -66,7 +66,7 @@ class LedgerGrowth:
         try:
             info = await self._ledger.stream_info()
         except LedgerUnavailableError:
-            self.replicas = self.failures_survived = None
+            self.replicas, self.failures_survived = None, 0  # the ledger may have stopped already
             return None
         replicas = int(info["config"]["num_replicas"])
         servers, away = replicas, tuple[str, ...]()

@@ -94,10 +94,7 @@ async def run_preflight(settings: NodeSettings) -> list[PreflightCheck]:
     ]
     try:
         network = load_network(settings.network_file)
-        checks.append(
-            _ok("network", f"{network.name}, {_many(len(network.members), 'member')}, id {network.id.hex()}")
-        )
-        checks += _network(network)
+        checks += [_describe_network(settings, network), *_network(network)]
     except NetworkError as error:
         rest = [*_without_secret(settings), *_ports(settings), *_catch_os_error("data", _disk(settings))]
         return [*checks, _error("network", f"{error}. Keys and clients can be checked then"), *rest]
@@ -185,6 +182,14 @@ def check_processors(settings: NodeSettings, there: int) -> PreflightCheck:
         text = f"{wanted} work for the node, and this machine has {there} processors for them"
         return _warning("processes", f"{text}: set `processes` in node.toml to {usual}, or leave it out")
     return _ok("processes", f"{wanted} for the node")
+
+
+def _describe_network(settings: NodeSettings, network: Network) -> PreflightCheck:
+    try:
+        members = _many(len(load_known_state(settings, network).now.members), "member")
+    except (StoreError, NetworkError):  # reported by the check of the data
+        members = _many(len(network.members), "founding member")
+    return _ok("network", f"{network.name}, {members}, id {network.id.hex()}")
 
 
 def _network(network: Network) -> Iterator[PreflightCheck]:

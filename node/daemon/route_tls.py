@@ -71,7 +71,7 @@ class RouteTlsManager:
         return tuple(format_signing_key(key.public_key()) for key in self._own)
 
     def prepare(self, register: NetworkState, *, is_new: bool) -> None:
-        """Write the TLS files that the server needs to start. is_new: no block has been read yet."""
+        """Write the TLS files that the server needs to start. is_new: the store is empty, or a backup's."""
         self._members = self._trusted_keys(register)
         self._names = tuple(member.sp for member in register.now.members)
         self._is_member = register.is_member(self.settings.sp)

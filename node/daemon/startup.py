@@ -27,6 +27,7 @@ from node.core.ledger.ledger import Ledger, LedgerUnavailableError
 from node.core.store.store import STORE_FILE, Store, read_store
 from node.daemon.ledger_growth import LedgerGrowth
 from node.daemon.route_tls import RouteTlsManager
+from node.operations.recovery.backup_start import is_from_backup
 from node.operations.recovery.generation import (
     Generation,
     load_current_generation,
@@ -102,7 +103,7 @@ async def attach_ledger(
             guarded = replace(guarded, may_form_cluster=is_alone)
             guard = EmbeddedWatchdog(own, guarded, archived=archived, accepting=gate.set, is_gone=is_gone)
             routes = RouteTlsManager(settings, network, guard.server, ring.signing)
-            routes.prepare(load_network_state(archive, network), is_new=is_new)
+            routes.prepare(load_network_state(archive, network), is_new=is_new or is_from_backup(archive))
             access = _to_own(await stack.enter_async_context(guard.server))
         else:
             fence, accepting = chosen.fence_command, gate.set

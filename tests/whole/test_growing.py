@@ -198,7 +198,7 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
     network.daemons["sp2"].wait_until_it_runs()
     crash_each(network, "sp2")
     network.admit("sp2", "sp1")
-    network.daemons["sp2"].end()
+    back_up_and_stop(network, "sp2")  # the backup does not know the third member
     crash_each(network, "sp1")  # the founder starts and works without the second member
     network.start("sp2")
 
@@ -215,18 +215,25 @@ def test_either_end_may_be_killed_at_each_step(tmp_path: Path, stack: ExitStack)
     crash_each(network, "sp3", "sp1")
     until(network.is_redundant, 180)
     assert "already a member" in done("admit", network.card("sp3"), founder)
-    restore_from_backup(network, "sp3")
+    restore_from_backup(network, "sp2")
     network.trade()
     level(network, *MEMBERS)
+
+
+def back_up_and_stop(network: GrowingNetwork, sp: str) -> None:
+    folder, vault, reader = (network.root / f"{sp}{suffix}" for suffix in ("", "-vault", "-reader"))
+    until(lambda: len(as_data("members", folder)["members"]) == 2)
+    done("keys", "reader", reader, "--name", "vault")
+    done("backup", "take", vault, folder, "--reader", reader / "reader.toml")
+    network.daemons[sp].end()
 
 
 def restore_from_backup(network: GrowingNetwork, sp: str) -> None:
     """A member loses its host, and gets its replica back."""
     folder, vault, reader = (network.root / f"{sp}{suffix}" for suffix in ("", "-vault", "-reader"))
-    done("keys", "reader", reader, "--name", "vault")
-    done("backup", "take", vault, folder, "--reader", reader / "reader.toml")
     network.daemons[sp].end()
     assert "3 replicas, the ledger survives at most 1" in yakujo("status", folder).stdout
+    assert any(", 3 members, " in one["text"] for one in as_data("check", folder))
     folder.rename(network.root / f"{sp}-lost")
     done("backup", "restore", vault, folder, "--key", reader)
     done("restore", folder)

@@ -81,6 +81,8 @@ def check_host(host: str) -> None:
     """Raise SetupError unless another member could connect to `host`."""
     if is_wildcard(host):
         raise SetupError(f"other members cannot connect to {host!r}: give this machine's address with --host")
+    if host.count(":") == 1 or "/" in host:
+        raise SetupError(f"--host {host}: give only a host name or an IP address, without a port")
 
 
 def is_wildcard(host: str) -> bool:

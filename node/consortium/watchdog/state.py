@@ -36,7 +36,7 @@ class WatchdogState(BaseModel):
     polls. fenced, resynchronised, restarted: how often each happened since the node started. sequence: the
     last one in the server's copy, if known. target: the sequence that a resynchronisation must reach.
     free_bytes, used_percent: of the ledger's fullest file system. replicas, failures_survived: the stream's
-    replica count, and how many more hosts may fail before the ledger stops; None if no leader responds.
+    replica count, and how many more hosts may fail before the ledger stops; None and 0 without a leader.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore")

@@ -161,3 +161,8 @@ def _begin_tail(
     save_setting(connection, RESTORING, FROM_BACKUP)
     connection.execute("COMMIT")
     return _Start(sequence=read_ledger_head(connection).sequence)
+
+
+def is_from_backup(connection: sqlite3.Connection) -> bool:
+    """Return whether the store is a backup's that is being restored, and so may not know all members."""
+    return read_setting(connection, RESTORING) == FROM_BACKUP

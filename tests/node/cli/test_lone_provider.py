@@ -1,10 +1,10 @@
-"""Founding alone, inviting and joining, as far as no node has to run."""
+"""Founding alone, inviting and joining, as far as no cluster has to run."""
 
 import shutil
 from pathlib import Path
 
 import pytest
-from running_node import as_data, free_ports, yakujo
+from running_node import Daemon, as_data, free_ports, yakujo
 
 from node.consortium.network.loader import load_network
 from node.consortium.setup.ledger_section import update_ledger_section
@@ -36,6 +36,7 @@ def test_one_command_founds_a_network_without_identity_keys(tmp_path: Path):
 def test_an_interrupted_join_is_repeated_with_the_same_keys(tmp_path: Path):
     first, second, file = tmp_path / "sp1", tmp_path / "sp2", tmp_path / "invitation.toml"
     found(first)
+    assert "without a port" in yakujo("invite", "sp2", first, "--host", "127.0.0.1:14223").stderr
     assert yakujo("invite", "sp2", first, "--host", "127.0.0.1", "--output", file).returncode == 0
     assert file.stat().st_mode & 0o777 == 0o600
     options = ("--host", "127.0.0.1", "--bic", "SPCCGB2L", "--port", str(free_ports(3)))
@@ -48,6 +49,16 @@ def test_an_interrupted_join_is_repeated_with_the_same_keys(tmp_path: Path):
     assert "no earlier release can follow" in yakujo("downgrade", first).stderr
     assert yakujo("join", file, first, *options).returncode == 2
     assert yakujo("join", first / "network.toml", second, *options).returncode == 2
+
+
+def test_a_stopped_founder_does_not_vote_for_a_member_that_cannot_reach_it(tmp_path: Path):
+    first, second = tmp_path / "sp1", tmp_path / "sp2"
+    found(first)
+    yakujo("init", second, "--member", "--sp", "sp2")
+    with Daemon(first):
+        pass
+    vote = yakujo("admit", second / "member.toml", first)
+    assert (vote.returncode, "cannot reach this node" in vote.stderr) == (2, True)
 
 
 def test_check_refuses_a_clustered_store_without_routes(tmp_path: Path):
