@@ -83,12 +83,15 @@ class WaitingMessage(BaseModel, frozen=True):
 
 
 class SupersededMessage(BaseModel, frozen=True):
-    """A message that was replaced or cancelled while it waited. by: the reference of the message that did."""
+    """A message that was replaced or cancelled while it waited, or after its deadline.
+
+    by: the reference of the message that did; empty while it has only expired, and may be sent again.
+    """
 
     source: str
     outline: MessageOutline
-    by: str
-    is_cancelled: bool
+    by: str = ""
+    is_cancelled: bool = False
 
 
 def save(connection: sqlite3.Connection, one: WaitingMessage) -> None:

@@ -25,13 +25,17 @@ from node.pipeline.clients.client import Client
 from node.pipeline.clients.direct_replies import DirectReply, build_answer_source, build_rejection
 from node.pipeline.clients.message_parser import MessageParser, ParsedSubmission, UnresolvedMessage
 from node.pipeline.history import waiting_messages
-from node.pipeline.history.by_reference import find_submissions
-from node.pipeline.history.message_state import is_processed, list_superseded, mark_superseded
-from node.pipeline.history.waiting_messages import MessageOutline, SupersededMessage, WaitingMessage
+from node.pipeline.history.message_state import (
+    MessageState,
+    is_processed,
+    list_superseded,
+    mark_superseded,
+    record_message,
+)
+from node.pipeline.history.waiting_messages import SupersededMessage, WaitingMessage
 from node.pipeline.inbound.fast_path import UnchangedSubmission
 from node.pipeline.inbound.multipart import ANSWERED
 from node.pipeline.inbound.part_assembly import PartAssembler
-from node.pipeline.inbound.steps.correction import is_reference_known
 from node.pipeline.inbound.unknown_codes.inspection import Inspection, MessageInspector, TradeItem
 from node.pipeline.inbound.unknown_codes.journal import WaitingJournal, drop_parts
 from node.pipeline.inbound.unknown_codes.relations import (
@@ -39,6 +43,13 @@ from node.pipeline.inbound.unknown_codes.relations import (
     is_withdrawn_by,
     may_share_counterparty,
     must_follow,
+)
+from node.pipeline.inbound.unknown_codes.superseded import (
+    find_early_correction,
+    find_repeated,
+    find_successor,
+    is_submitted,
+    list_former,
 )
 from node.pipeline.outbound.deliveries import DeliveryRouter
 from node.pipeline.outbound.retryable import queue_reply
@@ -65,6 +76,7 @@ class WaitingGate:
         self.checked: dict[int, object] = {}
         self._clients = clients
         self._deliveries = deliveries
+        self._parts = parts
         self._inspector = MessageInspector(parser, parts)
         self._behind: dict[str, set[int]] = {}  # by source: the arrivals that wait for that message
         self._institutions = set[str]()  # those with a waiting message
@@ -91,7 +103,9 @@ class WaitingGate:
         if not client.settings.unknown_code_wait_seconds:
             return False
         if isinstance(item, ParsedSubmission):
-            return bool(list_superseded(connection, client.name, item.submission.messages[0].reference))
+            first = item.submission.messages[0]
+            names = (first.reference, first.cancels if isinstance(first, Cancellation) else first.replaces)
+            return any(list_superseded(connection, client.name, name) for name in names if name)
         if isinstance(item, UnchangedSubmission):
             return bool(list_superseded(connection, client.name, item.reference))
         return self._inspector.may_lack_code(client, item)
@@ -104,8 +118,11 @@ class WaitingGate:
         seconds, outline = client.settings.unknown_code_wait_seconds or 0, found.outline
         if not (found.is_sound or outline.is_fragment) or (found.codes and not seconds):
             return found.item
-        repeated = _find_repeated(connection, client, source, outline)
-        if not (found.codes or related or repeated) or is_processed(connection, source, client.name):
+        repeated = find_repeated(connection, client.name, source, outline)
+        former = list_former(connection, client.name, outline, outline.target)
+        if not (found.codes or related or repeated or former) or is_processed(
+            connection, source, client.name
+        ):
             return item
         _, last = waiting_messages.count_waiting(connection, client.institution.lei)
         new = WaitingMessage(
@@ -122,7 +139,39 @@ class WaitingGate:
         )
         if repeated and (reply := _answer_repeat(connection, client, new, repeated)):
             return reply
-        return self._admit(connection, new, item, found, related)
+        reply = self._screen_late(connection, new, related, former)
+        return reply or self._admit(connection, new, item, found, related)
+
+    def _screen_late(
+        self,
+        connection: sqlite3.Connection,
+        new: WaitingMessage,
+        related: Sequence[WaitingMessage],
+        former: Sequence[SupersededMessage],
+    ) -> DirectReply | None:
+        """Answer a message that would double or revive a trade. former: what became of its target."""
+        client, outline = self._clients[new.client], new.outline
+        if early := find_early_correction(connection, new, related):
+            old = SupersededMessage(source=new.source, outline=outline, by=early.outline.reference)
+            self._remember(connection, new, old)
+            return _answer_repeat(connection, client, new, old)
+        if not former or is_submitted(connection, new, outline.target):
+            return None
+        is_exempt = (
+            outline.is_cancellation
+            or client.restates(new.mapping)
+            or client.is_cumulative(new.mapping)
+            or _list_ended(connection, new, related)
+        )
+        if not is_exempt and (last := find_successor(connection, new)):
+            code = "waiting_target_cancelled" if last.is_cancelled else "waiting_target_replaced"
+            text = CodedText(code, reference=outline.target, by=last.by)
+            return _reject(client, new, text, Rule.UNKNOWN_REFERENCE)
+        for old in former:
+            if not old.by and not is_resend(outline, old.outline):
+                update = {"by": outline.reference, "is_cancelled": outline.is_cancellation}
+                self._remember(connection, new, old.model_copy(update=update))
+        return None
 
     def _admit(
         self,
@@ -141,6 +190,8 @@ class WaitingGate:
         new = new.model_copy(update={"codes": found.codes})
         ahead = self._find_ahead(new, [one for one in related if one not in ended])
         self._note_parts(connection, new, related)
+        if new.outline.is_cancellation:
+            self._remember_cancelled_parts(connection, new, related)
         if not found.is_sound or not (found.codes or ahead or _cancels_waiting(new)):
             return _retarget(found.item, new)
         if waiting_messages.count_waiting(connection, new.institution)[0] >= WAITING_MAX:
@@ -183,8 +234,11 @@ class WaitingGate:
         waiting_messages.delete(connection, one)
         for raw in self._behind.pop(one.source, ()):
             self.checked[raw] = None
+        is_late = bool(one.codes) and one.deadline <= self._now
         if self.journal is not None:
-            self.journal.record_end(connection, one, is_late=bool(one.codes) and one.deadline <= self._now)
+            self.journal.record_end(connection, one, is_late=is_late)
+        if is_late and one.deadline and not one.original:  # no deadline: a restore repeats the rejection
+            self._remember(connection, one, SupersededMessage(source=one.source, outline=one.outline))
 
     def _inspect(
         self, connection: sqlite3.Connection, client: Client, item: TradeItem
@@ -228,7 +282,7 @@ class WaitingGate:
             if outline.target in (one.outline.target, one.outline.reference)
             or not is_resend(outline, one.outline)
         ]
-        if named and outline.target and not _is_submitted(connection, new, outline.target):
+        if named and outline.target and not is_submitted(connection, new, outline.target):
             original = named[0].original
         whole = _list_withdrawn_groups(connection, new, ended)
         is_cancelled = outline.is_cancellation and not original
@@ -238,21 +292,44 @@ class WaitingGate:
             self.end(connection, one)
             raw_table.release_held(connection, ANSWERED, one.raw)
             if outline.target and not is_resend(outline, one.outline):
-                self._remember(connection, one, outline.reference, is_cancelled=is_cancelled)
+                old = SupersededMessage(
+                    source=one.source, outline=one.outline, by=outline.reference, is_cancelled=is_cancelled
+                )
+                self._remember(connection, one, old)
             if (one.client, one.outline.reference) != (new.client, outline.reference):
                 status = AnswerStatus.CANCELLED if is_cancelled else AnswerStatus.RECEIVED
                 self._reply(connection, one, status, CodedText("waiting_superseded", by=outline.reference))
         return new.model_copy(update={"turn": ended[0].turn, "original": original})
 
-    def _remember(
-        self, connection: sqlite3.Connection, one: WaitingMessage, by: str, *, is_cancelled: bool
-    ) -> None:
-        """Record a superseded message: matching never saw it, and would take its resend for a new trade."""
-        old = SupersededMessage(source=one.source, outline=one.outline, by=by, is_cancelled=is_cancelled)
+    def _remember(self, connection: sqlite3.Connection, one: WaitingMessage, old: SupersededMessage) -> None:
+        """Record a superseded message: matching would take its resend for a new trade. one: of its client."""
         detail = old.model_dump_json(exclude_defaults=True)
-        mark_superseded(connection, one.source, one.client, detail)
+        record_message(
+            connection,
+            old.source,
+            one.client,
+            MessageState.ANSWERED,
+            mapping=one.mapping,
+            echo=one.echo,
+            raw=one.raw,
+            reference=old.outline.reference,
+        )
+        mark_superseded(connection, old.source, one.client, detail)
         if self.journal is not None:
             self.journal.record_superseded(connection, one, detail)
+
+    def _remember_cancelled_parts(
+        self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+    ) -> None:
+        """Record the parts that a cancellation names, and that are held only because another one waits."""
+        client, by = self._clients[new.client], new.outline.reference
+        for group in {one.group for one in related if one.client == new.client}:
+            for part in part_table.list_held(connection, group):
+                if part.reference == new.outline.target:
+                    item = self._parts.decoded.open(connection, client, group[1], part)
+                    outline = self._inspector.inspect(connection, client, item).outline
+                    old = SupersededMessage(source=item.source, outline=outline, by=by, is_cancelled=True)
+                    self._remember(connection, new.model_copy(update={"raw": part.raw}), old)
 
     def _note_parts(
         self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
@@ -287,20 +364,6 @@ class WaitingGate:
         queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)
 
 
-def _find_repeated(
-    connection: sqlite3.Connection, client: Client, source: str, outline: MessageOutline
-) -> SupersededMessage | None:
-    """Return the superseded message whose reference a new one repeats, preferring the same bytes."""
-    details = list_superseded(connection, client.name, outline.reference)
-    found = (
-        old
-        for old in map(SupersededMessage.model_validate_json, details)
-        if is_resend(outline, old.outline)
-        and (old.outline.group, old.outline.target) == (outline.group, outline.target)
-    )
-    return max(found, key=lambda old: old.source == source, default=None)
-
-
 def _answer_repeat(
     connection: sqlite3.Connection, client: Client, new: WaitingMessage, old: SupersededMessage
 ) -> DirectReply | None:
@@ -309,7 +372,7 @@ def _answer_repeat(
         status = AnswerStatus.CANCELLED if old.is_cancelled else AnswerStatus.RECEIVED
         text = CodedText("waiting_superseded", by=old.by)
         return DirectReply(new.mapping, new.echo, _answer(client, new, status, text))
-    if client.restates(new.mapping) or _is_submitted(connection, new, new.outline.reference):
+    if client.restates(new.mapping) or is_submitted(connection, new, new.outline.reference):
         return None
     return _reject(client, new, CodedText("waiting_reused", by=old.by), Rule.NOT_ALLOWED)
 
@@ -349,14 +412,6 @@ def _list_withdrawn_groups(
             if target in (one.outline.group, one.original, *(heads if one.outline.has_head else ())):
                 found.add(one.group)
     return found
-
-
-def _is_submitted(connection: sqlite3.Connection, new: WaitingMessage, reference: str) -> bool:
-    """Return whether a reference is in use with a message's counterparty, on the ledger or on its way."""
-    return is_reference_known(connection, reference, new.institution, accepted=True) and any(
-        new.outline.counterparty in ("", messages[0].broker.lei, messages[0].investor.lei)
-        for messages in find_submissions(connection, reference, new.institution)
-    )
 
 
 def _retarget(item: TradeItem, one: WaitingMessage) -> TradeItem:

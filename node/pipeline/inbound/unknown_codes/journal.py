@@ -133,6 +133,12 @@ def _restore_superseded(connection: sqlite3.Connection, client: str, detail: str
                 connection, old.source, client, state, mapping="", echo={}, raw=raw, reference=name
             )
     mark_superseded(connection, old.source, client, detail)
+    if old.is_cancelled and old.outline.number is not None:
+        for group in part_table.find_groups(connection, client, old.outline.group):
+            for part in part_table.list_held(connection, group, old.outline.number):
+                if part.reference == old.outline.reference:
+                    part_table.drop(connection, group, [part.number])
+                    raw_table.release_held(connection, ANSWERED, part.raw)
 
 
 def _restore_arrival(

@@ -278,3 +278,70 @@ async def test_a_resend_does_not_revive_a_superseded_message(scene: Scene, secon
             await scene.settled()
             assert any(text.encode() in one.raw for one in node.link.sent[before:])
         assert submitted(node) == (["B-2"] if second is amended else [])
+
+
+@pytest.mark.parametrize(
+    ("between", "standing", "text"),
+    [
+        ([amended("B-2", "B-1")], ["B-2"], b"correct B-2 instead"),
+        ([in_new_fund(amended("B-2", "B-1")), in_new_fund(amended("B-3", "B-2"))], ["B-3"], b"correct B-3"),
+        ([broker_cancellation("B-2", "B-1")], [], b"was cancelled by B-2"),
+    ],
+    ids=["corrected", "chain", "cancelled"],
+)
+async def test_a_late_correction_is_no_new_trade(scene: Scene, between, standing, text):
+    async with running(scene):
+        for raw in (in_new_fund(report("B-1")), *between, amended("B-9", "B-1")):
+            await scene.sp1.arrives("broker", raw)
+            await scene.settled()
+        await add_fund(scene, scene.sp1)
+        assert (submitted(scene.sp1), rejected(scene.sp1)) == (standing, ["B-9"])
+        assert any(text in one.raw for one in scene.sp1.link.to("broker"))
+
+
+async def test_a_correction_that_overtakes_its_original_is_one_trade(scene: Scene):
+    async with running(scene):
+        for raw in (amended("B-2", "B-1"), report("B-1")):
+            await scene.sp1.arrives("broker", in_new_fund(raw))
+            await scene.settled()
+        await add_fund(scene, scene.sp1)
+        assert (submitted(scene.sp1), rejected(scene.sp1)) == (["B-2"], [])
+
+
+@pytest.mark.parametrize("store", ["kept", "lost"])
+async def test_an_expired_message_can_be_resent_unless_it_was_corrected(scene: Scene, store: str):
+    node = scene.sp1
+    async with running(scene):
+        for name in ("B-1", "B-3"):
+            await node.arrives("broker", in_new_fund(report(name)))
+        await until_waiting(scene, node, 2)
+        node.clock = lambda: epoch_microseconds() + 3601 * 10**6
+        await restart(node, "kept")
+        await until_waiting(scene, node, 0)
+        await node.arrives("broker", amended("B-2", "B-1"))
+        await add_fund(scene, node)
+        await restart(node, store)
+        await until_waiting(scene, node, 0)
+        for name in ("B-1", "B-3"):
+            await node.arrives("broker", in_new_fund(report(name)), f"again-{name}")
+        await scene.settled()
+        assert submitted(node) == ["B-2", "B-3"]
+
+
+@pytest.mark.parametrize("store", ["kept", "lost"])
+async def test_a_fund_that_is_cancelled_while_its_block_waits_stays_cancelled(scene: Scene, store: str):
+    node = scene.sp2
+    async with running(scene):
+        for raw in (head("K1"), fund(1, "K1").replace(b">F1<", b">F9<"), fund(2, "K1")):
+            await node.arrives("iso", raw)
+        await until_waiting(scene, node, 1)
+        await node.arrives("iso", cancellation("X", "K1-2"))
+        await scene.settled()
+        await restart(node, store)
+        await until_waiting(scene, node, 1)
+        await node.arrives("iso", fund(2, "K1"), "again")
+        await add_fund(scene, node)
+        assert submitted(node) == []
+        await node.arrives("iso", fund(2, "K1").replace(b"K1-2", b"K1-9"))
+        await scene.settled()
+        assert submitted(node) == ["K1-0"]
