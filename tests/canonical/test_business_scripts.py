@@ -140,3 +140,56 @@ def test_the_record_is_what_both_parties_last_meant(style: str, correction: str)
         for move in moves:
             if script.funds:
                 script.move(*move)
+
+
+@pytest.mark.parametrize("style", ["AK", "notice AK", "MT515", "AS AK", "AS late AK"])
+@pytest.mark.parametrize("is_cancelled", [True, False])
+def test_a_new_confirmation_after_a_refusal_amends_its_fund(style: str, is_cancelled: bool):
+    script = Script(style, "cancel and new")
+    [request] = script.state("A", {} if is_cancelled else {"A": Fund(600, commission=900)})
+    script.send(answer("manager", request, agreed=False))
+    script.sent.pop("A", None)
+    [request] = script.state("A", {"A": Fund(600, commission=700)})
+    script.send(answer("manager", request))
+    assert (script.status, script.nets["A"], len(script.nets)) == ("MAGR", 600_770, 4)
+
+
+@pytest.mark.parametrize("style", ["AK", "MT515", "AS late AK"])
+@pytest.mark.parametrize("net", [600_770, None])
+def test_cancelling_the_new_confirmation_renews_the_cancellation(style: str, net: int | None):
+    script = Script(style, "cancel and new")
+    [request] = script.state("A", {})
+    script.state("A", {"A": Fund(600, commission=900)})
+    script.state("A", {})
+    if net:
+        [request] = script.state("A", {"A": Fund(600, commission=700)})
+    script.send(answer("manager", request))
+    assert (script.status, script.nets.get("A"), script.nets["B"]) == ("MAGR", net, 500_550)
+
+
+def test_a_second_block_leaves_a_cancellation_pending():
+    script = Script("AK", "replace")
+    [request] = script.state("A", {})
+    script.send(figures("J2", ["A 600 commission=500"], quantity="600", price="1010"))
+    script.state("A", {"A": Fund(600, 1010)})
+    assert script.nets == {"A": 606_550}
+    script.send(answer("manager", request))
+    assert sorted(script.nets) == ["B", "C", "D"]
+
+
+def test_a_confirmation_of_an_unanswered_amendment_opens_no_second_trade():
+    script = Script("AK", "replace")
+    script.state("manager", CHANGES["price"](script.funds))
+    with pytest.raises(AssertionError, match="accept or reject that first"):
+        script.send(single("K2", "A 600 commission=500", quantity="600", price="1010"))
+
+
+def test_an_only_mt515_can_be_cancelled_and_sent_anew():
+    script = Script("MT515", "cancel and new")
+    for _ in range(3):
+        script.move("broker", "removal", "consent")
+    [request] = script.state("D", {})
+    script.state("D", {"D": Fund(700, commission=900)})
+    script.send(answer("manager", request))
+    script.send(figures("J2", ["D 700 commission=900"], quantity="700"))
+    assert (script.status, script.nets) == ("MAGR", {"D": 700_990})

@@ -25,6 +25,7 @@ from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.pending import (
     REQUESTS_MAX,
     Request,
+    is_being_cancelled,
     list_agreed_sides,
     list_requests,
     list_sources,
@@ -39,11 +40,15 @@ from canonical.contracts.matching.v6.restatement import Funds, collect_changed, 
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import (
+    anticipates_consent,
     find_cancelled_fund,
+    find_contested,
     follow_funds,
+    is_for_other_block,
     is_outdated,
     is_rebooked,
     is_removed,
+    note_contested,
     renew_repetition,
 )
 from canonical.contracts.matching.v6.single_funds import total_broker_blocks
@@ -80,19 +85,38 @@ class ChangeHandler:
         if not sides or any(book.register.list_records(role, one.reference) for one in stated):
             return False
         accounts = collect_accounts(stated)
-        found = [
-            (side, one) for side in sides for one in list_requests(book, side) if {one.account} == accounts
-        ]
-        if len(found) == 1 and role is Role.BROKER:
-            side, cancellation = found[0]
-            book.register.retire(*list_sources(cancellation.change))
-            self.request(side, read_as_replacement(messages, cancellation.change), cancellation)
+        if role is Role.BROKER and len(accounts) == 1 and self._confirm_anew(sides, messages):
             return True
         if len(sides) == 1 and (
             is_removed(book, sides[0], accounts) or is_rebooked(book, sides[0], accounts)
         ):
             self.request(sides[0], messages)
             return True
+        return False
+
+    def _confirm_anew(self, sides: list[TradeSide], messages: list[AdmittedMessage]) -> bool:
+        """File a new confirmation as the replacement of a cancelled or contested one, if there is one."""
+        book, last = self.book, messages[-1].message
+        assert isinstance(last, StatementMessage), "only a statement has agreed sides"
+        new = read_statement(last, messages[-1].source)
+        line = new.stated_lines[0]
+        found = [
+            (side, one) for side in sides for one in list_requests(book, side) if one.account == line.account
+        ]
+        if len(found) == 1 and not is_for_other_block(book, found[0][0], new):
+            side, cancellation = found[0]
+            book.register.retire(*list_sources(cancellation.change))
+            cancelled = list_withdrawn(cancellation.change.messages)[0]
+            self.request(side, read_as_replacement(messages, cancelled), cancellation)
+            return True
+        if found or len(sides) > 1 or is_being_cancelled(book, sides[0]):
+            return False
+        if (contested := find_contested(book, sides[0], line)) is not None:
+            self.request(sides[0], read_as_replacement(messages, contested))
+            return True
+        if anticipates_consent(book, sides[0], line):
+            text = "the other side has asked to amend this trade: accept or reject that first"
+            raise reject("reference", last.reference, Rule.NOT_ALLOWED, text)
         return False
 
     def request(
@@ -127,7 +151,9 @@ class ChangeHandler:
             while pending:  # to cancel the trade is to refuse its amendment
                 self._refuse(side, pending.pop(0).change)
         is_final = change.cancels and not is_outdated(side, change)
-        self._file(side, [*pending, Request(change=change, account=None if is_final else account)])
+        cancellation = instead_of.change if instead_of else None
+        new = Request(change=change, account=None if is_final else account, cancellation=cancellation)
+        self._file(side, [*pending, new])
 
     def _file(self, side: TradeSide, requests: list[Request]) -> None:
         """File the last of a party's requests, unless it depends on the answer to an earlier one."""
@@ -277,8 +303,7 @@ class ChangeHandler:
         ):
             self.book.record_message(incoming, found[0].id)
             self.effects.cancellations.setdefault(found[0].id, []).append(source)
-            self.book.register.retire(*list_sources(found[1].change))
-            self._settle(found[0], [one for one in list_requests(self.book, found[0]) if one != found[1]])
+            self._withdraw(*found)
             return True
         if not isinstance(message, ResponseMessage | ChangeResponse) or isinstance(
             message, TrustBankAffirmation
@@ -301,7 +326,22 @@ class ChangeHandler:
             self._settle(side, [replace(one, consent=source) if one == request else one for one in requests])
         return True
 
+    def _withdraw(self, side: TradeSide, request: Request) -> None:
+        """Withdraw a request. The cancellation whose place it has taken is pending again."""
+        book, earlier = self.book, request.cancellation
+        book.register.retire(*list_sources(request.change))
+        requests = [one for one in list_requests(book, side) if one != request]
+        if earlier is not None:
+            records = (
+                book.register.find(one.author, one.reference, one.kind) for one in list_sources(earlier)
+            )
+            for record in filter(None, records):
+                book.register.store(replace(record, live=True, asks=True))
+            requests.insert(0, Request(change=earlier, account=find_cancelled_fund(book, side, earlier)))
+        self._settle(side, requests)
+
     def _refuse(self, side: TradeSide, change: Change) -> None:
+        note_contested(self.book, side, change)
         self.book.register.retire(*list_sources(change))
         self._report(side, change, refused=True)
 

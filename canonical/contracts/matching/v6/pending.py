@@ -29,11 +29,13 @@ class Request(Canonical):
     """One entry's request. consent: the counterparty's, while other requests await their answers.
 
     account: the fund whose single confirmation it cancels, if a new one may take its place.
+    cancellation: the request whose place it has taken, and which is pending again if it is withdrawn.
     """
 
     change: Change
     consent: Source | None = None
     account: str | None = None
+    cancellation: Change | None = None
 
 
 class Requests(Canonical):
@@ -51,6 +53,11 @@ def list_requests(book: Book, side: TradeSide) -> list[Request]:
     if stored is not None and any(one.change == change for one in stored.requests):
         return list(stored.requests)
     return [Request(change=change)]
+
+
+def is_being_cancelled(book: Book, side: TradeSide) -> bool:
+    """Return whether a side's author has a pending request that alone cancels the trade."""
+    return any(one.change.cancels and one.change.by is side.role for one in list_requests(book, side))
 
 
 def store_requests(book: Book, side: TradeSide, requests: Sequence[Request]) -> Change | None:
@@ -109,9 +116,9 @@ def list_agreed_sides(book: Book, role: Role, messages: Sequence[Message]) -> li
     ]
 
 
-def read_as_replacement(messages: Iterable[AdmittedMessage], cancellation: Change) -> list[AdmittedMessage]:
-    """Let new statements replace the message that a request has asked to cancel."""
-    update = {"replaces": list_withdrawn(cancellation.messages)[0]}
+def read_as_replacement(messages: Iterable[AdmittedMessage], reference: str) -> list[AdmittedMessage]:
+    """Let new statements replace the message that a request has asked to withdraw."""
+    update = {"replaces": reference}
     return [
         one._replace(message=one.message.model_copy(update=update))
         if isinstance(one.message, StatementMessage)

@@ -87,16 +87,21 @@ class History(Canonical):
     statements: tuple[Original, ...]
     summed_quantity: str | None = None
     superseded: SupersededMessages | None = None
+    contested: tuple[str, ...] | None = None
 
 
 @dataclass(slots=True)
 class Content:
-    """A side's messages. summed_quantity: the total of its funds, where that stands for its block's."""
+    """A side's messages. summed_quantity: the total of its funds, where that stands for its block's.
+
+    contested: the references of the single confirmations that the investor has refused to have changed.
+    """
 
     statements: tuple[Statement, ...] = ()
     responses: tuple[Response, ...] = ()
     summed_quantity: str | None = None
     superseded: SupersededMessages | None = None
+    contested: tuple[str, ...] | None = None
 
     def derive_headers(self) -> tuple[Header, ...]:
         """Return the statements' headers as they apply."""
@@ -153,7 +158,11 @@ class TradeSide:
         if self._content is None:
             self._loaded = loaded = _load_content(self._state, self.stored)
             self._content = Content(
-                loaded.statements, loaded.responses, loaded.summed_quantity, loaded.superseded
+                loaded.statements,
+                loaded.responses,
+                loaded.summed_quantity,
+                loaded.superseded,
+                loaded.contested,
             )
         return self._content
 
@@ -266,7 +275,7 @@ class TradeSide:
             ):
                 self._state.put(key, encode_lines(tuple(statement.lines.values())))
         discard(self._state, *before)
-        if not (content.summed_quantity or content.superseded) and not any(
+        if not (content.summed_quantity or content.superseded or content.contested) and not any(
             one.adjustments or one.settlement for one in content.statements
         ):
             discard(self._state, history_key(self.id))
@@ -283,7 +292,10 @@ class TradeSide:
         self._state.put(
             history_key(self.id),
             History(
-                statements=originals, summed_quantity=content.summed_quantity, superseded=content.superseded
+                statements=originals,
+                summed_quantity=content.summed_quantity,
+                superseded=content.superseded,
+                contested=content.contested,
             ),
         )
 
@@ -305,7 +317,9 @@ def _load_content(state: Working, stored: StoredSide) -> Content:
             )
             for one, now in zip(history.statements, current, strict=True)
         )
-        content = Content(statements, stored.words, history.summed_quantity, history.superseded)
+        content = Content(
+            statements, stored.words, history.summed_quantity, history.superseded, history.contested
+        )
         if content.derive_headers() == stored.statements and all(map(_has_same_lines, statements, current)):
             return replace(content, responses=_renumber(content, to_stored=False))
     return Content(tuple(current), stored.words)

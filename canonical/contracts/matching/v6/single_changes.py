@@ -1,16 +1,22 @@
 """Changes of an agreed trade that cancel a single fund, confirm it anew, or repeat it."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 
 from canonical.contracts.matching.v6.admission import AdmittedMessage, StatementMessage
 from canonical.contracts.matching.v6.book import Book
+from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_quantities
-from canonical.contracts.matching.v6.pending import list_requests, list_withdrawn
-from canonical.contracts.matching.v6.repetition import is_reported, map_repetitions, note_repetition
+from canonical.contracts.matching.v6.pending import list_requests, list_sources, list_withdrawn
+from canonical.contracts.matching.v6.repetition import (
+    is_repetition,
+    is_reported,
+    map_repetitions,
+    note_repetition,
+)
 from canonical.contracts.matching.v6.side import TradeSide
-from canonical.contracts.matching.v6.statement import Statement, collect_accounts, read_statement
-from canonical.contracts.matching.v6.storage import Change, Standing
+from canonical.contracts.matching.v6.statement import OWN_BLOCK, Statement, collect_accounts, read_statement
+from canonical.contracts.matching.v6.storage import Change, Line, Standing, group_links
 from canonical.contracts.matching.v6.trade import Trade, read_trade
 from canonical.message import Cancellation, Confirmation, Role
 
@@ -20,12 +26,79 @@ def find_cancelled_fund(book: Book, side: TradeSide, change: Change) -> str | No
     cancelled = [one.cancels for one in change.messages if isinstance(one, Cancellation)]
     if len(cancelled) != 1 or collect_accounts(change.messages) or not side.role is change.by is Role.BROKER:
         return None
+    return _find_fund(book, side, cancelled[0])
+
+
+def _find_fund(book: Book, side: TradeSide, reference: str) -> str | None:
+    """Find the fund for which a single confirmation stands."""
     singles = {one.source: list(one.lines.values()) for one in side.statements if one.is_single}
     singles |= map_repetitions(book, side.statements)
     funds = [(source, line.account) for source, lines in singles.items() for line in lines]
     funds += [(one.source, one.account) for one in side.superseded.parts] if side.superseded else []
-    accounts = {account for source, account in funds if source.reference in cancelled}
+    accounts = {account for source, account in funds if source.reference == reference}
     return accounts.pop() if len(accounts) == 1 else None
+
+
+def note_contested(book: Book, side: TradeSide, refused: Change) -> None:
+    """Note the single confirmation that a refused request is about. The broker may hold it to be void."""
+    if side.role is refused.by is Role.BROKER:
+        references = dict.fromkeys((*(side.content.contested or ()), *list_withdrawn(refused.messages)))
+        side.content.contested = tuple(one for one in references if _find_fund(book, side, one)) or None
+        book.touch(side)
+
+
+def find_contested(book: Book, side: TradeSide, new: Line) -> str | None:
+    """Find the contested confirmation with a new line's fund and quantity, unless another block awaits it."""
+    found = [one for one in side.content.contested or () if _find_fund(book, side, one) == new.account]
+    if len(found) != 1 or any(new.account in one.accounts for one in _list_open_blocks(book, side)):
+        return None
+    quantities = [one.figures.quantity for one in side.lines if one.account == new.account]
+    return found[0] if quantities == [new.figures.quantity] else None
+
+
+def is_for_other_block(book: Book, side: TradeSide, new: Statement) -> bool:
+    """Return whether a confirmation fits an open block of the investor, and not the agreed side."""
+    given, line = group_links(new.header.links), new.stated_lines[0]
+    if any(
+        name in one.names.get(kind, ())
+        for one in book.list_pair(side)
+        for kind in OWN_BLOCK.values()
+        for name in given.get(kind, ())
+    ):
+        return False
+    return not _has_part(side.statements, line) and any(
+        _has_part(one.statements, line) for one in _list_open_blocks(book, side)
+    )
+
+
+def anticipates_consent(book: Book, side: TradeSide, new: Line) -> bool:
+    """Return whether a confirmation states a fund as the investor's pending amendment would change it."""
+    asked = [
+        read_statement(message, source)
+        for one in list_requests(book, side)
+        for message, source in zip(one.change.messages, list_sources(one.change), strict=True)
+        if one.change.by is Role.INVESTOR and isinstance(message, StatementMessage)
+    ]
+    if not _has_part(asked, new) or _list_open_blocks(book, side):
+        return False
+    own = [one for one in side.lines if one.account == new.account]
+    return bool(own) and not any(is_repetition(one, new) for one in own)
+
+
+def _has_part(statements: Iterable[Statement], new: Line) -> bool:
+    """Return whether a statement has a line's fund with its quantity and price."""
+    return any(
+        (line.account, line.figures.quantity) == (new.account, new.figures.quantity)
+        and ((one.header.block or {}) | line.figures.values).get("price") == new.figures.values.get("price")
+        for one in statements
+        for line in one.lines.values()
+    )
+
+
+def _list_open_blocks(book: Book, broker: TradeSide) -> list[TradeSide]:
+    cards = (one for one in book.list_neighbours(broker) if one.role == Role.INVESTOR)
+    sides = (book.get(one.half) for one in cards if one.standing != Standing.AGREED)
+    return [one for one in sides if is_same_deal(one.terms, broker.terms)]
 
 
 def is_outdated(side: TradeSide, change: Change) -> bool:
