@@ -144,7 +144,7 @@ def test_the_record_is_what_both_parties_last_meant(style: str, correction: str)
 
 @pytest.mark.parametrize("style", ["AK", "notice AK", "MT515", "AS AK", "AS late AK"])
 @pytest.mark.parametrize("is_cancelled", [True, False])
-def test_a_new_confirmation_after_a_refusal_amends_its_fund(style: str, is_cancelled: bool):
+def test_a_new_confirmation_after_a_refusal_amends_its_fund(style: str, *, is_cancelled: bool):
     script = Script(style, "cancel and new")
     [request] = script.state("A", {} if is_cancelled else {"A": Fund(600, commission=900)})
     script.send(answer("manager", request, agreed=False))
@@ -188,8 +188,7 @@ def test_an_only_mt515_can_be_cancelled_and_sent_anew():
     script = Script("MT515", "cancel and new")
     for _ in range(3):
         script.move("broker", "removal", "consent")
-    [request] = script.state("D", {})
-    script.state("D", {"D": Fund(700, commission=900)})
+    [request] = script.state("D", {"D": Fund(700, commission=900)})
     script.send(answer("manager", request))
-    script.send(figures("J2", ["D 700 commission=900"], quantity="700"))
+    assert not any(key.startswith("change/") for key in script.replica.state)
     assert (script.status, script.nets) == ("MAGR", {"D": 700_990})

@@ -20,7 +20,7 @@ from canonical.contracts.facade import (
     relationship,
 )
 from canonical.contracts.state import Working
-from canonical.message import Role, whole_reference
+from canonical.message import Cancellation, Confirmation, Kind, Message, Role, whole_reference
 from canonical.problems import Problem, Rule
 from canonical.result import AnyOutcome, Receipt, Rejection, Result
 from node.core.store import decrypted_table
@@ -43,8 +43,13 @@ def find_adviser(
         if found.field == "answers":
             return _advising_late(connection, alone.working, outcome, found)
         return partial(_of_nothing, _instead(connection, alone.working, outcome, found))
-    if isinstance(outcome, Result) and outcome.change is not None and outcome.change.refused:
-        return _giving_reasons(connection, outcome)
+    if isinstance(outcome, Result) and outcome.change is not None:
+        is_refused = outcome.change.refused
+        return (
+            _giving_reasons(connection, outcome)
+            if is_refused
+            else _name_cancelled_fund(connection, outcome, role)
+        )
     if isinstance(outcome, Result) and outcome.candidates:
         return partial(add_ambiguity_advice, alone.working, outcome)
     half = _half_of(alone.working, outcome)
@@ -81,6 +86,32 @@ def _giving_reasons(connection: sqlite3.Connection, result: Result) -> Adviser |
     assert result.change is not None, "as asked for"
     who = Role.INVESTOR if result.change.by is Role.BROKER else Role.BROKER
     return partial(_with_words, f"{SEPARATOR}the {who} says: {reasons}")
+
+
+def _name_cancelled_fund(connection: sqlite3.Connection, result: Result, role: Role) -> Adviser | None:
+    """Name the fund whose confirmation the broker asks to cancel: the request itself is not copied."""
+    if role is Role.BROKER or result.change is None or result.change.by is role or result.change.cancels:
+        return None
+    request = [one for one in result.block.sources if one.author is Role.BROKER]
+    if [one.kind for one in request] != [Kind.CANCELLATION]:
+        return None
+
+    def list_messages(reference: str) -> list[Message]:
+        found = decrypted_table.submissions_with(connection, reference, result.broker)
+        messages = (message for one in found for message in one.messages)
+        return [one for one in messages if (one.reference, one.investor.lei) == (reference, result.investor)]
+
+    codes = {
+        (cancellation.account or fund.account).code
+        for cancellation in list_messages(request[0].reference)
+        if isinstance(cancellation, Cancellation)
+        for one in list_messages(cancellation.cancels)
+        if isinstance(one, Confirmation)
+        for fund in one.funds
+    }
+    return (
+        partial(_with_words, f"{SEPARATOR}the request cancels fund {min(codes)}") if len(codes) == 1 else None
+    )
 
 
 def _with_words(words: str, answer: Answer) -> Answer:

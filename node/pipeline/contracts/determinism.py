@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "6903ed79cfe5a19c7e50bc1d36bf94ce20944f0ddf5ac0a757c929348175f1c6"
+JUDGED = "3b0363c673069a8c189b7bd26819f0b11e1109c2f8d1b717151b4f5aa440dfc4"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

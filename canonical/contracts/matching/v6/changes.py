@@ -48,6 +48,7 @@ from canonical.contracts.matching.v6.single_changes import (
     is_outdated,
     is_rebooked,
     is_removed,
+    list_cancellations,
     note_contested,
     renew_repetition,
 )
@@ -100,9 +101,7 @@ class ChangeHandler:
         assert isinstance(last, StatementMessage), "only a statement has agreed sides"
         new = read_statement(last, messages[-1].source)
         line = new.stated_lines[0]
-        found = [
-            (side, one) for side in sides for one in list_requests(book, side) if one.account == line.account
-        ]
+        found = [(side, one) for side in sides for one in list_cancellations(book, side, new)]
         if len(found) == 1 and not is_for_other_block(book, found[0][0], new):
             side, cancellation = found[0]
             book.register.retire(*list_sources(cancellation.change))

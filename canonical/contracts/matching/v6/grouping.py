@@ -9,7 +9,6 @@ from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.figures import format_line
 from canonical.contracts.matching.v6.pairing import ORDER_LINKS, break_tie, contradict, is_same_deal
 from canonical.contracts.matching.v6.parts import derive_parts, sum_funds, sum_quantities
-from canonical.contracts.matching.v6.pending import is_being_cancelled
 from canonical.contracts.matching.v6.repetition import repeats_singles
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_funds import sends_singly
@@ -144,13 +143,7 @@ class SideSearch:
         return [one for one in sides if not self._is_closed(one)]
 
     def _is_closed(self, side: TradeSide) -> bool:
-        """Return whether a trade was agreed without the entry's funds, and no stated block covers them.
-
-        A trade that the broker has asked to cancel takes no second confirmation of a fund either.
-        """
-        if side.is_locked and side.role is Role.BROKER and is_being_cancelled(self.book, side):
-            if not side.accounts.isdisjoint(collect_accounts(self.messages)):
-                return True
+        """Return whether a trade was agreed without the entry's funds, and no stated block covers them."""
         broker = self.book.find_by_role(side, Role.BROKER) if side.is_locked else None
         if broker is None or not (accounts := collect_accounts(self.messages)).isdisjoint(side.accounts):
             return False

@@ -7,7 +7,7 @@ from canonical.contracts.matching.v6.admission import AdmittedMessage, Statement
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_quantities
-from canonical.contracts.matching.v6.pending import list_requests, list_sources, list_withdrawn
+from canonical.contracts.matching.v6.pending import Request, list_requests, list_sources, list_withdrawn
 from canonical.contracts.matching.v6.repetition import (
     is_repetition,
     is_reported,
@@ -56,15 +56,26 @@ def find_contested(book: Book, side: TradeSide, new: Line) -> str | None:
     return found[0] if quantities == [new.figures.quantity] else None
 
 
+def list_cancellations(book: Book, side: TradeSide, new: Statement) -> list[Request]:
+    """List the requests whose place a confirmation may take. That of a whole trade needs its block named."""
+    account, is_named = new.stated_lines[0].account, _names_block(new, side)
+    return [
+        one
+        for one in list_requests(book, side)
+        if one.account == account
+        or (is_named and one.change.cancels and find_cancelled_fund(book, side, one.change) == account)
+    ]
+
+
+def _names_block(new: Statement, side: TradeSide) -> bool:
+    kind = OWN_BLOCK[side.role]
+    return any(one in side.names.get(kind, ()) for one in group_links(new.header.links).get(kind, ()))
+
+
 def is_for_other_block(book: Book, side: TradeSide, new: Statement) -> bool:
     """Return whether a confirmation fits an open block of the investor, and not the agreed side."""
-    given, line = group_links(new.header.links), new.stated_lines[0]
-    if any(
-        name in one.names.get(kind, ())
-        for one in book.list_pair(side)
-        for kind in OWN_BLOCK.values()
-        for name in given.get(kind, ())
-    ):
+    line = new.stated_lines[0]
+    if any(_names_block(new, one) for one in book.list_pair(side)):
         return False
     return not _has_part(side.statements, line) and any(
         _has_part(one.statements, line) for one in _list_open_blocks(book, side)

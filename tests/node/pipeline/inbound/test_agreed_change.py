@@ -23,10 +23,12 @@ async def agreed(scene: Scene) -> None:
     await scene.settled()
 
 
-def confirmation(name: str, account: str, quantity: int, commission: int, replaces: str = "") -> bytes:
+def confirmation(
+    name: str, account: str, quantity: int, commission: int, replaces: str = "", *, action: int = 1
+) -> bytes:
     """A broker's Confirmation (FIX AK) of one fund."""
     gross, tax = quantity * 28455 // 10, quantity * 28455 // 100_000
-    head = f"664={name}|666=1|772={replaces}" if replaces else f"664={name}|666=0"
+    head = f"664={name}|666={action}|772={replaces}" if replaces else f"664={name}|666=0"
     terms = "73=1|11=B-1|54=1|55=[N/A]|48=JP3633400001|22=4|6=2845.5|15=JPY|453=1|448=ASMGJPJT|447=B|452=9"
     dates = "75=20261120|60=20261120-07:00:00.000|64=20261125"
     fund = f"773=2|665=4|862=1|528=A|863={quantity}|79={account}|80={quantity}|381={gross}"
@@ -91,3 +93,14 @@ async def test_a_refused_amendment_changes_nothing(scene: Scene):
         await scene.sp2.arrives("investor", amended("A-3", "A-1", 2847))
         await scene.settled()
         assert "訂正申請中" in heard(scene.sp2, "investor")
+
+
+async def test_a_request_to_cancel_one_confirmation_names_its_fund(scene: Scene):
+    async with running(scene):
+        await scene.sp2.arrives("investor", file(block("A-1", order="B-1")))
+        await scene.sp1.arrives("broker", confirmation("C-1", "F1", 20000, 56910))
+        await scene.sp1.arrives("broker", confirmation("C-2", "F2", 10000, 28455))
+        await scene.settled()
+        await scene.sp1.arrives("broker", confirmation("C-3", "F2", 10000, 28455, "C-2", action=2))
+        await scene.settled()
+        assert "the request cancels fund F2" in heard(scene.sp2, "investor")
