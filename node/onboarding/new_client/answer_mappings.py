@@ -83,7 +83,7 @@ def _translate_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
     found |= {key: _VALUES.get(rule[key], rule[key]) for key in ("value", "default") if key in rule}
     if "written_as" in rule:
         prefix = "provisional_" if where.get("finality") == ["provisional"] else ""
-        found["written_as"] = {code: prefix + _CODES.get(code, code) for code in rule["written_as"]}
+        found["written_as"] = {code: f"{prefix}{_CODES.get(code, code)}" for code in rule["written_as"]}
     if "codes" in rule:
         found["codes"] = {code: code for code in rule["codes"].values()}
     if rule.get("convert") == "date_slash":

@@ -33,7 +33,7 @@ def is_fix_log(sample: Path) -> bool:
 def draft_fix_client(name: str, lei: str, log: Path, sender: str, link: Mapping[str, Any]) -> NewClient:
     """Draft a FIX session's client. sender: its CompID, if known. link: settings that no log shows."""
     found = analyze_log(log, None, sender, lei)
-    settings = tomllib.loads(found.file) | {"name": name}
+    settings: dict[str, Any] = tomllib.loads(found.file) | {"name": name}
     settings["link"] |= link
     session = "FIX {role} on {host}:{port}, between {sender_comp_id} and the client {target_comp_id}"
     _, *notes = re.findall(r"^# (.*)$", found.file, re.MULTILINE)  # the first comment is a heading
@@ -63,7 +63,7 @@ def draft_file_client(name: str, firm: Institution, sample: Path, fields: Path |
 
 def draft_custodian(name: str, lei: str, bic: str) -> NewClient:
     """Draft a custodian that gets an institution's instructions as SWIFT MT files."""
-    settings = _read_example("custodian") | {"name": name, "institution": lei, "bic": bic}
+    settings: dict[str, Any] = _read_example("custodian") | {"name": name, "institution": lei, "bic": bic}
     settings["link"] |= _name_folders(name)
     return NewClient(settings)
 
