@@ -192,3 +192,31 @@ def test_an_only_mt515_can_be_cancelled_and_sent_anew():
     script.send(answer("manager", request))
     assert not any(key.startswith("change/") for key in script.replica.state)
     assert (script.status, script.nets) == ("MAGR", {"D": 700_990})
+
+
+def test_a_second_block_replaces_no_contested_confirmation():
+    script = Script("AK", "replace")
+    [request] = script.state("A", {})
+    script.send(answer("manager", request, agreed=False))
+    script.nets = {}
+    script.state("A", {"A": Fund(600, 1010)})
+    script.send(figures("J2", ["A 600 commission=500"], quantity="600", price="1010"))
+    assert not any(key.startswith("change/") for key in script.replica.state)
+    assert script.nets == {"A": 606_550}
+
+
+@pytest.mark.parametrize("agreed", [True, False])
+def test_a_correction_is_not_affirmed_beside_an_unanswered_cancellation(*, agreed: bool):
+    script = Script("MT515", "replace")
+    script.nets = {}
+    script.send(mt515("K", "A 100 commission=500", links={}))
+    script.send(Step("manager", [{"affirmation": "U", "answers": "K", "affirmed": True}]))
+    script.send(cancel("broker", "K"))
+    script.nets = {}
+    script.send(mt515("K2", "A 100 commission=900", links={}))
+    affirmation = Step("manager", [{"affirmation": "U2", "answers": "K2", "affirmed": True}])
+    with pytest.raises(AssertionError, match="XK asks to cancel a similar trade"):
+        script.send(affirmation)
+    script.send(answer("manager", "XK", agreed=agreed))
+    script.send(affirmation)
+    assert (script.status, script.nets) == ("MAGR", {"A": 100_990})

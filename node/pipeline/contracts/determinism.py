@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "3b0363c673069a8c189b7bd26819f0b11e1109c2f8d1b717151b4f5aa440dfc4"
+JUDGED = "39cf8ddb99b1d565a980ec7254a2f1eba3f9e62c83a3ad3b35a9b2c868a5a248"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -110,7 +110,7 @@ class ChangeHandler:
             return True
         if found or len(sides) > 1 or is_being_cancelled(book, sides[0]):
             return False
-        if (contested := find_contested(book, sides[0], line)) is not None:
+        if (contested := find_contested(book, sides[0], new)) is not None:
             self.request(sides[0], read_as_replacement(messages, contested))
             return True
         if anticipates_consent(book, sides[0], line):

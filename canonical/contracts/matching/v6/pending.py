@@ -60,6 +60,16 @@ def is_being_cancelled(book: Book, side: TradeSide) -> bool:
     return any(one.change.cancels and one.change.by is side.role for one in list_requests(book, side))
 
 
+def find_rival_cancellation(book: Book, new: TradeSide) -> str | None:
+    """Find a party's pending cancellation of a trade that its new side may stand for: same deal and fund."""
+    cards = (one for one in book.list_neighbours(new) if one.role == new.role)
+    for old in (book.get(one.half) for one in cards if one.standing == Standing.AGREED):
+        for change in (one.change for one in list_requests(book, old) if one.change.cancels):
+            if change.by is new.role and is_same_deal(old.terms, new.terms) and old.accounts & new.accounts:
+                return change.messages[0].reference
+    return None
+
+
 def store_requests(book: Book, side: TradeSide, requests: Sequence[Request]) -> Change | None:
     """Store a trade's requests, and return the one to answer next. If all are answered, none is stored."""
     trade, waiting = book.get_trade_id(side), [one.change for one in requests if one.consent is None]

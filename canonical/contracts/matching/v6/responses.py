@@ -20,6 +20,7 @@ from canonical.contracts.matching.v6.disclosure import check_disclosed
 from canonical.contracts.matching.v6.figures import CHAINS, CONDITIONS, parse_conditions
 from canonical.contracts.matching.v6.lifecycle import NEEDS_CONSENT, Phase
 from canonical.contracts.matching.v6.parts import derive_parts, sum_quantities
+from canonical.contracts.matching.v6.pending import find_rival_cancellation
 from canonical.contracts.matching.v6.repetition import get_part_key
 from canonical.contracts.matching.v6.revisions import is_awaiting_trust_bank
 from canonical.contracts.matching.v6.side import TradeSide
@@ -80,10 +81,19 @@ def apply_response(book: Book, context: Context, message: ResponseMessage, sourc
         lines = [one.lines[n] for one, numbers in selected.items() for n in numbers]
         check_disclosed(book, side, lines, message.answers)
         own = book.find(side.counterpart)
+        if own is None and side.block and not side.is_locked:
+            _check_not_doubled(book, side, message.answers)
         if own is not None and not side.is_locked and not is_awaiting_trust_bank(book, side):
             takes_block = message.account is None and number is None and _is_all_affirmed(side, own)
             accept_figures(book, own, side, lines, source, takes_block=takes_block)
     return side
+
+
+def _check_not_doubled(book: Book, side: TradeSide, reference: str) -> None:
+    """Reject an affirmation that alone would agree a correction beside the trade that it corrects."""
+    if (request := find_rival_cancellation(book, side)) is not None:
+        text = f"the broker's {request} asks to cancel a similar trade: answer that, then affirm this again"
+        raise reject("answers", reference, Rule.NOT_ALLOWED, text)
 
 
 def _check_trust_bank(book: Book, context: Context, side: TradeSide, reference: str) -> None:

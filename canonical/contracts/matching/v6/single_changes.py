@@ -47,13 +47,18 @@ def note_contested(book: Book, side: TradeSide, refused: Change) -> None:
         book.touch(side)
 
 
-def find_contested(book: Book, side: TradeSide, new: Line) -> str | None:
-    """Find the contested confirmation with a new line's fund and quantity, unless another block awaits it."""
-    found = [one for one in side.content.contested or () if _find_fund(book, side, one) == new.account]
-    if len(found) != 1 or any(new.account in one.accounts for one in _list_open_blocks(book, side)):
+def find_contested(book: Book, side: TradeSide, new: Statement) -> str | None:
+    """Find the contested confirmation with a new one's fund and quantity, unless it may be another block."""
+    line = new.stated_lines[0]
+    found = [one for one in side.content.contested or () if _find_fund(book, side, one) == line.account]
+    if len(found) != 1 or any(line.account in one.accounts for one in _list_open_blocks(book, side)):
         return None
-    quantities = [one.figures.quantity for one in side.lines if one.account == new.account]
-    return found[0] if quantities == [new.figures.quantity] else None
+    if not _has_part(side.statements, line) and not any(
+        _names_block(new, one) for one in book.list_pair(side)
+    ):
+        return None
+    quantities = [one.figures.quantity for one in side.lines if one.account == line.account]
+    return found[0] if quantities == [line.figures.quantity] else None
 
 
 def list_cancellations(book: Book, side: TradeSide, new: Statement) -> list[Request]:
