@@ -55,6 +55,7 @@ _TRADE_NAMES: Final = tuple(
 _NAMES_MIN: Final = 4  # of the five above; a position or price list has only three
 _SIDE: Final = re.compile(r"[買売](?:付け?|い|り)?|b|s|buy|sell|bought|sold|(?:ver)?kauf|achat|vente")
 _FIGURES_MIN: Final = 2  # numeric cells in a trade row
+_NOTE_CELLS_MAX: Final = 3  # such as a column, its meaning and its unit
 _UNDECODED: Final = re.compile("[\0\ufffd\ud800-\udfff]")
 _WESTERN: Final = re.compile(
     rb"(?<=[A-Za-z])[\xc0-\xff]{1,2}|[\xc0-\xff](?=[a-z]{2})|[\x80\xa0\xa3\xb0]|\x89(?![@-~\x80-\xfc])"
@@ -129,6 +130,7 @@ class _SheetPreview:
     has_trades: bool
     names: int
     cells: int
+    notes: tuple[str, ...]
 
 
 def _read_workbook(raw: bytes, layout: DelimitedLayout) -> list[Grid]:
@@ -142,9 +144,11 @@ def _read_workbook(raw: bytes, layout: DelimitedLayout) -> list[Grid]:
             return [Grid(())]
         chosen = with_trades or [max(visible, key=lambda one: (one.names, one.cells))]
         others = tuple(one.sheet.name for one in visible if one not in chosen)
+        notes = tuple(note for one in visible if one not in chosen for note in one.notes)
         grids: list[Grid] = []
         for one in chosen:
-            grids.append(Grid(read_sheet(book, one.sheet, layout), sheet=one.sheet.name, other_sheets=others))
+            rows = read_sheet(book, one.sheet, layout)
+            grids.append(Grid(rows, sheet=one.sheet.name, other_sheets=others, other_notes=notes))
             if sum(len(grid.rows) - 1 for grid in grids) > layout.limits.rows_max:
                 raise FileRejectedError(report_too_large(f"more than {layout.limits.rows_max:,} rows", SPLIT))
         return grids
@@ -180,7 +184,9 @@ def _preview(book: WorkbookFile, sheet: Worksheet, layout: DelimitedLayout) -> _
         if sum(cell[-1:].isdecimal() for cell in cells) >= _FIGURES_MIN:
             has_trades = has_trades or names >= _NAMES_MIN or any(map(_SIDE.fullmatch, cells))
         names = max(names, sum(any(map(name.search, cells)) for name in _TRADE_NAMES))
-    return _SheetPreview(sheet, has_trades, names, sum(map(len, rows)))
+    filled = ([cell for cell in row.cells if cell] for row in reader.rows[:HEADER_ROWS_MAX])
+    notes = tuple(" ".join(cells) for cells in filled if len(cells) <= _NOTE_CELLS_MAX)
+    return _SheetPreview(sheet, has_trades, names, sum(map(len, rows)), notes)
 
 
 def _pad(rows: Sequence[GridRow]) -> tuple[GridRow, ...]:

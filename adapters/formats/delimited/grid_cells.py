@@ -42,9 +42,11 @@ class Grid:
     """Every non-empty row of a file, all of one width.
 
     sheet: of a workbook. delimiter: of a text file. other_sheets: the other visible sheets with some text.
+    other_notes: the short rows at the top of those sheets, which may explain this one.
     """
 
     rows: tuple[GridRow, ...]
     sheet: str = ""
     delimiter: str = ""
     other_sheets: tuple[str, ...] = ()
+    other_notes: tuple[str, ...] = ()

@@ -1,5 +1,6 @@
 """Settles the currency of an upload's rows from all that states one: cells, formats, headers and titles."""
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
@@ -28,6 +29,7 @@ from node.web.uploads.units import AS_WRITTEN, MINOR
 
 _COMMON: Final = ("JPY", "USD", "EUR", "GBP")
 _ONE_CURRENCY: Final = {"JP": "JPY", "US": "USD"}  # other countries' ISINs are traded in several
+_PRICE_WORD: Final = re.compile(r"price|kurs|単価|価格", re.IGNORECASE)
 _OPTIONS: Final = tuple(Option(code, "", code) for code in dict.fromkeys((*_COMMON, *sorted(MINOR_UNITS))))
 
 
@@ -83,12 +85,13 @@ def is_price_in_minor_unit(layout: Layout, row: GridRow, currency: str, *, is_bo
 def _shows_price_unit(layout: Layout, row: GridRow) -> bool:
     """Tell whether a price has its own currency, or an amount checks it. Pence often stand beside "GBP"."""
     stating = {layout.meanings[index] for index, _ in _stated_in(layout, row)}
-    if PRICE in stating or any(note.hints.currency for note in layout.notes):
+    titles = [note for note in layout.notes if note.hints.currency]
+    if PRICE in stating or any(one.hints.currency == PENCE or _PRICE_WORD.search(one.text) for one in titles):
         return True
     if stating and not layout.currency_texts.isdisjoint(MINOR_PRICE_UNITS):  # the file marks its pence
         return True
     amounts = (row.cells[index] for meaning in (GROSS, NET) for index in layout.columns.get(meaning, ()))
-    return bool(stating) and not all(is_blank(cell.text) for cell in amounts)
+    return bool(stating or titles) and not all(is_blank(cell.text) for cell in amounts)
 
 
 def _states_minor_unit(layout: Layout, row: GridRow) -> bool:

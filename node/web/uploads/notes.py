@@ -9,8 +9,13 @@ from typing import Final
 
 from adapters.formats.delimited.grid import GridRow
 from adapters.formats.delimited.hints import FigureHints, find_cancel_word, find_hints, find_status_word
-from adapters.formats.delimited.leftovers import DATE, find_title_leftover, without_dates
-from adapters.formats.delimited.table import texts_of
+from adapters.formats.delimited.leftovers import (
+    DATE,
+    find_header_leftover,
+    find_title_leftover,
+    without_dates,
+)
+from adapters.formats.delimited.table import Table, texts_of
 from node.web.uploads.meanings import SETTLEMENT_DATE, TRADE_DATE
 
 _CHARACTERS_MAX: Final = 500  # longer rows are disclaimers, and are not searched
@@ -148,4 +153,18 @@ def mask_numbers(text: str) -> str:
 def read_notes(rows: Sequence[GridRow]) -> Iterator[Note]:
     """Yield the rows as notes."""
     for row in rows:
-        yield Note(row.line, unicodedata.normalize("NFKC", "\t".join(texts_of(row)))[:_CHARACTERS_MAX])
+        yield _build_note(row.line, "\t".join(texts_of(row)))
+
+
+def read_side_notes(table: Table) -> Iterator[Note]:
+    """Yield the text that is easily overlooked: on other sheets, and in the header above no values."""
+    yield from (_build_note(0, text) for text in table.grid.other_notes)
+    filled = {column.index for column in table.columns}
+    for index, names in enumerate(table.names):
+        is_last = index == len(table.names) - 1
+        if names and index not in filled and (is_last or find_header_leftover(names, is_price=False)):
+            yield _build_note(0, " ".join(names))
+
+
+def _build_note(line: int, text: str) -> Note:
+    return Note(line, unicodedata.normalize("NFKC", text[:_CHARACTERS_MAX]))

@@ -41,7 +41,7 @@ from node.web.uploads.meanings import (
     TOTAL_NAMES,
     is_quantity,
 )
-from node.web.uploads.notes import Note
+from node.web.uploads.notes import Note, mask_numbers, read_side_notes
 from node.web.uploads.questions import Option, Question, Questionnaire, Scope, options_of
 
 PERCENT: Final = Decimal("0.01")
@@ -79,6 +79,8 @@ _PRICE_UNITS: Final = {
 }
 _BARE_PERCENT: Final = re.compile(r"(?<![\d ]) ?%|percent|pct|prozent", re.IGNORECASE)
 _STATED_RATE: Final = re.compile(r"\d ?%")
+_RATE_WORDS: Final = re.compile(r"\b[bc]ps?\b|basis.?point|per.?share|ベーシス|株[当あ]", re.IGNORECASE)
+_UNIT_WORD: Final = re.compile(r"単位|\b(?:units?|in)\b", re.IGNORECASE)
 _HUNDREDTH: Final = (Decimal("0.009"), Decimal("0.011"))  # leaves room for charges and interest
 
 
@@ -121,7 +123,7 @@ class UnitFinder:
             proposed = ""  # the column had another unit, under other text or in another market
         name = " / ".join(self.table.names[index]) or column_letter(index)
         example = " · ".join(shortened(text) for text in found.units if text != name)
-        evidence = f"{meaning} {sorted(map(without_dates, found.units))} {self._list_reach(meaning, found)}"
+        evidence = f"{meaning} {sorted(map(without_dates, found.units))} {self._list_reach(index, found)}"
         question = Question(topic, name, options, Scope.UNIT, proposed, example, evidence, index)
         answer = form.ask(question, is_implied=proposed == AS_WRITTEN) or AS_WRITTEN
         if answer == MINOR and meaning == PRICE:
@@ -133,12 +135,25 @@ class UnitFinder:
         of_formats = {find_format_hints(code).currency for code in self._formats(index)}
         return find_header_hints(self.table.names[index]).currency == PENCE or of_formats == {PENCE}
 
-    def _list_reach(self, meaning: str, found: _Evidence) -> list[str]:
-        """Return the markets to which an answer is limited; none if the file itself states the unit."""
+    def _list_reach(self, index: int, found: _Evidence) -> list[str]:
+        """Return the markets and marks to which an answer is limited; none if the file states the unit."""
         if found.proposal not in ("", AS_WRITTEN):
             return []
-        by_country = meaning in CHARGES or not found.units
-        return sorted({f"{country if by_country else ''} {kind}" for country, kind in self._markets})
+        by_country = self.meanings[index] in CHARGES or not found.units
+        markets = {f"{country if by_country else ''} {kind}" for country, kind in self._markets}
+        return sorted(markets | self._find_plain_marks(index))
+
+    def _find_plain_marks(self, index: int) -> set[str]:
+        """Return the titles and currency signs that may say that a column is to be read as written."""
+        titles = (one.text for one in self.notes if one.hints.currency or _UNIT_WORD.search(one.text))
+        cells = {row.cells[index] for row in self.table.trade_rows}
+        numbers = (read_number(cell, POINT) or read_number(cell, COMMA) for cell in cells)
+        of_formats = (find_format_hints(code).currency for code in self._formats(index))
+        return {*map(mask_numbers, titles), *(one.currency for one in numbers if one), *of_formats} - {""}
+
+    @cached_property
+    def _side_notes(self) -> tuple[Note, ...]:
+        return tuple(read_side_notes(self.table))
 
     @cached_property
     def _markets(self) -> set[tuple[str, str]]:
@@ -158,6 +173,8 @@ class UnitFinder:
         for note in self.notes:
             found.add(note.text, "" if note in self.unit_notes else _read_note(meaning, note))
         self._add_formats(index, name, found)
+        if not found.units:
+            found.units = {mask_numbers(one.text): "" for one in self._side_notes if _may_apply(meaning, one)}
         if not found.units and meaning == PRICE and self._amounts_show_pence():
             found.add("÷ 100", MINOR)
         if not found.units and meaning in (*CHARGES, ACCRUED) and self._repeats_in_trade(index):
@@ -257,6 +274,13 @@ def _read_hints(meaning: str, text: str, hints: FigureHints) -> str:
     else:
         is_unclear = hints.quantity_scale != 1 or (hints.is_percent and not _STATED_RATE.search(text))
     return "" if is_unclear or len(stated) > 1 else next(iter(stated), AS_WRITTEN)
+
+
+def _may_apply(meaning: str, note: Note) -> bool:
+    """Tell whether a side note may state a column's unit."""
+    if note.hints.scales or note.hints.currency == PENCE:
+        return _read_note(meaning, note) != AS_WRITTEN
+    return meaning in CHARGES and _RATE_WORDS.search(note.text) is not None
 
 
 def _read_note(meaning: str, note: Note) -> str:

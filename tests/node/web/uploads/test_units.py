@@ -96,6 +96,39 @@ def test_a_unit_that_the_file_does_not_state_holds_for_one_market(tmp_path: Path
     assert (question.topic, question.proposed) == (topic, "")
 
 
+@pytest.mark.parametrize(("title", "price"), [("Prices in pounds", "8.12"), ("", "£8.12")])
+def test_pence_chosen_by_hand_do_not_apply_to_a_file_in_pounds(tmp_path: Path, title: str, price: str):
+    pence, pounds = (
+        saved.text([above], [*PLAIN, "Ccy"], row("F1", 500, cell, "GBP", isin="GB0007980591"))
+        for above, cell in (("", "812"), (title, price))
+    )
+    form = confirmed(pence).form
+    first = read(pence, form.answers | {key: "minor" for key in form.answers if key.startswith("price_unit")})
+    assert read_after(first, pence, tmp_path).can_be_sent
+    [question] = read_after(first, pounds, tmp_path).form.open
+    assert (question.topic, question.proposed) == ("price_unit", "")
+
+
+def test_a_title_about_amounts_does_not_put_prices_in_pounds():
+    file = saved.text(["Amounts in GBP"], PLAIN, row("F1", 500, 812, isin="GB0007980591"))
+    assert open_topics(confirmed(file)) == ["price_unit"]
+
+
+@pytest.mark.parametrize("note", ["Quantity in thousands", "数量は千株単位です"])
+@pytest.mark.parametrize("is_beside_headers", [True, False])
+def test_no_unit_is_preselected_if_a_side_note_names_one(note: str, *, is_beside_headers: bool):
+    book, file = xlwt.Workbook(), BytesIO()
+    sheet = book.add_sheet("Trades")
+    for line, cells in enumerate((PLAIN, row("F1", 6, 2845))):
+        for column, cell in enumerate(cells):
+            sheet.write(line, column, cell)
+    (sheet if is_beside_headers else book.add_sheet("Notes")).write(0, 9, note)
+    book.save(file)
+    assert open_topics(confirmed(file.getvalue(), sheets="skip", price_unit="1")) == ["quantity_unit"]
+    preview = confirmed(file.getvalue(), sheets="skip", price_unit="1", quantity_unit="1000")
+    assert allocations(preview) == [("F1", 6000)]
+
+
 def test_a_commission_below_one_may_be_a_rate():
     file = saved.text([*PLAIN, "Ccy", "Commission"], row("F1", 1000, 30, "USD", 0.03, isin=APPLE))
     assert open_topics(confirmed(file)) == ["amount_unit"]
