@@ -190,8 +190,8 @@ REWRITES: Final[tuple[Step, ...]] = (
     _cancelling_what_waits,
     _one_fund_of_a_block,
     _what_other_funds_come_to,
-    _stating_the_block,
     _correcting_what_was_rejected,
+    _stating_the_block,  # a correction that has just become a new message needs its block too
     _under_earlier_names,
     _settling_by_the_book,
     _succeeding_earlier_reports,

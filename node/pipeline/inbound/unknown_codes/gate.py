@@ -45,10 +45,10 @@ from node.pipeline.inbound.unknown_codes.relations import (
     must_follow,
 )
 from node.pipeline.inbound.unknown_codes.superseded import (
-    find_early_correction,
     find_repeated,
     find_successor,
     is_submitted,
+    list_early_corrections,
     list_former,
 )
 from node.pipeline.outbound.deliveries import DeliveryRouter
@@ -139,8 +139,25 @@ class WaitingGate:
         )
         if repeated and (reply := _answer_repeat(connection, client, new, repeated)):
             return reply
-        reply = self._screen_late(connection, new, related, former)
-        return reply or self._admit(connection, new, item, found, related)
+        if reply := self._screen_late(connection, new, related, former):
+            return reply
+        return self._admit(connection, new, item, found, self._reject_early(connection, new, related))
+
+    def _reject_early(
+        self, connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
+    ) -> list[WaitingMessage]:
+        """Reject waiting corrections that overtook a new one, as matching would; return the other messages.
+
+        They would go on before it, and become a second trade.
+        """
+        client, early = self._clients[new.client], list_early_corrections(connection, new, related)
+        for one in early:
+            drop_parts(connection, one)
+            self.end(connection, one)
+            raw_table.release_held(connection, ANSWERED, one.raw)
+            text = CodedText("waiting_too_early", reference=new.outline.reference)
+            self._queue(connection, one, _reject(client, one, text, Rule.UNKNOWN_REFERENCE).answer)
+        return [one for one in related if one not in early]
 
     def _screen_late(
         self,
@@ -151,8 +168,8 @@ class WaitingGate:
     ) -> DirectReply | None:
         """Answer a message that would double or revive a trade. former: what became of its target."""
         client, outline = self._clients[new.client], new.outline
-        if early := find_early_correction(connection, new, related):
-            old = SupersededMessage(source=new.source, outline=outline, by=early.outline.reference)
+        if not outline.target and (early := list_early_corrections(connection, new, related)):
+            old = SupersededMessage(source=new.source, outline=outline, by=early[0].outline.reference)
             self._remember(connection, new, old)
             return _answer_repeat(connection, client, new, old)
         if not former or is_submitted(connection, new, outline.target):
@@ -357,8 +374,10 @@ class WaitingGate:
     def _reply(
         self, connection: sqlite3.Connection, one: WaitingMessage, status: AnswerStatus, text: CodedText
     ) -> None:
+        self._queue(connection, one, _answer(self._clients[one.client], one, status, text))
+
+    def _queue(self, connection: sqlite3.Connection, one: WaitingMessage, answer: Answer) -> None:
         client = self._clients[one.client]
-        answer = _answer(client, one, status, text)
         # Every host gives this wait the same id; the same bytes sent again get another.
         answer = answer.model_copy(update={"id": f"{answer.id}-w{one.deadline:x}"})
         queue_reply(connection, self._deliveries, client, one.mapping, answer, one.echo)

@@ -52,18 +52,20 @@ def find_successor(connection: sqlite3.Connection, new: WaitingMessage) -> Super
     return None
 
 
-def find_early_correction(
+def list_early_corrections(
     connection: sqlite3.Connection, new: WaitingMessage, related: Sequence[WaitingMessage]
-) -> WaitingMessage | None:
-    """Return the waiting correction of a message that arrives only now."""
+) -> list[WaitingMessage]:
+    """List the waiting corrections of a message that arrives only now."""
     name = new.outline.reference
-    if new.outline.group or new.outline.target or any(one.outline.reference == name for one in related):
-        return None
-    for one in related:
-        is_correction = (one.client, one.original, one.outline.kinds) == (new.client, name, new.outline.kinds)
-        if is_correction and may_share_counterparty(new.outline, one.outline):
-            return None if is_submitted(connection, new, name) else one
-    return None
+    if new.outline.group or any(one.outline.reference == name for one in related):
+        return []
+    early = [
+        one
+        for one in related
+        if (one.client, one.original, one.outline.kinds) == (new.client, name, new.outline.kinds)
+        and may_share_counterparty(new.outline, one.outline)
+    ]
+    return early if early and not is_submitted(connection, new, name) else []
 
 
 def _is_waiting(connection: sqlite3.Connection, new: WaitingMessage, reference: str) -> bool:

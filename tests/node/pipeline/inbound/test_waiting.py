@@ -10,6 +10,7 @@ from archiving import Archiver
 from iso_messages import fund, head
 from memory_ledger import MemoryLedger
 from messages import block, file, fix, fragment, report
+from mt_messages import allocation, confirmation, told
 from native_messages import amended, broker_cancellation, cancellation, taken
 from network_setup import BROKER, INVESTOR, RIVAL, client
 from new_codes import declare_fund
@@ -345,3 +346,36 @@ async def test_a_fund_that_is_cancelled_while_its_block_waits_stays_cancelled(sc
         await node.arrives("iso", fund(2, "K1").replace(b"K1-2", b"K1-9"))
         await scene.settled()
         assert submitted(node) == ["K1-0"]
+
+
+@pytest.mark.parametrize("order", ["321", "312", "132"])
+async def test_a_correction_that_overtakes_another_is_rejected_and_can_be_resent(scene: Scene, order: str):
+    node, chain = scene.sp1, {"1": report("B-1"), "2": amended("B-2", "B-1"), "3": amended("B-3", "B-2")}
+    async with running(scene):
+        for number in order:
+            await node.arrives("broker", in_new_fund(chain[number]))
+            await scene.settled()
+        await add_fund(scene, node)
+        assert submitted(node) == ["B-2"]
+        assert any(re.search(rb"\x0187=1\x01.*before B-2", one.raw) for one in node.link.to("broker"))
+        await node.arrives("broker", in_new_fund(chain["3"]), "again")
+        await scene.settled()
+        assert submitted(node) == ["B-2", "B-3"]
+
+
+def unlinked(raw: bytes, corrects: str = "") -> bytes:
+    """Return an MT message in the fund F9, which links only to the message that it corrects."""
+    link = f":16R:LINK\r\n:20C::PREV//{corrects}\r\n:16S:LINK\r\n" if corrects else ""
+    return re.sub(rb"(?s):16R:LINK.*:16S:LINK\r\n", link.encode(), raw).replace(b"SAFE//F1", b"SAFE//F9")
+
+
+async def test_an_mt515_correction_that_overtakes_its_original_pairs(scene: Scene):
+    scene.sp1.clients, scene.sp2.clients = (client("mt-broker", **WAITS),), (client("mt"),)
+    async with running(scene):
+        for name, corrects in (("C-2", "C-1"), ("C-1", "")):
+            await scene.sp1.arrives("mt-broker", unlinked(confirmation(name, "F1"), corrects))
+            await scene.settled()
+        await add_fund(scene, scene.sp1)
+        await scene.sp2.arrives("mt", unlinked(allocation("A-1", "F1")))
+        await scene.settled()
+        assert any("RELA//A-1" in one and "TRRF//C-2" in one for one in told(scene.sp2, "mt"))
