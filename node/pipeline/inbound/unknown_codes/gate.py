@@ -301,6 +301,9 @@ class WaitingGate:
         ]
         if named and outline.target and not is_submitted(connection, new, outline.target):
             original = named[0].original
+            former = list_former(connection, new.client, outline, original)
+            if former and not is_submitted(connection, new, original):
+                original = ""  # its correction overtook it, so matching never saw it
         whole = _list_withdrawn_groups(connection, new, ended)
         is_cancelled = outline.is_cancellation and not original
         for one in ended:

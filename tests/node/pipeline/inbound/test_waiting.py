@@ -379,3 +379,13 @@ async def test_an_mt515_correction_that_overtakes_its_original_pairs(scene: Scen
         await scene.sp2.arrives("mt", unlinked(allocation("A-1", "F1")))
         await scene.settled()
         assert any("RELA//A-1" in one and "TRRF//C-2" in one for one in told(scene.sp2, "mt"))
+
+
+async def test_a_correction_that_overtook_its_original_can_be_cancelled(scene: Scene):
+    async with running(scene):
+        for raw in (in_new_fund(amended("B-2", "B-1")), report("B-1"), broker_cancellation("B-3", "B-2")):
+            await scene.sp1.arrives("broker", raw)
+            await scene.settled()
+        await add_fund(scene, scene.sp1)
+        assert (submitted(scene.sp1), rejected(scene.sp1)) == ([], [])
+        assert any(b"B-2 is cancelled" in one.raw for one in scene.sp1.link.to("broker"))
