@@ -48,6 +48,7 @@ async def catch_up(settings: NodeSettings, watcher: Watcher) -> LedgerHead:
                 changed=asyncio.Event(),
                 watcher=watcher,
                 records=record_handlers(settings),
+                is_restore=True,
             )
             try:
                 async with asyncio.TaskGroup() as group:

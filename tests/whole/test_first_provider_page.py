@@ -36,6 +36,8 @@ def test_the_page_leads_to_the_first_mt541(tmp_path: Path):
         execute(trade, tmp_path)
         asyncio.run(report_trade(tmp_path, port, read_client_file(tmp_path / "broker.log")))
         until(lambda: any(",matched," in text for text in read_outbox(node, "manager")))
+    restored = yakujo("restore", node)  # the new store does not know the clients' firms yet
+    assert restored.returncode == 0, restored.stderr
     first, second = sorted(read_outbox(node, "custodian"), key=lambda text: "SAFE//7654321" in text)
     [shown] = re.findall(r"^```text\n(.*?)^```$", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
     assert set(shown.splitlines()) <= set(first.splitlines())

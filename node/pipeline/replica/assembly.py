@@ -4,8 +4,12 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time
 from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from types import MappingProxyType
 from zoneinfo import ZoneInfo
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from adapters.clock import epoch_microseconds
 from node.consortium.encryption.day_secrets import DaySecrets
@@ -20,11 +24,13 @@ from node.consortium.network_state.replay import load_network_state
 from node.consortium.network_state.state import NetworkState
 from node.consortium.securities.cross_reference import open_cross_reference
 from node.consortium.setup.settings import NodeSettings
+from node.core.base.named_tasks import first_exception
 from node.core.base.worker_process import Worker
 from node.core.keys.keyring import KeyRing
+from node.core.keys.node_keys import NodeKeys
 from node.core.ledger.ledger import Ledger
 from node.core.store.set_aside import clear_other_alarms
-from node.core.store.store import Store
+from node.core.store.store import STORE_FILE, Store
 from node.pipeline.clients.canonical_client import build_client
 from node.pipeline.clients.client import Client
 from node.pipeline.contracts.attester import Attester
@@ -45,7 +51,7 @@ from node.pipeline.replica.day_shredder import DayShredder
 from node.pipeline.replica.entry_applier import EntryApplier, EntryHandlers
 from node.pipeline.replica.governance import GovernanceHandler
 from node.pipeline.replica.own_documents import OwnDocumentHandler
-from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher
+from node.pipeline.replica.replica import CatchUpReporter, Replica, Watcher, read_ledger_head
 from node.pipeline.settlement.custodian_responses import CustodianResponseHandler
 from node.pipeline.settlement.instructor import SettlementInstructor
 from node.pipeline.settlement.recovery import DispatchRecovery
@@ -70,11 +76,12 @@ async def build_replica(
     make_handlers: MakeHandlers | None = None,
     judges: Sequence[Worker] = (),
     records: Mapping[str, RecordHandler] = MappingProxyType({}),
+    is_restore: bool = False,
 ) -> tuple[dict[str, Client], DeliveryRouter, EntryHandlers, Replica]:
     """Build the clients, delivery queue, entry handlers and replica, and apply deferred entries."""
     register = NetworkState(network)
     register.cross_reference = open_cross_reference(settings.data_folder)
-    known = await store.write(lambda connection: load_network_state(connection, network).now)
+    known = await _load_known_network(settings, network, store, ledger, is_restore=is_restore)
     clients = {c.name: build_client(c, known, settings.provider_bic) for c in settings.clients}
     await store.write(partial(separate_client_data, clients=clients))
     deliveries = DeliveryRouter(settings.sp, clients, register.id.hex())
@@ -107,6 +114,49 @@ async def build_replica(
     replica.own.host = settings.standby.host if settings.standby is not None else None
     deliveries.begin(today, lambda: replica.own.is_restoring)
     return clients, deliveries, handlers, replica
+
+
+async def _load_known_network(
+    settings: NodeSettings, network: Network, store: Store, ledger: Ledger, *, is_restore: bool
+) -> Network:
+    """Return the network to build clients with. A new or restored store may predate their institutions."""
+    known = await store.write(lambda connection: load_network_state(connection, network).now)
+    wanted = {one.institution for one in settings.clients}
+    if wanted <= known.by_lei.keys() or (not is_restore and (await store.write(read_ledger_head)).sequence):
+        return known
+    with TemporaryDirectory(prefix="admissions-", dir=settings.data_folder) as folder:
+        async with Store(Path(folder) / STORE_FILE) as scratch:
+            return await _replay_until_admitted(wanted, network, scratch, ledger)
+
+
+async def _replay_until_admitted(leis: set[str], network: Network, scratch: Store, ledger: Ledger) -> Network:
+    """Apply the ledger without any member's keys, until it has admitted these institutions or ends."""
+    register, changed = NetworkState(network), asyncio.Event()
+    ring = KeyRing(NodeKeys(Ed25519PrivateKey.generate(), {}))
+    application = EntryApplier(build_handlers("", register, ring, DeliveryRouter("", {})))
+    await scratch.write(application.load_stored)
+    replica = Replica(
+        sp="",
+        register=register,
+        store=scratch,
+        ledger=ledger,
+        application=application,
+        changed=changed,
+        progress=CatchUpReporter(),
+    )
+    try:
+        async with asyncio.TaskGroup() as group:
+            reading = group.create_task(replica.run(), name="admissions")
+            end = group.create_task(replica.caught_up.wait(), name="end of admissions")
+            end.add_done_callback(lambda _: changed.set())
+            while not end.done() and not leis <= register.now.by_lei.keys():
+                await changed.wait()
+                changed.clear()
+            reading.cancel()
+            end.cancel()
+    except BaseExceptionGroup as failed:
+        raise first_exception(failed) from failed
+    return await scratch.write(lambda _: register.now)
 
 
 def build_handlers(
