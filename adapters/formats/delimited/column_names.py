@@ -144,6 +144,9 @@ NAMES: dict[str, str] = {
     "fund/fees[kind=exchange]": """
         取引所手数料 exchangefee exchangefees
     """,
+    "fund/fees[kind=stamp]": "印紙税 stamp stampduty stamptax sdrt",
+    "fund/fees[kind=levy]": "賦課金 levy ptmlevy",
+    "fund/fees[kind=transaction_tax]": "取引税 有価証券取引税 transactiontax ftt",
     "fund/fees[kind=other]": """
         その他費用 諸費用 otherfee otherfees othercharges charges secfee secfees
     """,
@@ -169,13 +172,11 @@ UPLOAD_NAMES: dict[str, str] = {
     """,
     "block/quantity": "wholequantity",
     "reference": "number",
-    "fund/fees[kind=stamp]": "印紙税 stamp stampduty stamptax sdrt",
-    "fund/fees[kind=levy]": "賦課金 levy ptmlevy",
-    "fund/fees[kind=transaction_tax]": "取引税 有価証券取引税 transactiontax ftt",
+    **{to: NAMES[to] for to in (f"fund/fees[kind={one}]" for one in ("stamp", "levy", "transaction_tax"))},
     "terms/bond/factor": "ファクター 連動係数 factor poolfactor currentfactor indexratio",
     "terms/bond/days_accrued": "経過日数 daysaccrued accrueddays",
 }
-"""Names for which `map new` drafts no rule."""
+"""Names that decide an uploaded column before any guess. `map new` drafts only the fees of these."""
 
 CONVERSION_NAMES: dict[str, str] = {
     "fund/settlement_currency": "決済通貨 受渡通貨 settlementcurrency settlementccy settlecurrency settleccy",

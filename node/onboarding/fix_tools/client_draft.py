@@ -161,6 +161,7 @@ def _put_link(draft: ClientDraft, parties: LogParties, heard: Sequence[RecordedH
         draft.notes.append(
             f"The client logs on with a name and a password (553, 554, line {login.recorded.line}):"
             f" username = {json.dumps(login.value('553'))} and password_file"
+            " belong under [link]. Without them, neither is checked"
         )
 
 

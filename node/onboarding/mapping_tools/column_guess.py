@@ -23,6 +23,7 @@ from adapters.formats.delimited.column_names import (
 )
 from adapters.formats.delimited.hints import find_hints
 from adapters.layout import SampleColumn
+from adapters.mapping.currency import MINOR_PRICE_UNITS
 from adapters.mapping.human_input import is_dash, is_ditto, normalize_number, parse_typed_date
 from canonical.currencies import MINOR_UNITS
 
@@ -116,7 +117,7 @@ FITS: dict[str, Callable[[str], bool]] = {
     "terms/trade_date": is_date,
     "terms/settlement_date": is_date,
     "terms/venue": lambda text: len(text) == _MIC_LETTERS,
-    CURRENCY: lambda text: text in MINOR_UNITS,
+    CURRENCY: lambda text: text in MINOR_UNITS or text in MINOR_PRICE_UNITS,
     ACTION: lambda text: text.upper() not in {*BUY, *SELL},
     **dict.fromkeys(("block/quantity", "block/price"), is_number),
     **dict.fromkeys((to for to in NAMES if to.startswith(FUND)), is_number),
@@ -196,6 +197,11 @@ def mostly_fits(column: SampleColumn, fits: Callable[[str], bool], fitting_min: 
 def is_blank(text: str) -> bool:
     """Return whether a cell has no value of its own: it is empty, a dash or a ditto mark."""
     return not text or is_dash(text) or is_ditto(text)
+
+
+def find_named_currency(column: SampleColumn) -> str:
+    """Return the currency that a column's name states; empty if it states none."""
+    return find_hints(column.name).currency
 
 
 def _may_be(column: SampleColumn, to: str) -> bool:

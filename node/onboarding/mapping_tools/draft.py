@@ -52,6 +52,7 @@ from node.onboarding.mapping_tools.review import (
 from node.onboarding.mapping_tools.signs import SIDE, infer_sign_convention
 
 _FIGURES = (FUND + "commission", FUND + "net")
+_BOND_FIGURES = (FUND + "accrued", FUND + "net")  # bonds usually trade without commission
 _REQUIRED_FIGURES = (*_FIGURES, FUND + "consumption_tax")
 _QUANTITY, _PRICE = "block/quantity", "block/price"
 _TRADED = (SECURITY, "terms/instrument/isin", SIDE, "terms/trade_date", _PRICE, "broker", "investor")
@@ -237,7 +238,8 @@ class MappingDraft:
     def _currency(self, reading: DraftInterpretation) -> str:
         column, stated = self._of(CURRENCY), choose_currency(list(find_sample_hints(reading)))
         setting = {"at": column.place} if column else {}
-        setting["default"] = stated.hints.currency if stated else "JPY"
+        if stated or column is None or "" in column.values or set(column.values) == {"JPY"}:
+            setting["default"] = stated.hints.currency if stated else "JPY"
         remark = f" # as {stated.where} says" if stated else "" if column else " # no field has it"
         return f"currency = {format_toml(setting)}{remark}"
 
@@ -263,7 +265,7 @@ class MappingDraft:
 
     @property
     def _has_figures(self) -> bool:
-        return self.has_funds and all(to in self._found for to in _FIGURES)
+        return self.has_funds and any(self._found.keys() >= set(one) for one in (_FIGURES, _BOND_FIGURES))
 
     def _rule(self, to: str, column: SampleColumn | None, why: str = "", **settings: Any) -> DraftRule:
         """Build a rule for a column; without one, a placeholder rule to complete by hand."""
@@ -407,6 +409,9 @@ class MappingDraft:
             if FUND + name in self._found:
                 needed = {"required": True} if FUND + name in _REQUIRED_FIGURES else {}
                 yield self._guessed(FUND + name, name, convert="grouped_money", **needed)
+            elif FUND + name in _REQUIRED_FIGURES:
+                zero = {"at": "@none", "to": name, "convert": "grouped_money", "default": "0"}
+                yield DraftRule(zero, "no field has it")
 
     def _fee(self, to: str) -> DraftGroup:
         rule = self._guessed(to, "charge", convert="grouped_money")

@@ -5,7 +5,8 @@ from decimal import Decimal
 from typing import Final
 
 from adapters.layout import SampleColumn
-from node.onboarding.mapping_tools.column_guess import FUND, parse_numbers
+from adapters.mapping.currency import MINOR_PRICE_UNITS
+from node.onboarding.mapping_tools.column_guess import CURRENCY, FUND, find_named_currency, parse_numbers
 
 _PRICE: Final = "block/price"
 _QUANTITIES: Final = (FUND + "quantity", "block/quantity")
@@ -19,9 +20,15 @@ def choose_price_converter(found: Mapping[str, SampleColumn]) -> str:
     quantity, amount = (
         next((found[to] for to in names if to in found), None) for names in (_QUANTITIES, _AMOUNTS)
     )
-    if quantity is None or amount is None or _PRICE not in found:
+    if quantity is None or amount is None or _PRICE not in found or _is_in_minor_unit(found):
         return "grouped_price"
     rows = zip(parse_numbers(quantity), parse_numbers(found[_PRICE]), parse_numbers(amount), strict=False)
     parts = [abs(paid / (units * price)) for units, price, paid in rows if units and price]
     least, most = _PERCENT
     return "percent_price" if parts and all(least < part < most for part in parts) else "grouped_price"
+
+
+def _is_in_minor_unit(found: Mapping[str, SampleColumn]) -> bool:
+    """Return whether the currency is one such as pence, which already divides the price by 100."""
+    codes = found[CURRENCY].values if CURRENCY in found else [find_named_currency(found[_PRICE])]
+    return any(code in MINOR_PRICE_UNITS for code in codes)

@@ -11,6 +11,8 @@ from canonical.message import Role
 from node.consortium.network.network_file import Institution
 from node.consortium.setup.package_data import shared_folder
 from node.onboarding.fix_tools.log_analysis import analyze_log
+from node.onboarding.fix_tools.recorded_log import read_fix_log, reframe
+from node.onboarding.fix_tools.secrets import mask_passwords
 from node.onboarding.mapping_tools.client_file import read_client_file
 from node.onboarding.mapping_tools.new_mapping import NewMapping, SampleError, draft_new_mapping
 from node.onboarding.mapping_tools.selection import LoadedMapping, select_mapping
@@ -42,7 +44,17 @@ def draft_fix_client(name: str, lei: str, log: Path, sender: str, link: Mapping[
     for path in (shared_folder("mappings") / str(settings["mappings"])).glob("*.toml") if mappings else ():
         mappings.setdefault(path.name, f'extends = "{path.parent.name}/{path.stem}"\n')
     remarks = (session.format(**settings["link"]), *notes, *guesses)
-    return NewClient(settings, mappings, remarks, log.read_bytes())
+    return NewClient(settings, mappings, remarks, _copy_log(log))
+
+
+def _copy_log(log: Path) -> bytes:
+    """Return a log's messages without passwords, each on its original line."""
+    pieces: list[bytes] = []
+    line = 1
+    for one in read_fix_log(log).messages:
+        pieces += [b"\n" * (one.line - line), reframe(mask_passwords(one.raw))]
+        line = one.line + one.raw.count(b"\n")
+    return b"".join(pieces)
 
 
 def draft_file_client(name: str, firm: Institution, sample: Path, fields: Path | None = None) -> NewClient:

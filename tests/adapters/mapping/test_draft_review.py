@@ -177,3 +177,24 @@ def test_an_odd_cell_rejects_its_row_alone(tmp_path: Path, name: str):
 def test_a_later_file_in_thousands_is_rejected(tmp_path: Path):
     [message] = read(tmp_path, table(), table(above="約定一覧（単位：円、千株）"))
     assert "in thousands" in message[""]
+
+
+def test_a_london_trade_is_drafted_with_pence_and_stamp_duty_and_without_tax(tmp_path: Path):
+    money = {"Price": "72.5", "Ccy": "GBp", "Commission": "1.00", "Stamp Duty": "3.63", "Net": "729.63"}
+    money["Code"] = "GB00BH4HKS39"
+    assert "undecided" not in draft_new_mapping(table(money), "trades", None).file
+    [sound] = read(tmp_path, table(money))
+    assert (sound["ok"], sound["funds/0/net"]) == (True, "729.63 GBP")
+    assert (sound["block/price"], sound["funds/0/fees/0/charge"]) == ("0.725 GBP", "3.63 GBP")
+
+
+def test_a_bonds_net_amount_is_read_without_a_commission(tmp_path: Path):
+    trade = {"Code": "DE0001102580", "Price": "98.5", "Ccy": "EUR", "Accrued": "1.25", "Net": "986.25"}
+    [bond] = read(tmp_path, table(trade))
+    assert (bond["ok"], bond["funds/0/net"]) == (True, "986.25 EUR")
+
+
+def test_an_empty_currency_is_not_yen_after_a_sample_in_dollars(tmp_path: Path):
+    trade = {"Code": "US4592001014", "Ccy": "USD"}
+    messages = read(tmp_path, table(trade), table(trade, trade | {"Ccy": ""}))
+    assert [one["ok"] for one in messages] == [True, False]

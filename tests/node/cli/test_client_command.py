@@ -92,6 +92,17 @@ def test_a_brokers_log_is_no_sample_of_an_asset_manager():
     assert "has the role broker" in add(*KNOWN, sample=Path("broker.log")).stderr
 
 
+def test_the_copy_of_a_log_has_no_password():
+    log = Path("broker.log")
+    text = log.read_text().replace("\x01", "|").replace("108=30|", "108=30|553=ken|554=Sesame|", 1)
+    log.write_text(f"Session started\n{text}")
+    done = add("--institution", "YAKUJOTRIALBROKER023", sample=log)
+    assert "The draft reads the sample" in done.stdout, done.stderr
+    copy = Path("sp1/onboarding/new.sample").read_text()
+    assert "Sesame" not in copy
+    assert "35=AS" in copy.splitlines()[3]
+
+
 def test_wrong_options_write_nothing():
     assert "--name and --role" in add(*NEW[:2]).stderr
     assert "other values for bic" in add(*KNOWN, "--bic", "OTHRJPJT").stderr
