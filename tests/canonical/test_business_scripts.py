@@ -220,3 +220,32 @@ def test_a_correction_is_not_affirmed_beside_an_unanswered_cancellation(*, agree
     script.send(answer("manager", "XK", agreed=agreed))
     script.send(affirmation)
     assert (script.status, script.nets) == ("MAGR", {"A": 100_990})
+
+
+def test_an_early_confirmation_of_a_second_block_does_not_reprice_the_first():
+    script = Script("AK", "replace")
+    [cancellation] = script.state("A", {})
+    [early] = script.state("A", {"A": Fund(600, 1010)})
+    script.nets = {}
+    script.send(figures("J2", ["A 600 commission=500"], quantity="600", price="1010"))
+    with pytest.raises(AssertionError, match="fits your open one"):
+        script.send(answer("manager", early))
+    script.state("A", {})
+    script.state("A", {"A": Fund(600, 1010)})
+    assert script.nets == {"A": 606_550}
+    script.send(answer("manager", cancellation))
+    assert sorted(script.nets) == ["B", "C", "D"]
+
+
+@pytest.mark.parametrize("agreed", [True, False])
+def test_a_fund_is_not_confirmed_again_beside_the_investors_cancellation(*, agreed: bool):
+    script = Script("AK", "replace")
+    [request] = script.state("manager", {})
+    script.nets = {}
+    script.send(figures("J2", ["A 600 commission=900"], quantity="600"))
+    new = single("K2", "A 600 commission=900", quantity="600")
+    with pytest.raises(AssertionError, match="asked to cancel this trade"):
+        script.send(new)
+    script.send(answer("broker", request, agreed=agreed))
+    script.send(new)
+    assert script.nets == {"A": 600_990}

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "39cf8ddb99b1d565a980ec7254a2f1eba3f9e62c83a3ad3b35a9b2c868a5a248"
+JUDGED = "78a820dd6f1f1fab4e3526320e4fab17f8259e43085323bed7afe18ca9b45d1d"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -40,11 +40,13 @@ from canonical.contracts.matching.v6.restatement import Funds, collect_changed, 
 from canonical.contracts.matching.v6.revisions import preserve_revision
 from canonical.contracts.matching.v6.side import TradeSide
 from canonical.contracts.matching.v6.single_changes import (
+    anticipates_cancellation,
     anticipates_consent,
     find_cancelled_fund,
     find_contested,
     follow_funds,
     is_for_other_block,
+    is_misfiled,
     is_outdated,
     is_rebooked,
     is_removed,
@@ -113,8 +115,10 @@ class ChangeHandler:
         if (contested := find_contested(book, sides[0], new)) is not None:
             self.request(sides[0], read_as_replacement(messages, contested))
             return True
-        if anticipates_consent(book, sides[0], line):
-            text = "the other side has asked to amend this trade: accept or reject that first"
+        cancels = anticipates_cancellation(book, sides[0], line)
+        if cancels or anticipates_consent(book, sides[0], line):
+            asked = "cancel" if cancels else "amend"
+            text = f"the other side has asked to {asked} this trade: accept or reject that first"
             raise reject("reference", last.reference, Rule.NOT_ALLOWED, text)
         return False
 
@@ -319,6 +323,9 @@ class ChangeHandler:
         if not is_acceptance(message):
             self._refuse(side, request.change)
             self._settle(side, [one for one in requests if one != request])
+        elif is_misfiled(self.book, side, request):
+            text = "it amends one block but fits your open one: have the broker cancel and resend it"
+            raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
         elif request.change.cancels:
             self._accept(side, [request.change], source)
         else:

@@ -7,7 +7,13 @@ from canonical.contracts.matching.v6.admission import AdmittedMessage, Statement
 from canonical.contracts.matching.v6.book import Book
 from canonical.contracts.matching.v6.pairing import is_same_deal
 from canonical.contracts.matching.v6.parts import sum_quantities
-from canonical.contracts.matching.v6.pending import Request, list_requests, list_sources, list_withdrawn
+from canonical.contracts.matching.v6.pending import (
+    Request,
+    is_being_cancelled,
+    list_requests,
+    list_sources,
+    list_withdrawn,
+)
 from canonical.contracts.matching.v6.repetition import (
     is_repetition,
     is_reported,
@@ -85,6 +91,23 @@ def is_for_other_block(book: Book, side: TradeSide, new: Statement) -> bool:
     return not _has_part(side.statements, line) and any(
         _has_part(one.statements, line) for one in _list_open_blocks(book, side)
     )
+
+
+def is_misfiled(book: Book, side: TradeSide, request: Request) -> bool:
+    """Return whether a confirmation that took a cancellation's place fits only a block that came later."""
+    last = request.change.messages[-1]
+    if request.cancellation is None or not isinstance(last, StatementMessage):
+        return False
+    return is_for_other_block(book, side, read_statement(last, list_sources(request.change)[-1]))
+
+
+def anticipates_cancellation(book: Book, side: TradeSide, new: Line) -> bool:
+    """Return whether a confirmation would double one of several funds that the investor asks to cancel."""
+    other = book.find(side.counterpart)
+    if other is None or len(side.accounts) == 1 or not is_being_cancelled(book, other):
+        return False
+    own = (line for one in side.statements if one.is_single for line in one.lines.values())
+    return any((one.account, one.figures.quantity) == (new.account, new.figures.quantity) for one in own)
 
 
 def anticipates_consent(book: Book, side: TradeSide, new: Line) -> bool:
