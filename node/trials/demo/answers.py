@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from adapters.format import Fields, NativeMessage
+from adapters.messages import render_both
 from node.trials.demo import csv_messages, fixed_width_messages, iso_messages, mt_messages
 from node.trials.demo.clients import RawAnswer
 from node.trials.demo.figures import BLOCK, Differences
@@ -91,6 +92,8 @@ def _fix(native: RawAnswer) -> ParsedAnswer:
         return ParsedAnswer(native.id, fields.get("379", ""), REFUSED, problems=(text,))
     reference = fields[{"AT": "755", "P": "70", "AU": "664"}[message]]
     status = _fix_status(message, fields)
+    if status == REFUSED and text in render_both("advice_cancelled"):
+        status = CANCELLED  # without PossResend, the resend of a cancelled message gets this as a rejection
     if status == REFUSED:
         return ParsedAnswer(native.id, reference, REFUSED, problems=(text,))
     found = parse_differences(text)
