@@ -152,7 +152,11 @@ def _ask(layout: Layout, marks: set[str], title: str, country: str) -> str:
     country: the ISIN, or its first letters where one answer covers the country.
     """
     if len(marks) == 1 and (code := min(marks)) in MINOR_UNITS:
-        return layout.form.ask(Question("currency", "", _OPTIONS, Scope.LAYOUT, code, shortened(title), code))
+        question = Question("currency", "", _OPTIONS, Scope.LAYOUT, code, shortened(title), code)
+        if question.key in layout.form.saved and _ONE_CURRENCY.get(country[:2], code) != code:
+            # The title may have been confirmed for another market.
+            question = Question("currency_of_country", country, _OPTIONS, evidence=code)
+        return layout.form.ask(question)
     if marks:
         evidence = " ".join((*sorted(marks), country))
         example = shortened(title) or min(marks)

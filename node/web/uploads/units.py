@@ -136,12 +136,13 @@ class UnitFinder:
         return find_header_hints(self.table.names[index]).currency == PENCE or of_formats == {PENCE}
 
     def _list_reach(self, index: int, found: _Evidence) -> list[str]:
-        """Return the markets and marks to which an answer is limited; none if the file states the unit."""
+        """Return the markets, marks and size to which an answer is limited; none if the unit is stated."""
         if found.proposal not in ("", AS_WRITTEN):
             return []
         by_country = self.meanings[index] in CHARGES or not found.units
         markets = {f"{country if by_country else ''} {kind}" for country, kind in self._markets}
-        return sorted(markets | self._find_plain_marks(index))
+        size = [] if found.units else [f"1e{self._find_largest(index).adjusted()}"]
+        return sorted(markets | self._find_plain_marks(index)) + size
 
     def _find_plain_marks(self, index: int) -> set[str]:
         """Return the titles and currency signs that may say that a column is to be read as written."""
@@ -185,11 +186,12 @@ class UnitFinder:
 
     def _looks_like_rate(self, index: int) -> bool:
         """Tell whether all of a column's numbers are below 1, and no net amount checks them."""
+        return self._column(NET) is None and 0 < self._find_largest(index) < 1
+
+    def _find_largest(self, index: int) -> Decimal:
         cells = (row.cells[index] for row in self.table.trade_rows)
         numbers = (read_number(cell, POINT) or read_number(cell, COMMA) for cell in cells)
-        return (
-            self._column(NET) is None and 0 < max((abs(one.value) for one in numbers if one), default=0) < 1
-        )
+        return max((abs(one.value) for one in numbers if one), default=Decimal(0))
 
     def _formats(self, index: int) -> list[str]:
         cells = (row.cells[index] for row in self.table.trade_rows)

@@ -109,6 +109,27 @@ def test_pence_chosen_by_hand_do_not_apply_to_a_file_in_pounds(tmp_path: Path, t
     assert (question.topic, question.proposed) == ("price_unit", "")
 
 
+def test_a_scale_chosen_by_hand_does_not_apply_to_figures_of_another_size(tmp_path: Path):
+    millions, similar, in_full = (
+        saved.text([*PLAIN, "Ccy"], row("F1", face, 99, "USD", isin=BOND)) for face in (30, 45, 500000)
+    )
+    plain = confirmed(millions)
+    assert read_after(plain, in_full, tmp_path / "plain").can_be_sent
+    scale = {key: "1000000" for key in plain.form.answers if key.startswith("quantity_unit")}
+    first = read(millions, plain.form.answers | scale)
+    assert read_after(first, similar, tmp_path).can_be_sent
+    [question] = read_after(first, in_full, tmp_path).form.open
+    assert (question.topic, question.proposed) == ("quantity_unit", "")
+
+
+def test_a_standing_title_does_not_put_a_us_share_in_yen(tmp_path: Path):
+    tokyo, new_york = (
+        saved.text(["Currency: JPY"], PLAIN, row("F1", 500, 250, isin=isin)) for isin in (TOYOTA, APPLE)
+    )
+    [question] = read_after(confirmed(tokyo), new_york, tmp_path).form.open
+    assert (question.subject, question.proposed) == ("US", "")
+
+
 def test_a_title_about_amounts_does_not_put_prices_in_pounds():
     file = saved.text(["Amounts in GBP"], PLAIN, row("F1", 500, 812, isin="GB0007980591"))
     assert open_topics(confirmed(file)) == ["price_unit"]
