@@ -96,32 +96,19 @@ class PartAssembler:
             place = locate_numbered_part(client.name, item.name, rule, item.decoded)
             place = place or locate_uncounted_part(connection, client.name, item.name, rule, item.decoded)
         if place is None:
-            alone = self._items_alone(client, item)
-            return [
-                PartOutcome(raw, number, _with_total(connection, client, one, self._parser().contract))
-                for one in alone
-            ]
+            return self._take_alone(connection, client, raw, number, item)
         if rule.head_lacks and place.number and not part_table.list_held(connection, place.group):
-            by_itself = list(self._items_alone(client, item))
-            if any(
-                isinstance(one, ParsedSubmission) and adds_missing_funds(connection, one.submission)
-                for one in by_itself
-            ):
-                return [
-                    PartOutcome(raw, number, _with_total(connection, client, o, self._parser().contract))
-                    for o in by_itself
-                ]
-            for one in by_itself:
-                found = (
-                    find_corrected_fund(connection, one.submission)
-                    if isinstance(one, ParsedSubmission)
-                    else None
-                )
-                if found is not None:
-                    refused = _reply_to_repeated_part(
-                        client, item, self.read_alone(client, item).said, *found
-                    )
-                    return [PartOutcome(raw, number, refused)]
+            alone = [one for one in self._items_alone(client, item) if isinstance(one, ParsedSubmission)]
+            said = self.read_alone(client, item).said
+            if any(adds_missing_funds(connection, one.submission) for one in alone):
+                if not self._standing_trade(connection, client, item, said):
+                    return self._take_alone(connection, client, raw, number, item)
+                part_table.hold(connection, place, raw, number, said.reference)  # a cancelled fund's resend
+                self.decoded.add(connection, client, raw, number, item)
+                return list(self._repeated_trade(connection, client, place.group))
+            corrected = (find_corrected_fund(connection, one.submission) for one in alone)
+            if found := next(filter(None, corrected), None):
+                return [PartOutcome(raw, number, _reply_to_repeated_part(client, item, said, *found))]
         if not rule.last and part_table.list_held(connection, place.group, place.number):
             said, problems = self.own_faults(connection, client, place.group, place.number, item)
             if problems:  # the part that it was to correct stays
@@ -133,6 +120,13 @@ class PartAssembler:
         if not part_table.is_complete(connection, place.group):
             return []
         return list(self._whole_trade(connection, client, place.group, PartOutcome(raw, number, item)))
+
+    def _take_alone(
+        self, connection: sqlite3.Connection, client: Client, raw: int, number: int, item: UnresolvedMessage
+    ) -> list[PartOutcome]:
+        """Process a part that waits for no others."""
+        alone, contract = self._items_alone(client, item), self._parser().contract
+        return [PartOutcome(raw, number, _with_total(connection, client, one, contract)) for one in alone]
 
     def review(
         self, connection: sqlite3.Connection, client: Client, arrived: Sequence[PartOutcome]

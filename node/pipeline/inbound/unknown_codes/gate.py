@@ -140,7 +140,12 @@ class WaitingGate:
         if repeated and (reply := _answer_repeat(connection, client, new, repeated)):
             return reply
         if reply := self._screen_late(connection, new, related, former):
+            if outline.is_fragment and all(one.group != new.group for one in related):
+                drop_parts(connection, new)
             return reply
+        if outline.target and (found.is_partial or not found.is_sound):
+            # A correction in fragments supersedes its target only once it is complete and valid.
+            related = [one for one in related if one.outline.reference == outline.reference]
         return self._admit(connection, new, item, found, self._reject_early(connection, new, related))
 
     def _reject_early(

@@ -42,6 +42,7 @@ class Inspection(NamedTuple):
     """The findings about a message. is_sound: it has no problem besides the unknown `codes`.
 
     item: the message, parsed as far as possible. lacks_party: only an earlier message can name that.
+    is_partial: it is a fragment, and more will follow.
     """
 
     item: TradeItem
@@ -49,6 +50,7 @@ class Inspection(NamedTuple):
     codes: tuple[UnknownCode, ...]
     is_sound: bool
     lacks_party: bool = False
+    is_partial: bool = False
 
 
 class MessageInspector:
@@ -90,7 +92,7 @@ class MessageInspector:
         assert rule is not None
         group = (client.name, item.name, text_at(item.decoded, rule.key))
         said, problems, number = checked.said, checked.problems, None
-        if rule.last and text_at(item.decoded, rule.last) == "N":
+        if is_partial := bool(rule.last and text_at(item.decoded, rule.last) == "N"):
             problems = ()
         elif rule.last and (held := list_held(connection, group)):
             parts = [self._parts.decoded.open(connection, client, item.name, one).decoded for one in held]
@@ -105,7 +107,7 @@ class MessageInspector:
         found = self._describe(connection, client, item, said, problems)
         flags = {"has_head": bool(rule.head_lacks), "is_fragment": bool(rule.last)}
         position = {"group": group[2], "number": number, **flags}
-        return found._replace(outline=found.outline.model_copy(update=position))
+        return found._replace(outline=found.outline.model_copy(update=position), is_partial=is_partial)
 
     def _inspect_citing(
         self, connection: sqlite3.Connection, client: Client, item: UnresolvedMessage, counterparty: str

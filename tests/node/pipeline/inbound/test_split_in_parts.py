@@ -4,6 +4,8 @@ import re
 from pathlib import Path
 
 import pytest
+from iso_messages import fund as iso_fund
+from iso_messages import head
 from memory_ledger import MemoryLedger
 from messages import report
 from mt_messages import affirmation, allocation, cancelled, confirmation, told
@@ -73,3 +75,17 @@ async def test_one_fund_of_a_whole_block_is_cancelled_and_sent_again(scene: Scen
         await scene.sp1.arrives("broker", report("B-1"))
         await scene.settled()
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
+
+
+async def test_a_resend_does_not_revive_a_cancelled_fund(scene: Scene):
+    async with running(scene):
+        for raw in (head("K1"), iso_fund(1, "K1"), iso_fund(2, "K1"), cancellation("X1", "K1-2")):
+            await scene.sp2.arrives("iso", raw)
+            await scene.settled()
+        await scene.sp2.arrives("iso", iso_fund(2, "K1"), "again")
+        await scene.sp1.arrives("broker", report("B-1"))
+        await scene.settled()
+        assert "MAGR" not in statuses(scene.sp1)
+        await scene.sp2.arrives("iso", iso_fund(2, "K1").replace(b">K1-2<", b">K1-3<"))
+        await scene.settled()
+        assert statuses(scene.sp1)[-1] == "MAGR"

@@ -389,3 +389,30 @@ async def test_a_correction_that_overtook_its_original_can_be_cancelled(scene: S
         await add_fund(scene, scene.sp1)
         assert (submitted(scene.sp1), rejected(scene.sp1)) == ([], [])
         assert any(b"B-2 is cancelled" in one.raw for one in scene.sp1.link.to("broker"))
+
+
+def correcting_fragment(account: str, quantity: int, *, is_last: bool) -> bytes:
+    """Return a fragment of B-2, which replaces B-1."""
+    raw = fragment(account, quantity, is_last=is_last).replace(b"B-1", b"B-2")
+    return in_new_fund(raw.replace(b"\x0171=0", b"\x0171=1\x01795=B-1\x01796=99"))
+
+
+@pytest.mark.parametrize(
+    ("steps", "live"),
+    [("first", ["B-1"]), ("first wrong", ["B-1"]), ("first last", ["B-2"]), ("first cancel last", [])],
+)
+async def test_only_a_complete_and_valid_correction_supersedes(scene: Scene, steps: str, live: list[str]):
+    node = scene.sp1
+    messages = {
+        "first": correcting_fragment("F1", 20000, is_last=False),
+        "last": correcting_fragment("F2", 10000, is_last=True),
+        "wrong": correcting_fragment("F1", 20000, is_last=True),
+        "cancel": broker_cancellation("B-3", "B-1"),
+    }
+    async with running(scene):
+        for raw in (in_new_fund(report("B-1")), *(messages[step] for step in steps.split())):
+            await node.arrives("broker", raw)
+            await scene.settled()
+        await add_fund(scene, node)
+        assert submitted(node) == live
+        assert bool(node.rows("SELECT 1 FROM part")) == (steps == "first")
