@@ -222,7 +222,8 @@ def test_a_correction_is_not_affirmed_beside_an_unanswered_cancellation(*, agree
     assert (script.status, script.nets) == ("MAGR", {"A": 100_990})
 
 
-def test_an_early_confirmation_of_a_second_block_does_not_reprice_the_first():
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_an_early_confirmation_of_a_second_block_does_not_reprice_the_first(*, is_refused: bool):
     script = Script("AK", "replace")
     [cancellation] = script.state("A", {})
     [early] = script.state("A", {"A": Fund(600, 1010)})
@@ -230,6 +231,9 @@ def test_an_early_confirmation_of_a_second_block_does_not_reprice_the_first():
     script.send(figures("J2", ["A 600 commission=500"], quantity="600", price="1010"))
     with pytest.raises(AssertionError, match="fits your open one"):
         script.send(answer("manager", early))
+    if is_refused:
+        script.send(answer("manager", early, agreed=False))
+        del script.sent["A"]
     script.state("A", {})
     script.state("A", {"A": Fund(600, 1010)})
     assert script.nets == {"A": 606_550}

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "78a820dd6f1f1fab4e3526320e4fab17f8259e43085323bed7afe18ca9b45d1d"
+JUDGED = "ecfb083f8c821a395949b8958bf4bb6064c9348cddf57bd6e696d834075e5689"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

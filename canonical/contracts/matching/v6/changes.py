@@ -320,12 +320,15 @@ class ChangeHandler:
         side, request = found
         self.book.record_message(incoming, side.id)
         requests = list_requests(self.book, side)
-        if not is_acceptance(message):
+        if is_misfiled(self.book, side, request):
+            if is_acceptance(message):
+                text = "it amends one block but fits your open one: have the broker cancel and resend it"
+                raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
+            self._report(side, request.change, refused=True)
+            self._withdraw(side, request)
+        elif not is_acceptance(message):
             self._refuse(side, request.change)
             self._settle(side, [one for one in requests if one != request])
-        elif is_misfiled(self.book, side, request):
-            text = "it amends one block but fits your open one: have the broker cancel and resend it"
-            raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
         elif request.change.cancels:
             self._accept(side, [request.change], source)
         else:
