@@ -102,6 +102,9 @@ async def test_a_rule_holds_the_actions_that_it_names(
     firms[INVESTOR].require(*rule)
     assert await send(firms[INVESTOR], kind, way, number, "50000001") is waits
     await scene.settled()
+    if waits:  # a pending cancellation would block later cases from affirming an equal trade
+        assert await firms[INVESTOR].approve() is ActionStatus.DONE
+        await scene.settled()
 
 
 @pytest.mark.parametrize("way", ["button", "upload"])
