@@ -2,6 +2,7 @@
 
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import fields, is_dataclass, replace
 from itertools import count
 
 from pydantic import ValidationError
@@ -9,7 +10,7 @@ from pydantic import ValidationError
 from adapters.mapping.paths import Tree
 from canonical.message import Message
 from canonical.submission import Submission
-from canonical.trade import BlockFigures
+from canonical.trade import Allocation, BlockFigures, FundFigures
 from node.core.store import decrypted_table
 from node.pipeline.history.pending_submissions import find_pending_by_name
 
@@ -73,13 +74,29 @@ def with_unused_reference(connection: sqlite3.Connection, submission: Submission
 
 
 def has_funds(whole: Sequence[Message], part: Sequence[Message]) -> bool:
-    """Return whether every fund line in the messages `part` appears unchanged in `whole`."""
+    """Return whether every fund line in the messages `part` appears in `whole`, apart from SSIs."""
     for message in part:
         same = next((one for one in whole if one.kind is message.kind), None)
         for name in _LISTS:
-            if any(fund not in getattr(same, name, ()) for fund in getattr(message, name, ())):
-                return False
+            for fund in getattr(message, name, ()):
+                if not any(_is_same_line(one, fund) for one in getattr(same, name, ())):
+                    return False
     return True
+
+
+def _is_same_line(submitted: Allocation | FundFigures, stated: Allocation | FundFigures) -> bool:
+    """Compare a client's line with a submitted one, to which the node may have added settlement details."""
+    if submitted.account != stated.account or replace(submitted, settlement=stated.settlement) != stated:
+        return False
+    return _is_within(stated.settlement, submitted.settlement)
+
+
+def _is_within(stated: object, whole: object) -> bool:
+    """Return whether a record has every value that another one states."""
+    if is_dataclass(stated):
+        names = (one.name for one in fields(stated))
+        return all(_is_within(getattr(stated, name), getattr(whole, name, None)) for name in names)
+    return stated is None or stated == whole
 
 
 def has_block(whole: Sequence[Message], document: Tree) -> bool:

@@ -77,7 +77,9 @@ async def test_one_fund_of_a_whole_block_is_cancelled_and_sent_again(scene: Scen
         assert statuses(scene.sp1)[-1] == statuses(scene.sp2)[-1] == "MAGR"
 
 
-async def test_a_resend_does_not_revive_a_cancelled_fund(scene: Scene):
+@pytest.mark.parametrize("has_ssis", [False, True])
+async def test_a_resend_does_not_revive_a_cancelled_fund(scene: Scene, *, has_ssis: bool):
+    scene.has_ssis = has_ssis
     async with running(scene):
         for raw in (head("K1"), iso_fund(1, "K1"), iso_fund(2, "K1"), cancellation("X1", "K1-2")):
             await scene.sp2.arrives("iso", raw)
