@@ -101,7 +101,7 @@ class Script:
 
     def move(self, party: str, change: str, reply: str) -> None:
         """Request a change, answer it, and check the record against the script's own arithmetic."""
-        new, before = CHANGES[change](self.funds), dict(self.sent)
+        new, before, start = CHANGES[change](self.funds), dict(self.sent), len(self.log)
         names = {name for name in new | self.funds if new.get(name) != self.funds.get(name)}
         if party == "manager" or ("AS" in self.style and not (self.is_single and change == "removal")):
             requests = self.state(party, new)
@@ -116,6 +116,9 @@ class Script:
             self.send(answer("manager" if party == "broker" else "broker", one, agreed=reply != "refusal"))
         if reply == "refusal":
             self.sent = before
+            for one in [each["cancellation"] for each in self.log[start:] if "cancellation" in each]:
+                if one not in requests:  # it is pending again, since its new confirmation is refused
+                    self.send(answer("manager", one, agreed=False))
         else:
             self.funds = new
             if new and self.is_single and ("repeat" in reply or change == "other fund"):
@@ -253,3 +256,30 @@ def test_a_fund_is_not_confirmed_again_beside_the_investors_cancellation(*, agre
     script.send(answer("broker", request, agreed=agreed))
     script.send(new)
     assert script.nets == {"A": 600_990}
+
+
+@pytest.mark.parametrize("style", ["AK", "MT515", "AS late AK"])
+def test_refusing_the_new_confirmation_renews_the_cancellation(style: str):
+    script = Script(style, "cancel and new")
+    [cancellation] = script.state("A", {})
+    [new] = script.state("A", {"A": Fund(100, 1010)})
+    script.send(answer("manager", new, agreed=False))
+    assert script.status == "CREQ"
+    script.send(answer("manager", cancellation))
+    assert (script.status, sorted(script.nets)) == ("MAGR", ["B", "C", "D"])
+
+
+def test_one_fund_is_corrected_in_two_blocks_at_once():
+    script, second = Script("AK", "replace"), {"price": "1010"}
+    script.nets = {}
+    script.send(figures("J2", ["A 600 commission=500", "B 400 commission=500"], **second))
+    script.send(single("K", "A 600 commission=500", **second))
+    script.send(single("L", "B 400 commission=500", **second))
+    script.state("A", {})
+    script.send(cancel("broker", "K"))
+    with pytest.raises(AssertionError, match="in several trades"):
+        script.send(single("N", "A 600 commission=900", price="1020"))
+    for price, net, funds in (("1010", 606_990, 2), ("1000", 600_990, 4)):
+        script.send(single(f"N{price}", "A 600 commission=900", price=price))
+        script.send(answer("manager", f"N{price}"))
+        assert (script.status, script.nets["A"], len(script.nets)) == ("MAGR", net, funds)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from node.pipeline.contracts.identity import PACKAGE, list_version_sources
 
-JUDGED = "ecfb083f8c821a395949b8958bf4bb6064c9348cddf57bd6e696d834075e5689"
+JUDGED = "dbf10d5a7280eb48570ac12a05f0296a79d56e45a4ade6d4a7f7985a30ceca9b"
 """The digest of the pure layer's sources as last checked by the tests. Any edit changes it."""
 
 # The pure layer's allowed imports: no clock, randomness, socket, thread, file or environment.

@@ -45,6 +45,7 @@ from canonical.contracts.matching.v6.single_changes import (
     find_cancelled_fund,
     find_contested,
     follow_funds,
+    has_part,
     is_for_other_block,
     is_misfiled,
     is_outdated,
@@ -104,7 +105,12 @@ class ChangeHandler:
         new = read_statement(last, messages[-1].source)
         line = new.stated_lines[0]
         found = [(side, one) for side in sides for one in list_cancellations(book, side, new)]
-        if len(found) == 1 and not is_for_other_block(book, found[0][0], new):
+        if len(found) > 1:
+            found = [one for one in found if has_part(one[0].statements, line)]
+            if len(found) != 1:
+                text = "you ask to cancel this fund in several trades: name the block by its own reference"
+                raise reject("reference", last.reference, Rule.UNKNOWN_REFERENCE, text)
+        if found and not is_for_other_block(book, found[0][0], new):
             side, cancellation = found[0]
             book.register.retire(*list_sources(cancellation.change))
             cancelled = list_withdrawn(cancellation.change.messages)[0]
@@ -320,15 +326,12 @@ class ChangeHandler:
         side, request = found
         self.book.record_message(incoming, side.id)
         requests = list_requests(self.book, side)
-        if is_misfiled(self.book, side, request):
-            if is_acceptance(message):
-                text = "it amends one block but fits your open one: have the broker cancel and resend it"
-                raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
-            self._report(side, request.change, refused=True)
-            self._withdraw(side, request)
-        elif not is_acceptance(message):
+        if not is_acceptance(message):
             self._refuse(side, request.change)
-            self._settle(side, [one for one in requests if one != request])
+            self._withdraw(side, request)
+        elif is_misfiled(self.book, side, request):
+            text = "it amends one block but fits your open one: have the broker cancel and resend it"
+            raise reject("answers", message.answers, Rule.NOT_ALLOWED, text)
         elif request.change.cancels:
             self._accept(side, [request.change], source)
         else:

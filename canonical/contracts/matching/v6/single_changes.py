@@ -59,7 +59,7 @@ def find_contested(book: Book, side: TradeSide, new: Statement) -> str | None:
     found = [one for one in side.content.contested or () if _find_fund(book, side, one) == line.account]
     if len(found) != 1 or any(line.account in one.accounts for one in _list_open_blocks(book, side)):
         return None
-    if not _has_part(side.statements, line) and not any(
+    if not has_part(side.statements, line) and not any(
         _names_block(new, one) for one in book.list_pair(side)
     ):
         return None
@@ -88,8 +88,8 @@ def is_for_other_block(book: Book, side: TradeSide, new: Statement) -> bool:
     line = new.stated_lines[0]
     if any(_names_block(new, one) for one in book.list_pair(side)):
         return False
-    return not _has_part(side.statements, line) and any(
-        _has_part(one.statements, line) for one in _list_open_blocks(book, side)
+    return not has_part(side.statements, line) and any(
+        has_part(one.statements, line) for one in _list_open_blocks(book, side)
     )
 
 
@@ -118,13 +118,13 @@ def anticipates_consent(book: Book, side: TradeSide, new: Line) -> bool:
         for message, source in zip(one.change.messages, list_sources(one.change), strict=True)
         if one.change.by is Role.INVESTOR and isinstance(message, StatementMessage)
     ]
-    if not _has_part(asked, new) or _list_open_blocks(book, side):
+    if not has_part(asked, new) or _list_open_blocks(book, side):
         return False
     own = [one for one in side.lines if one.account == new.account]
     return bool(own) and not any(is_repetition(one, new) for one in own)
 
 
-def _has_part(statements: Iterable[Statement], new: Line) -> bool:
+def has_part(statements: Iterable[Statement], new: Line) -> bool:
     """Return whether a statement has a line's fund with its quantity and price."""
     return any(
         (line.account, line.figures.quantity) == (new.account, new.figures.quantity)
