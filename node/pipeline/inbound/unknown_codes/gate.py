@@ -44,7 +44,7 @@ from node.pipeline.inbound.unknown_codes.relations import (
     may_share_counterparty,
     must_follow,
 )
-from node.pipeline.inbound.unknown_codes.superseded import (
+from node.pipeline.inbound.unknown_codes.supersession import (
     find_repeated,
     find_successor,
     is_submitted,
