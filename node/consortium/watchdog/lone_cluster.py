@@ -19,7 +19,7 @@ from typing import Any
 import nats.errors
 from nats.aio.client import Client
 
-from adapters.durable_files import sync_folder
+from adapters.durable_files import replace_durably
 from node.consortium.nats.config import SYSTEM_USER, USER, NatsServerSettings, render_forming_config
 from node.consortium.nats.process import NatsProcess, ServerStartError, find_nats_binary
 from node.consortium.nats.stream_settings import stream_config
@@ -43,8 +43,7 @@ async def form_lone_cluster(settings: NatsServerSettings, store: NatsStoreFiles)
     except (TimeoutError, nats.errors.Error) as error:
         raise ServerStartError(f"the server could not form a cluster: see the logs in {scratch}") from error
     store.root.mkdir(mode=0o700, parents=True, exist_ok=True)
-    NatsStoreFiles(own.directory, store.stream).metadata.rename(store.metadata)
-    sync_folder(store.root)
+    replace_durably(NatsStoreFiles(own.directory, store.stream).metadata, store.metadata)
     await _discard(scratch)
 
 
