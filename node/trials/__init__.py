@@ -5,5 +5,6 @@ practise      a simulated counterparty for a client in a trial network
 bench         benchmarks
 drill         injected faults, and the invariants that must hold afterwards
 ports         free ports for all of these
+progress      progress lines and the expected time of a long run
 replay_clock  the clock with which the demo plays earlier days
 """
