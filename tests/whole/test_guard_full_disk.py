@@ -76,7 +76,7 @@ def test_status_says_that_there_is_no_room(small_disk: Path) -> None:
         with suppress(OSError), ballast.open("wb", buffering=0) as file:
             while file.write(bytes(MIB)):
                 pass
-        told = "and the node takes nothing: make room"
+        told = "so the node accepts no messages: free disk space"
         until_true(lambda: any(told in text for text in as_data("status", folder)["findings"]))
         ballast.unlink()
         until_true(lambda: not as_data("status", folder)["findings"])

@@ -86,7 +86,7 @@ def follow(consortium: Consortium) -> None:
     assert (first["in_effect"], first["voted"], first["needed"]) == (False, ["sp1"], 2)
     consortium.daemons["sp4"].start()
     consortium.daemons["sp4"].wait_until_it_runs()
-    until(lambda: "this SP is no member" in consortium.daemons["sp4"].logged())
+    until(lambda: "this provider is not a member" in consortium.daemons["sp4"].logged())
     level(consortium, *ALL)
     refused = yakujo("remove", "sp3", folder)
     assert (refused.returncode, "sp4 is not a member" in refused.stderr) == (2, True)

@@ -133,14 +133,14 @@ def wrong_settings(broker: RabbitMq, folder: Path) -> dict[str, tuple[dict[str, 
     unsigned = key_pair(folder, "yakujo", authority=stranger)
     unknown = key_pair(folder, "nobody", authority=broker.authority)
     return {
-        "password": ({"password_file": wrong}, "refuses the login: check user and password_file"),
+        "password": ({"password_file": wrong}, "rejects the login: check user and password_file"),
         "no password file": ({"password_file": folder / "none"}, "there is no"),
         "no login": ({"user": None, "password_file": None}, "login mechanism ANONYMOUS"),
         "authority": (with_tls(broker, ca_file=stranger.certificate_file), "certificate is not trusted"),
         "system's authorities": (with_tls(broker, ca_file=None), "certificate is not trusted"),
         "name": (with_tls(broker, server_name="other.example"), "not valid for 'other.example'"),
         "own certificate": (by_certificate | unsigned, "certificate_file"),
-        "unknown certificate": (by_certificate | unknown, "refuses the login"),
+        "unknown certificate": (by_certificate | unknown, "rejects the login"),
         "own key": (by_certificate | unknown | {"key_file": stranger.key_file}, "does not fit"),
         "TLS to a plain port": (with_tls(broker, port=broker.port), "TLS failed"),
         "plain to a TLS port": ({"port": broker.tls_port}, "check port"),
@@ -332,7 +332,7 @@ async def test_answers_wait_in_order_while_their_queue_is_full(broker: RabbitMq,
             await node.link.send(Delivery("3", "a", "result", b"answer"))
         put(link, message(b"still read"))
         await node.acknowledged(1)
-        assert "refuses an answer" in node.fault
+        assert "rejects an answer" in node.fault
         answers = take(link)
         await node.deliver("3")
         assert node.fault == ""
@@ -343,7 +343,7 @@ async def test_answers_wait_in_order_while_their_queue_is_full(broker: RabbitMq,
 async def test_an_answer_over_the_brokers_limit_leaves_the_connection_up(broker: RabbitMq, tmp_path: Path):
     async with running(tmp_path, a=broker.link()) as node:
         await node.deliver("1", bytes(ANSWER_BYTES_MAX - 1_000))
-        with pytest.raises(ClientUnreachableError, match=f"the broker takes {ANSWER_BYTES_MAX}"):
+        with pytest.raises(ClientUnreachableError, match=f"the broker accepts at most {ANSWER_BYTES_MAX}"):
             await node.link.send(Delivery("2", "a", "result", bytes(ANSWER_BYTES_MAX)))
         assert node.link.status()[0].connected
 

@@ -100,8 +100,8 @@ async def test_a_refused_logon_names_its_cause() -> None:
     async with serving(*sessions) as (front, engine):
         for name, begin, client, words in (
             ("BROKR", "FIX.4.4", None, "no client at this port is called BROKR (tag 49)"),
-            ("BRK", "FIX.4.2", "BRK", "it speaks FIX.4.2 (tag 8), and its file says FIX.4.4"),
-            ("MGR", "FIX.4.4", "MGR", f"its session is at port {other}"),
+            ("BRK", "FIX.4.2", "BRK", "the logon uses FIX.4.2 (tag 8), but the client's file has FIX.4.4"),
+            ("MGR", "FIX.4.4", "MGR", f"the client's session is at port {other}"),
             ("B\x1b[31m", "FIX.4.4", None, "is called B?[31m"),
         ):
             assert words in await asked(front, port, name, begin=begin)
@@ -120,7 +120,7 @@ async def test_a_logon_says_what_it_carries_in_fix_5() -> None:
     port = free_port()
     async with serving(session("NEW", "acceptor", port, begin_string="FIXT.1.1")) as (front, _):
         reason = await asked(front, port, "NEW", begin="FIXT.1.1")
-        assert reason == "its logon has no tag 1137: ask the client to send it, such as 1137=9"
+        assert reason == "the logon has no tag 1137: ask the client to send it, such as 1137=9"
         assert await asked(front, port, "NEW", (1137, "9"), begin="FIXT.1.1") == ""
 
 
@@ -148,8 +148,8 @@ async def test_certificates(tmp_path: Path) -> None:
             ("BRK", strange, strange.sha256.replace(":", "").lower()),
             ("BRK", signed, "which its file does not name"),
             ("BRK", old, "valid only from"),
-            ("MGR", first, "is not signed by one in"),
-            ("MGR", namesake, "is for fix.brk.jp, and its file says fix.mgr.jp"),
+            ("MGR", first, "is not signed by an authority in"),
+            ("MGR", namesake, "is for fix.brk.jp, but its file has fix.mgr.jp"),
         ):
             engine.heard = b""
             reason = await asked(front, port, name, tls=shown.context())
@@ -216,7 +216,7 @@ async def test_silent_connections(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(proxy, "LOGON_SECONDS_MAX", 0.5)
     async with serving(session("BRK", "acceptor", port)) as (front, _):
         silent = [await asyncio.open_connection("127.0.0.1", port) for _ in range(SILENT_CONNECTIONS_MAX + 3)]
-        await until(lambda: "without a logon already" in str(front.refused_logons()))
+        await until(lambda: "connections without a logon" in str(front.refused_logons()))
         await asyncio.gather(*(reader.read() for reader, _ in silent))
         assert {(each.reason[:13], each.times) for each in front.refused_logons()} == {
             ("it has 64 con", 3),

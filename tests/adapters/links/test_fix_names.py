@@ -56,8 +56,8 @@ def logons() -> Iterator[tuple[bytes, str]]:
     yield logon(NAMES, b"56=SP\x01", PASSWORD, REST), "tag 56 twice"
     yield logon(NAMES, b"554=horse\x01", PASSWORD, REST), "tag 554 twice"
     for same in (b"049=BRK", b"49 =BRK", b" 49=BRK", b"+49=BRK", b"-49=BRK", b"BRK", b""):
-        yield logon(NAMES, same + b"\x01", PASSWORD, REST), "no plain number"
-    yield logon(b"049=MGR\x0156=SP\x01", PASSWORD, REST), "no plain number"
+        yield logon(NAMES, same + b"\x01", PASSWORD, REST), "not a plain number"
+    yield logon(b"049=MGR\x0156=SP\x01", PASSWORD, REST), "not a plain number"
     yield logon(b"56=SP\x01", PASSWORD, REST), "no tag 49"
     yield logon(b"49=MGR\x01", PASSWORD, REST), "no tag 56"
     yield logon(b"49=\x0156=SP\x01", PASSWORD, REST), "no tag 49"

@@ -152,7 +152,7 @@ async def test_names_that_are_not_taken_are_told(tmp_path: Path) -> None:
         async with running(link, store.receive):
             await until(lambda: store.arrivals and link.faults())
             assert link.faults() == {
-                "client fund house": f"a file in {client.in_folder} will not be taken: orders.csv.txt; "
+                "client fund house": f"a file in {client.in_folder} will not be read: orders.csv.txt; "
                 "give them names like *.csv or *.xlsx"
             }
             (client.in_folder / "orders.csv.txt").rename(client.in_folder / "orders.csv")

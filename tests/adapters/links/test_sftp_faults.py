@@ -218,7 +218,7 @@ async def test_a_wrong_or_unreadable_key_is_named(tmp_path: Path):
     async with Sshd(tmp_path / "firm") as server:
         [refused] = await link_to(server, RecordingNode(), key_file=tmp_path / "other").check_peer("fund")
         [public] = await link_to(server, RecordingNode(), key_file=tmp_path / "public").check_peer("fund")
-    assert "refuses the login as" in refused.text
+    assert "rejects the login as" in refused.text
     assert "is not an SSH private key" in public.text
 
 
@@ -300,5 +300,5 @@ async def test_a_mailbox_with_a_password_and_without_file_attributes(tmp_path: P
         async with running(link, node.receive):
             await deliver(link, "r1", b"matched")
             await until(lambda: bool(node.stored))
-    assert "refuses the login" in refused.text
+    assert "rejects the login" in refused.text
     assert (node.contents, server.names("out"), link.faults()) == ([b"rows" * 50_000], ["r1.csv"], {})

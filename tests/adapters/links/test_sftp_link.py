@@ -176,7 +176,7 @@ async def test_files_that_are_not_taken_are_reported_unless_they_are_unfinished(
     fault = link.faults()["client fund"]
     assert node.contents == []
     assert "link.csv in in on 127.0.0.1" in fault
-    assert "will not be taken: c.xlsx; give them names like *.csv" in fault
+    assert "will not be read: c.xlsx; give them names like *.csv" in fault
 
 
 async def test_a_file_that_cannot_be_deleted_is_stored_once_and_reported(

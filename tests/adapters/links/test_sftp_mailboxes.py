@@ -194,7 +194,7 @@ async def test_openssh_with_a_shift_jis_banner_that_hangs_up_on_a_wrong_key(tmp_
     async with Sshd(tmp_path / "firm", f"Banner {tmp_path}/banner", "MaxAuthTries 1") as server:
         [good] = await link_to(server, RecordingNode()).check_peer("fund")
         [bad] = await link_to(server, RecordingNode(), key_file=tmp_path / "other").check_peer("fund")
-    assert (good.verdict, bad.verdict, "refuses the login" in bad.text) == ("ok", "error", True)
+    assert (good.verdict, bad.verdict, "rejects the login" in bad.text) == ("ok", "error", True)
 
 
 async def test_a_hang_up_during_an_upload_leaves_no_alarm_about_the_folder(server: Sshd):

@@ -113,7 +113,7 @@ async def test_an_upload_with_a_gap_or_short_of_its_stated_size_is_refused(clien
             await file.write(b"half", offset)
             with pytest.raises(asyncssh.SFTPError, match="incomplete"):
                 await file.close()
-        assert "its upload of a.csv was refused" in link.faults()["client fund"]
+        assert "its upload of a.csv was rejected" in link.faults()["client fund"]
         async with sftp.open("in/a.csv", "wb") as file:
             await file.write(b"last", 5)
             await file.write(b"first", 0)
@@ -192,7 +192,7 @@ async def test_files_that_wait_are_reported_and_taken_once_the_pattern_fits(
         await upload(sftp, "a.txt", b"text")
         await upload(sftp, "b.csv.tmp", b"unfinished")
         await until(lambda: "not given a final name: b.csv.tmp" in link.faults().get("client fund", ""))
-        assert "will not be taken: a.txt" in link.faults()["client fund"]
+        assert "will not be read: a.txt" in link.faults()["client fund"]
     async with serving(node, client, pattern="*"):
         await until(lambda: is_idle(client))
     assert node.contents == [b"text"]

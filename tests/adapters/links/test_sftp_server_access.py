@@ -117,7 +117,7 @@ async def test_wrong_passwords_are_throttled_and_keys_still_work(
         assert not await is_let_in(client, password="correct horse")
         assert await is_let_in(client)
         assert await refusal(link, "has the user nobody") == (None, "127.0.0.1")
-        assert await refusal(link, "its password is wrong") == ("fund", "127.0.0.1")
+        assert await refusal(link, "the password is wrong") == ("fund", "127.0.0.1")
         await refusal(link, "too many wrong passwords")
     assert not any("horse" in one.reason for one in link.refused_logons())
 
@@ -140,7 +140,7 @@ async def test_connections_without_a_login_are_limited(client: Client, monkeypat
         assert not await is_let_in(client)
         await refusal(link, "1 connections without a logon")
         writer.close()
-        await refusal(link, "left without an SFTP login")
+        await refusal(link, "disconnected without an SFTP login")
         assert await is_let_in(client)
 
 

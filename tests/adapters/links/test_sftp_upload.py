@@ -52,7 +52,7 @@ async def test_only_the_trigger_is_retried_once_the_file_has_its_name(tmp_path: 
 
 async def test_a_file_that_vanishes_before_its_rename_is_not_uploaded_again(tmp_path: Path):
     async with obstructed(tmp_path, "r1.csv") as (link, out):
-        with pytest.raises(DeliveryUnfinishedError, match="refuses to rename"):
+        with pytest.raises(DeliveryUnfinishedError, match="does not allow renaming"):
             await link.send(FIRST)
         (out / "r1.csv.part").unlink()
         (out / "r1.csv").rmdir()

@@ -250,7 +250,7 @@ def test_an_ignored_factor_or_currency_stays_unread(tmp_path: Path):
         (amounts(":19A::OCMT//JPY5,"), "SETDET/AMT[5]/19OCMT/amount", "other than the net amount"),
         (attributes(":12C::CLAS//FFICSX"), "CONFDET/FIA/12CLAS/code", "derivatives"),
         (("UNIT", "AMOR"), "CONFDET/36CONF/type", "factor"),
-        (("SETR//TRAD", "SETR//REDM"), "SETDET/22SETR/code", "no purchase"),
+        (("SETR//TRAD", "SETR//REDM"), "SETDET/22SETR/code", "not a purchase"),
         (amounts(":19A::PSTA//JPY5,"), "SETDET/AMT[5]/19PSTA/amount", "other than the net amount"),
         (("APMT", "FREE"), "CONFDET/22PAYM/code", "free of payment"),
         (("SETR//TRAD", "SETR//PORT"), "SETDET/22SETR/code", "purchases and sales"),

@@ -155,7 +155,7 @@ def test_a_node_is_the_member_that_the_ledger_knows():
     assert faults(register, "sp1", keys_of("sp1"), "broker") == {}
     assert faults(register, "sp4", keys_of("sp4"), "broker").keys() == {"member"}
     wrong = faults(register, "sp2", NodeKeys(keys_of("sp4").signing, keys_of("sp2").institutions))
-    assert "is not the one that the members know for sp2" in wrong.pop("key")
+    assert "is not the one registered on the ledger for sp2" in wrong.pop("key")
     assert wrong == {}
     missing = faults(register, "sp1", NodeKeys(keys_of("sp1").signing, {}))
     assert f"lacks the keys of {BROKER}" in missing[f"keys/{BROKER}"]

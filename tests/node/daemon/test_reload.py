@@ -155,7 +155,7 @@ async def is_refused_as_a_whole(operator: Operator) -> None:
     nobody.unlink()
     mapping.write_text(sound)
     status = await operator.types("status")
-    assert "settings differ from those in effect (manager-api.toml)" in status.stdout
+    assert "settings differ from those in force (manager-api.toml)" in status.stdout
 
 
 async def test_a_client_moves_to_another_link(tmp_path: Path) -> None:

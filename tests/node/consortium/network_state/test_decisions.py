@@ -226,7 +226,7 @@ def test_an_operator_hears_beforehand_of_a_contract_that_the_node_lacks(register
     for sp in ("sp1", "sp2"):
         register.apply(sp, ActivateContract(contract=CONTRACT, since=100), 10, DAY)
     [told] = warn_of_scheduled_versions(register.contracts, (), 40)
-    assert "from entry 100 on, 60 entries from now" in told
+    assert "from ledger entry 100 on, 60 entries from now" in told
     assert list(warn_of_scheduled_versions(register.contracts, (CONTRACT,), 40)) == []
     assert list(warn_of_scheduled_versions(register.contracts, (), 100)) == []
 

@@ -78,7 +78,7 @@ def test_a_dead_line_is_told_apart_from_a_dead_node():
     node = Observer()
     [(key, text)] = node.during(42, away=("sp2",), publishing=MEMBERS).items()
     assert key == "routes/member/sp2"
-    assert text.startswith("no connection to sp2, whose node runs")
+    assert text.startswith("no connection to sp2, although its node is running")
     assert node.during(600, away=("sp2",)).keys() == {"routes/member/sp2"}
     assert node.during(44, away=("sp2",), publishing=("sp1", "sp3")).keys() == {"member silent/sp2"}
 

@@ -124,5 +124,5 @@ async def test_a_word_that_comes_after_a_result_was_final_is_told_to_the_operato
             (text,) = node.alarms().values()
             assert any(f"{sp} with matching version" in text for sp in others)
         for node in (three.sp1, three.sp2):
-            assert "released as final before" in "".join(node.alarms().values())
+            assert "already been released as final" in "".join(node.alarms().values())
         assert kinds(three.sp1, "broker") == kinds(three.sp2, "investor") == both

@@ -174,7 +174,7 @@ async def test_a_client_without_keys_hears_that_its_file_is_encrypted(node: Open
     async with node.running():
         node.drop("a.csv", peer.protect(SAMPLE), "manager-cp932")
         await until(lambda: node.files("error", "manager-cp932"))
-    assert b"no keys are agreed" in node.files("error", "manager-cp932")[0].read_bytes()
+    assert b"has no OpenPGP keys" in node.files("error", "manager-cp932")[0].read_bytes()
 
 
 @pytest.mark.parametrize("is_large_outside", [False, True])

@@ -125,7 +125,7 @@ async def test_an_open_trade_is_told_when_it_matches(scene: Scene, monkeypatch: 
             await scene.sp1.stop()
         await scene.sp1.start()
         assert [one.without_sender for one in map(status, (scene.sp1, scene.sp2))] == [1, 0]
-        assert "which client has sent a message of an open trade" in " ".join(status(scene.sp1).findings)
+        assert "sender of a message of an open trade is unknown" in " ".join(status(scene.sp1).findings)
         await scene.sp2.arrives("investor", file(block("A-0", order="B-0")))
         await scene.settled()
         assert kinds(scene.sp1, "broker") == ["receipt", "agreed"]

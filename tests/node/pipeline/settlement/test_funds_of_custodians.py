@@ -27,7 +27,10 @@ async def test_an_instruction_for_a_fund_that_no_custodian_holds_waits_for_one(s
         [(about, text)] = scene.sp2.alarms().items()
         assert about == f"custodian missing/{INVESTOR}"
         assert "no custodian's file here names F2 under `funds`" in text
-        assert [("no custodian was told yet" in str(one.why)) for one in settled(scene.sp2)] == [False, True]
+        assert [("no custodian was instructed yet" in str(one.why)) for one in settled(scene.sp2)] == [
+            False,
+            True,
+        ]
         await with_custodians(scene.sp2, first=["F1"], second=["F2"])
         await until(lambda: not scene.sp2.alarms())
         await scene.settled()

@@ -139,7 +139,9 @@ async def test_a_confirmation_of_another_amount_is_an_exception(scene: Scene):
     [(reference, _)] = scene.sp2.rows(F1)
     wrong = confirmation(reference, 20_000, 57_000_000)
     await answered(scene, wrong)
-    assert to_do(scene) == ["Your custodian confirms another amount: 57000000 JPY, instructed 56972601 JPY."]
+    assert to_do(scene) == [
+        "Your custodian confirms a different amount: 57000000 JPY, instructed 56972601 JPY."
+    ]
     with viewed(scene.sp2) as view:
         fund = trace(view, "B-1").settling[0]
     assert (fund.standing, fund.settled, fund.differences) == ("instructed", "0", ("amount",))

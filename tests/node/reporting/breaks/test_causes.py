@@ -282,7 +282,7 @@ def test_what_was_refused_is_known_to_its_sender_alone():
     """The facts of the other side's node have no refusal: it waits, and is told no more."""
     alone = {**ALONE, "spoke": frozenset({Role.BROKER})}
     sender, other = seen({**alone, "refusal": REFUSAL}, Role.INVESTOR), seen(alone, Role.BROKER)
-    assert (sender.acts, sender.title.en) == (Acts.YOU, "Your message allocations.csv was not accepted.")
+    assert (sender.acts, sender.title.en) == (Acts.YOU, "Your message allocations.csv was rejected.")
     assert sender.text.en == "Field 売買区分: not one of 買, 売."
     assert (other.acts, other.title.en) == (
         Acts.THEY,

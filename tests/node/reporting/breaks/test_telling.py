@@ -70,7 +70,7 @@ async def test_messages_that_wait_for_the_ledger_are_told(scene: Scene):
     await until(lambda: scene.sp1.rows("SELECT 1 FROM outbox WHERE kind = 'submission'"))
     now = current_time()
     told = day_of(scene.sp1, BROKER, now + timedelta(minutes=1)).headline
-    assert told.en.endswith("open. 1 needs you. One of your messages has not reached the other side yet.")
+    assert told.en.endswith("open. 1 needs you. One of your messages has not reached the counterparty yet.")
     assert told.ja.endswith("貴社送信分1件がまだ相手方に届いていません。")
     assert "messages" not in day_of(scene.sp1, BROKER, now).headline.en, "it has just come"
     assert "messages" not in day_of(scene.sp1, RIVAL, now + timedelta(minutes=1)).headline.en
@@ -83,7 +83,7 @@ async def test_what_was_refused_is_shown_to_its_sender_alone(scene: Scene):
     await scene.sp2.arrives("investor", file(block("A3", order="ORDER-3", fund="NOFUND")))
     await scene.settled()
     alone = day_of(scene.sp2, INVESTOR).causes[0]
-    assert alone.title.en == "Your message A3 was not accepted."
+    assert alone.title.en == "Your message A3 was rejected."
     assert "NOFUND" not in day_of(scene.sp1, BROKER).model_dump_json()
     assert [cause.acts for cause in day_of(scene.sp1, BROKER).causes] == [Acts.BOTH, Acts.THEY]
     await scene.sp2.arrives("investor", file(block("A3", order="ORDER-3")))
@@ -102,7 +102,7 @@ async def test_what_was_refused_is_shown_though_nobody_has_reported_the_trade(sc
     for name in ("A7", "A8"):
         await scene.sp2.arrives("investor", file(block(name, order=f"ORDER-{name}", fund="NOFUND")))
     await scene.settled()
-    assert rejected() == [("2 of your messages were not accepted.", "Fund (field ファンドコード)", 2)]
+    assert rejected() == [("2 of your messages were rejected.", "Fund (field ファンドコード)", 2)]
     assert day_of(scene.sp1, BROKER).rejected == ()
     await scene.sp2.arrives("investor", file(block("A8", order="ORDER-A8", fund="OTHER")))
     await scene.settled()
@@ -128,7 +128,7 @@ async def test_what_was_refused_is_forgotten_once_it_is_sent_again(scene: Scene)
     await scene.sp2.arrives("investor", file(block("A7", order="ORDER-A7")))
     await scene.settled()
     [left] = day_of(scene.sp2, INVESTOR).rejected
-    assert left.title.en == "Your message A8 was not accepted."
+    assert left.title.en == "Your message A8 was rejected."
     await scene.sp2.arrives("investor", file(block("A9", order="ORDER-A8")))
     await scene.settled()
     assert day_of(scene.sp2, INVESTOR).rejected == ()
@@ -144,10 +144,10 @@ async def test_what_was_refused_is_forgotten_once_its_trade_is_sent_under_anothe
         await scene.sp2.arrives("investor", file(block(name, order="", fund="NOFUND")))
     await scene.sp2.arrives("investor", file(block("A6", order="", security="6758")))
     await scene.settled()
-    assert rejected() == ["2 of your messages were not accepted."], "A6 is another trade"
+    assert rejected() == ["2 of your messages were rejected."], "A6 is another trade"
     await scene.sp2.arrives("investor", file(block("C7", order="")))
     await scene.settled()
-    assert rejected() == ["Your message A8 was not accepted."]
+    assert rejected() == ["Your message A8 was rejected."]
     await scene.sp2.arrives("investor", file(block("C8", order="")))
     await scene.settled()
     assert rejected() == []
@@ -179,7 +179,7 @@ async def test_what_is_sent_after_a_quiet_hour_has_its_own_hour(tmp_path: Path):
             node.clock = epoch_microseconds
         await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", fund="NOFUND")))
         await scene.settled()
-        assert "not accepted" in day_of(scene.sp2, INVESTOR).causes[0].title.en
+        assert "was rejected" in day_of(scene.sp2, INVESTOR).causes[0].title.en
         before = current_time()
         await scene.sp2.arrives("investor", file(block("A1", order="ORDER-1", commission="50000")))
         await scene.settled()

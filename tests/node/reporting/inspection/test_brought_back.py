@@ -20,6 +20,6 @@ async def test_status_names_the_step_that_comes_before_the_start(tmp_path: Path)
             assert "run `yakujo restore` before `yakujo run`" in read_node_status(view).findings[0]
             with lock_data_folder(node.folder):
                 pass  # as `yakujo restore` does
-            assert read_node_status(view).findings[0] == "the node does not run: start it with `yakujo run`"
+            assert read_node_status(view).findings[0] == "the node is not running: start it with `yakujo run`"
         finally:
             view.connection.close()

@@ -21,7 +21,7 @@ def test_answers_that_wait_for_a_client_that_was_removed(tmp_path: Path):
     assert "check that the client can be reached" in told(folder, "manager-cp932")
     (folder / "clients" / "manager-cp932.toml").unlink()
     found = told(folder, "manager-cp932")
-    assert "no client has this name any more. Put its file back into clients/" in found
+    assert "this client's file was removed. Put it back into clients/" in found
     assert "can be reached" not in found
     assert "check that the client can be reached" in told(folder, "broker-files")
 

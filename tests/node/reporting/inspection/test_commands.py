@@ -283,7 +283,7 @@ def test_status_tells_of_settings_that_the_node_has_not_read(node: Daemon):
     assert (done.returncode, found["pid"], found["network"] in done.stdout) == (1, node.process.pid, True)
     assert found["findings"][0].startswith(f"{file}: ")
     assert "do you mean in_folder?" in found["findings"][0]
-    assert "goes on with the settings that it took over last" in found["findings"][1]
+    assert "keeps running with its last valid settings" in found["findings"][1]
     assert yakujo("trades", node.folder).returncode == yakujo("trace", TRADE, node.folder).returncode == 0
     file.write_text(f"{right}# another line\n")
     assert any("broker-files.toml" in finding for finding in as_data("status", node.folder)["findings"])
@@ -329,5 +329,5 @@ def test_the_end_is_clean(tmp_path: Path):
     assert not Path(f"/proc/{nats}").exists()
     assert "node ended" in daemon.logged()
     done = yakujo("status", folder)
-    assert (done.returncode, "does not run" in done.stdout) == (1, True)
+    assert (done.returncode, "is not running" in done.stdout) == (1, True)
     assert yakujo("check", folder).returncode == 0

@@ -54,4 +54,4 @@ async def test_everybody_can_use_the_actions(
         await expect(tab.locator("#outcome")).to_contain_text(str(ticked), timeout=20_000)
         await check(tab)
     await scene.settled()
-    assert await firm.press(f"A{asked}", "Refuse") == "done"
+    assert await firm.press(f"A{asked}", "Reject the request") == "done"

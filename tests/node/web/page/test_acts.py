@@ -270,7 +270,7 @@ async def test_who_is_asked_to_cancel_consents(scene: Scene, pages: dict[str, Pa
     await scene.sp1.arrives(staff_name(BROKER), asks.encode())
     await scene.settled()
     browser, _, acts = await opened(pages["sp2"], "tanaka", "A0")
-    assert list(acts) == ["Consent to cancel", "Refuse"]
+    assert list(acts) == ["Consent to cancel", "Reject the request"]
     path, offer = acts["Consent to cancel"]
     assert (await browser.post(path, offer=offer)).to.endswith("?told=done")
     await scene.settled()
@@ -409,7 +409,7 @@ async def test_all_trades_of_a_cause_are_accepted_at_once(scene: Scene, pages: d
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(accept_view, "TRADES_MAX", 2)
         text = "".join([(await browser.get(link)).text for link in links])
-    assert "1 more come here once these are done" in text
+    assert "1 more appear here once these are done" in text
     corrected = file(block("C9", order="T9", fund="F3", commission="40000")).decode("cp932")
     corrected = corrected.replace("処理区分,", "処理区分,元参照番号,").replace("新規,", "訂正,A9,")
     await scene.sp2.arrives("investor", corrected.encode("cp932"))

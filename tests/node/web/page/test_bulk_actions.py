@@ -54,7 +54,7 @@ async def test_a_review_says_why_it_leaves_each_trade_out(scene: Scene, desks: d
     text, chosen = await review(firm.clerk, "accept", *names, "NOSUCH")
     assert left_out(text) == {
         f"A{agreed}": "It is already agreed.",
-        f"A{alone}": "The other side has sent no figures that you could accept.",
+        f"A{alone}": "The counterparty has sent no figures that you could accept.",
         "NOSUCH": "Your firm has no such trade.",
     }
     assert 'data-sum="bought">256,376,703<' in text  # three times 85,458,901

@@ -167,7 +167,7 @@ async def test_an_amount_that_is_not_known_is_not_zero(scene: Scene):
         await allocate(scene, "J2", "54=1|53=200|6=20|15=EUR", "80=200|154=4000")
         page = await open_cash(scene)
         assert headline(page) == (
-            "On 24 Nov 2026 you pay 4,000.00 EUR net. That is without the amounts that are not known yet."
+            "On 24 Nov 2026 you pay 4,000.00 EUR net. This excludes amounts that are not known yet."
             " Trades of more than 4,000.00 EUR are still open."
         )
         assert read_table(page)["EUR", "", "F1"]["Net received"] == "−4,000.00 without 1 not known yet"

@@ -103,4 +103,4 @@ async def test_a_clients_file_that_is_wrong_says_what_is_wrong_with_it(tmp_path:
         with open_reader(settings) as store:
             found = build_node_page(current_time(), store, no_index).status.findings
     assert any("there is no colour here" in text for text in found)
-    assert not any("differ from those in effect" in text for text in found)
+    assert not any("differ from those in force" in text for text in found)

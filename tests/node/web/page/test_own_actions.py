@@ -71,7 +71,7 @@ async def test_a_proposed_consent_keeps_its_deadline_and_is_not_offered_for_acce
     )
     assert (due[f"A{agreed}"], due[f"A{differing}"]) == ("2026-11-25", "2026-11-20")
     assert "/accept?" not in text
-    assert await firm.press(f"A{agreed}", "Refuse") == "done"
+    assert await firm.press(f"A{agreed}", "Reject the request") == "done"
 
 
 @pytest.mark.smoke
@@ -79,7 +79,11 @@ async def test_cancelling_an_agreed_trade_asks_for_consent_and_can_be_taken_back
     scene: Scene, desks: dict[str, Desk]
 ):
     firm, broker, number = desks[INVESTOR], desks[BROKER], await trade(scene)
-    for answer, status in (("Take it back", "MAGR"), ("Refuse", "MAGR"), ("Consent to cancel", "CANA")):
+    for answer, status in (
+        ("Take it back", "MAGR"),
+        ("Reject the request", "MAGR"),
+        ("Consent to cancel", "CANA"),
+    ):
         assert await firm.press(f"A{number}", "Ask to cancel this trade") == "done"
         assert firm.status(f"A{number}") == "CREQ"
         assert await (firm if answer == "Take it back" else broker).press(f"B{number}", answer) == "done"

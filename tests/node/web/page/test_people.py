@@ -132,10 +132,10 @@ async def test_one_administrator_gains_nothing_by_a_token_or_a_removal(tmp_path:
         for form, cause in (
             (CAROL | {"full_name": "ＡＮＮ"}, "two logins"),
             (CAROL | {"name": "rival"}, "not available"),
-            (CAROL | {"name": "../carol"}, "small letters"),
+            (CAROL | {"name": "../carol"}, "lowercase letters"),
             (CAROL | {"operate": "Y"}, "appoints operators"),
-            ({"action": "reset", "name": "operator"}, "manages nobody"),
-            ({"action": "remove", "name": "rival"}, "manages nobody"),
+            ({"action": "reset", "name": "operator"}, "does not manage a user"),
+            ({"action": "remove", "name": "rival"}, "does not manage a user"),
             ({"action": "roles", "name": "ann", "full_name": "Other", "act": "Y"}, "cannot be changed"),
         ):
             assert cause in await firm.propose("ann", **form)

@@ -77,7 +77,7 @@ async def test_a_clerk_clears_three_days_by_keyboard_alone(tmp_path: Path, brows
             await return_to_queue(tab)
             await expect(tab.locator(f"{ROWS}:has(summary:focus) .ref")).to_have_text("A107")
             await press(tab, "Enter")
-            await expect(tab.get_by_text("Your message A107 was not accepted")).to_be_visible()
+            await expect(tab.get_by_text("Your message A107 was rejected")).to_be_visible()
             await press(tab, "x", "a", "Enter")
             await expect(tab.locator("#reason")).to_be_focused()
             assert not await barriers(tab)

@@ -228,11 +228,11 @@ async def test_much_work_is_spread_over_requests_and_too_much_is_refused(days, m
         ("?first=2025-11-19&last=2026-11-20", "at most 366 days"),
         ("?by=25:00", "cut-off cannot be read"),
         ("?counterparty=<b>", "no such counterparty"),
-        ("?days=5", "names no report"),
-        ("?rank=best", "names no report"),
-        ("/trades?figure=nothing", "names no report"),
-        ("/trades?figure=cause.Call us..", "names no report"),
-        ("/trades?before=-1", "names no report"),
+        ("?days=5", "No report has this address"),
+        ("?rank=best", "No report has this address"),
+        ("/trades?figure=nothing", "No report has this address"),
+        ("/trades?figure=cause.Call us..", "No report has this address"),
+        ("/trades?before=-1", "No report has this address"),
     ],
 )
 async def test_a_wrong_address_is_explained(days, address: str, text: str):

@@ -80,7 +80,7 @@ async def test_an_answer_that_belongs_to_nothing_is_shown(scene: Scene):
         [told] = list_unknown_answers(view, INVESTOR, day)
         assert (
             told.title.en
-            == "custodian answers about YNOBODYSNUMBER00, which is not one of your instructions."
+            == "custodian sent a response about YNOBODYSNUMBER00, which is not one of your instructions."
         )
         assert list(list_unknown_answers(view, BROKER, day)) == []
         with TradeIndex(scene.sp2.folder) as index:
@@ -133,7 +133,7 @@ async def test_both_sides_read_what_would_fail_and_who_corrects_it(tmp_path: Pat
         ]
         async with viewing(scene.sp2) as seen:
             html = await seen.text("/")
-            assert "Agreed, and would not settle" in html
+            assert "Agreed, but would not settle" in html
             trade = theirs.settlement[0].rows[0].trade
             assert "WRNGJPJT" in await seen.text(f"/trades/{trade}")
 
@@ -161,4 +161,4 @@ async def test_a_fail_that_the_other_side_causes_enters_the_queue_after_the_sett
         )
     assert not due
     assert (late.cause, late.overdue, late.dismissible) == ("settlement", True, late.key)
-    assert late.step.en == "Ask the other side when it will settle."
+    assert late.step.en == "Ask the counterparty when it will settle."

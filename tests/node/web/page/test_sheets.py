@@ -396,14 +396,14 @@ async def test_a_list_that_was_turned_down_or_overtaken_is_not_sent(scene: Scene
         place = await waiting_list(pages["sp2"], colleague, "A7")
         assert (await colleague.post(f"{place}/answer", words="Wrong rate")).to.endswith("answered=done")
         assert re.search(
-            r"A7.csv.*Suzuki turned this upload down: .*Wrong rate.*missing: A7\.", await unsent(), re.DOTALL
+            r"A7.csv.*Suzuki rejected this upload: .*Wrong rate.*missing: A7\.", await unsent(), re.DOTALL
         )
         assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=changed")
         assert await sent_list(scene, author, "A7", "56910") == "proposed"  # once more
         assert "A7.csv" not in await unsent()
         place = await waiting_list(pages["sp2"], colleague, "A7")
     assert await sent_list(scene, author, "A7", "40000") == "done"
-    assert "cannot be approved any more" in (await colleague.get(place)).text
+    assert "can no longer be approved" in (await colleague.get(place)).text
     assert (await colleague.post(f"{place}/answer", approves="Y")).to.endswith("answered=changed")
     await scene.settled()
     assert "40,000" in (await colleague.get("/trades/A7")).text

@@ -62,13 +62,13 @@ async def test_a_password_needs_a_code_where_the_persons_file_asks_for_one(tmp_p
     async with served_page(tmp_path) as page:
         browser, typed = page.browser(), {"name": "tanaka", "password": PASSWORD, "to": "/"}
         await browser.get("/sign-in")
-        assert "You need an app" in (await browser.post("/sign-in", **typed)).text
+        assert "You need an authenticator app" in (await browser.post("/sign-in", **typed)).text
         await browser.sign_in(sign_ins, "tanaka")
         shown = await browser.get("/second-factor")
         secret = re.search(r'name="secret" value="(\w+)"', shown.text)[1]
         assert render_qr_code(build_provisioning_uri(secret, "tanaka", "Yakujo")) in shown.text
         wrong = await browser.post("/second-factor", secret=secret, code="000")
-        assert "another code" in wrong.text
+        assert "The code is wrong" in wrong.text
         app = TOTP(b32decode(secret), 6, SHA1(), 30)  # noqa: S303 - as all apps do
         first, then = (app.generate(int(epoch_seconds()) + later).decode() for later in (0, 30))
         assert (await browser.post("/second-factor", secret=secret, code=first)).to == "/"
@@ -231,7 +231,7 @@ async def test_a_proxy_signs_people_in(tmp_path: Path):
         browser.headers = {}
         assert (await browser.get("/")).status == 303
         unknown = await page.browser(**proxy.of("mori")).get("/sign-in")
-        assert (unknown.status, "does not know you yet" in unknown.text) == (403, True)
+        assert (unknown.status, "not yet a user" in unknown.text) == (403, True)
 
 
 @pytest.mark.parametrize(("secret", "addresses"), [("", None), ("guess", None), (SECRET, ["192.0.2.0/24"])])

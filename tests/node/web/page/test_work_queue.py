@@ -185,7 +185,7 @@ async def test_a_partly_accepted_file_names_what_is_missing(tmp_path: Path):
         queue = queue_of(scene.sp2, INVESTOR)
         assert references(queue) == ["A1", "A2"]
         assert queue.items[0].title.en.startswith(
-            'Your message A1 was not accepted. Fund (field ファンドコード, line 2) is "NO"'
+            'Your message A1 was rejected. Fund (field ファンドコード, line 2) is "NO"'
         )
         note = "3 of the 5 trades in day.csv were accepted: A10, A11, A12. Still missing: A1, A2."
         assert {one.note and one.note.en for one in queue.items} == {note}
@@ -207,9 +207,9 @@ async def test_a_rejection_takes_one_line_that_opens_to_its_details(tmp_path: Pa
             "<bdi>([^<]*)</bdi></summary><p><bdi>(.*?)</bdi>", await seen.text("/")
         )
         assert "既知の列名がありません" in await seen.text("/", language="ja")
-    assert unescape(shown).startswith('Not accepted. Line 1 is "date,text"')
+    assert unescape(shown).startswith('Rejected. Line 1 is "date,text"')
     assert unescape(folded).startswith(
-        'Your file other.csv was not accepted. Line 1 is "date,text": The first line names no known column;'
+        'Your file other.csv was rejected. Line 1 is "date,text": The first line names no known column;'
     )
     assert "it must be a header in cp932 such as: 取引参照番号," in folded
 
@@ -224,7 +224,7 @@ async def test_a_reused_reference_is_not_called_missing(tmp_path: Path):
         notes = {one.note.en for one in queue_of(scene.sp2, INVESTOR).items if one.note}
     assert notes == {
         "1 of the 3 trades in day.csv was accepted: A3. Still missing: A2."
-        " Not accepted, because an earlier message has the reference: A1."
+        " Rejected, because an earlier message has the reference: A1."
     }
 
 
@@ -236,8 +236,8 @@ async def test_each_unreadable_file_stays_until_all_its_trades_are_sent_again(tm
             await scene.settled()
         titles = {one.reference: one.title.en for one in queue_of(scene.sp2, INVESTOR).items}
         assert titles.keys() == {"scan.csv", "day.csv", "–"}
-        assert titles["scan.csv"].startswith("Your file scan.csv was not accepted. The file is a PDF")
-        assert titles["–"].startswith("A message of yours without a readable reference was not accepted.")
+        assert titles["scan.csv"].startswith("Your file scan.csv was rejected. The file is a PDF")
+        assert titles["–"].startswith("A message of yours without a readable reference was rejected.")
         assert "…." not in titles["–"]
         for name, left in (("A100", ["day.csv", "scan.csv", "–"]), ("A101", ["scan.csv", "–"])):
             await scene.sp2.arrives("investor", file(block(name)))
@@ -384,9 +384,9 @@ async def test_search_finds_a_rejected_trade_for_its_own_firm(served: tuple[Scen
     _, page = served
     clerk, rival = [await signed_in(page, name) for name in ("tanaka", "rival")]
     for query in ("words=a106", "reference=A106", "words=.csv+106"):
-        assert "Your message A106 was not accepted" in (await clerk.get(f"/trades?{query}")).text
-        assert "not accepted" not in (await rival.get(f"/trades?{query}")).text
-    assert "not accepted" not in (await clerk.get("/trades?words=A100")).text
+        assert "Your message A106 was rejected" in (await clerk.get(f"/trades?{query}")).text
+        assert "was rejected" not in (await rival.get(f"/trades?{query}")).text
+    assert "was rejected" not in (await clerk.get("/trades?words=A100")).text
 
 
 async def test_the_api_filters_and_pages(served: tuple[Scene, Page]):

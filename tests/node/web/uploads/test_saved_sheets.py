@@ -237,7 +237,7 @@ def test_a_file_that_says_too_little_names_the_missing_columns():
         (saved.text(HEAD, *[[*COMMON, 100, "F1", 5]] * 1_001), "more than 1,000 rows"),
         (
             saved.text(HEAD, [*COMMON, 100, "F1", 5], ["件数", 3]),
-            "counts 3, and the rows of trades come to 1",
+            "counts 3, but the rows of trades come to 1",
         ),
     ],
     ids=["pdf", "old", "damaged", "unpacked", "letter", "bytes", "rows", "rows that are lost"],
