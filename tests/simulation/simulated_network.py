@@ -67,6 +67,7 @@ class SimulatedNetwork:
     """Everything that traffic and faults act on.
 
     custody: each fund's custodian, if any. backups: each member's last. trade_date: of new trades.
+    broker_account: the number of the account in the broker's latest SSI.
     """
 
     def __init__(self, plan: SimulationPlan, folder: Path, story: Story, tasks: asyncio.TaskGroup) -> None:
@@ -83,7 +84,7 @@ class SimulatedNetwork:
         self.messages: dict[str, ClientMessage] = {}
         self.link_faults: list[LinkFault] = []
         self.backups: dict[str, Path] = {}
-        self.trade_date = DAY
+        self.trade_date, self.broker_account = DAY, 100
         self.work: list[asyncio.Task] = []
         self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._skipped = timedelta()

@@ -42,6 +42,7 @@ class SimulatedTrade:
     def __init__(self, network: SimulatedNetwork, number: int) -> None:
         self.network, self.number, self.name = network, number, f"T{number}"
         self.chance = network.plan.chance(self.name)
+        self.first_broker_account = network.broker_account
         self.utis: dict[str, str] = {}
         self.trade_date, self.reference, self.firms = network.trade_date, "", (BROKER, INVESTOR)
 

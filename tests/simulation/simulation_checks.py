@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from simulated_custodians import CUSTODIANS, Instruction
 from simulated_network import JSON_CLIENTS, NATIVE_CLIENTS, SimulatedNetwork
+from simulated_ssis import read_broker_account
 from simulated_trades import AgreedFund, SimulatedTrade
 
 from node.reporting.inspection.trace_models import FundSettlement
@@ -28,6 +29,7 @@ def check_instructed(network: SimulatedNetwork, trades: Sequence[SimulatedTrade]
             agreed.add(trade.utis.get(fund))
             for firm in trade.firms:
                 _check_fund(trade, firm, fund, figures)
+            _check_broker_account(trade, fund)
     for one in network.custodians.list_live():
         if one.uti not in agreed:
             network.story.fail("live without agreement", f"{one.reference} at {one.custodian}", one.uti)
@@ -44,11 +46,20 @@ def _check_fund(trade: SimulatedTrade, firm: str, fund: str, agreed: AgreedFund)
     reasons = [reason for one in shown if one.state == "held" for reason in one.why]
     text = f"{fund} of the {side} is shown as {', '.join(one.state for one in shown) or 'nothing'}"
     has_custodian = side == "broker" or network.custody.get(fund, "always") is not None
+    has_new_ssi = network.broker_account > trade.first_broker_account and any("SSI" in one for one in reasons)
     if not reasons:
         network.story.fail("neither instructed nor held", text, trade.name)
-    elif trade.is_sound and has_custodian and trade.trade_date == network.trade_date:
+    elif trade.is_sound and has_custodian and not has_new_ssi and trade.trade_date == network.trade_date:
         network.story.fail("held without cause", f"{text}: {reasons[0]}", trade.name)
     network.story.traffic["holds seen"] += 1
+
+
+def _check_broker_account(trade: SimulatedTrade, fund: str) -> None:
+    """Check that both sides instruct one account of the broker, and none that ended before the trade."""
+    live = trade.network.custodians.list_live(uti=trade.utis.get(fund, ""))
+    accounts = sorted(set(map(read_broker_account, live)))
+    if len(accounts) > 1 or any(one < trade.first_broker_account for one in accounts):
+        trade.network.story.fail("wrong account", f"{fund} names the broker's {accounts}", trade.name)
 
 
 def _list_shown(trade: SimulatedTrade, firm: str, uti: str) -> list[FundSettlement]:

@@ -16,6 +16,7 @@ from scene import DAY
 from simulated_custodians import CUSTODIANS
 from simulated_host import SimulatedHost
 from simulated_network import FUNDS, OPENING, LinkFault, SimulatedNetwork, wait_for
+from simulated_ssis import change_ssi
 
 from adapters.link import ClientUnreachableError, Delivery, DeliveryInDoubtError
 from node.daemon.operator_commands import ARRIVED, DELIVER_AGAIN, FETCH_SETTINGS, READ_AGAIN, TAKE_OVER
@@ -307,6 +308,7 @@ FAULTS: dict[str, Callable[[SimulatedNetwork, Random], Coroutine]] = {
     "failback": failback,
     "reload": reload,
     "change-custodian": change_custodian,
+    "change-ssi": change_ssi,
     "backup": backup,
     "restore": restore,
     "clock-step": clock_step,

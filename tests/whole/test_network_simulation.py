@@ -24,7 +24,7 @@ from store_invariants import KEEPING_ROWS
 SCRIPT = Path(__file__).parents[2] / "scripts" / "simulate"
 EVERY_FAULT = (
     ("crash-on-send", "doubt", "clock-step", "reload", "backup"),
-    ("failback", "change-custodian", "custodian-away", "crash", "midnight"),
+    ("failback", "change-custodian", "custodian-away", "crash", "midnight", "change-ssi"),
     ("archive", "lose-files", "restore", "partition", "takeover"),
 )
 

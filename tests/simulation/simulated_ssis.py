@@ -1,0 +1,44 @@
+"""Changes of the broker's SSI during a simulation. Each gives it the next safekeeping account."""
+
+import re
+import sqlite3
+from contextlib import closing
+from datetime import date
+from functools import partial
+from random import Random
+
+from complete_ssis import OWN_SIDES, PLACE, queue_approved
+from network_setup import BROKER
+from simulated_custodians import Instruction
+from simulated_network import SimulatedNetwork, wait_for
+
+from canonical.settlement.standing_details import StandingDetail
+from node.consortium.network_state.replay import load_network_state
+from node.core.store.store import STORE_FILE
+
+
+async def change_ssi(network: SimulatedNetwork, chance: Random) -> None:
+    """Approve a new account at one of the broker's providers, again if a fault loses the approval."""
+    async with network.locks["SSIs"]:
+        network.broker_account += 1
+        account = f"B-{network.broker_account}"
+        own = OWN_SIDES[BROKER].model_copy(update={"account": account})
+        detail = StandingDetail(since=date(2020, 1, 1), place=PLACE, own=own)
+        while not _is_approved(network, account):
+            host = await network.await_active(chance.choice(network.list_providers(BROKER)))
+            with closing(sqlite3.connect(host.folder / STORE_FILE)) as connection, connection:
+                state = load_network_state(connection, host.network)
+                queue_approved(connection, state, BROKER, network.broker_account, details=(detail,))
+            network.story.add_fault("change-ssi", f"the broker's account becomes {account} at {host.name}")
+            await wait_for(partial(_is_approved, network, account), 40)
+
+
+def _is_approved(network: SimulatedNetwork, account: str) -> bool:
+    hosts = (host for host in network.hosts if host.is_up)
+    return any(account in row[0] for host in hosts for row in host.rows("SELECT detail FROM standing_detail"))
+
+
+def read_broker_account(instruction: Instruction) -> int:
+    """Return the number of the broker's account in either side's instruction; 0 if it has none."""
+    found = re.search(r"(?:SAFE//|<Id>)B-(\d+)", instruction.message.body)
+    return int(found[1]) if found else 0
