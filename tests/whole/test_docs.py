@@ -29,13 +29,16 @@ NO_COMMANDS = {"yakujo canonical 1"}  # what the layout's digests begin with
 SET_BY_THE_SESSION = (8, 9, 10, 34, 35, 49, 52, 56)
 
 
-def test_the_commands_page_is_their_help():
-    """Mend it with `.venv/bin/python scripts/command_docs.py`."""
-    script = "import sys; sys.path[:0] = ['scripts']; import command_docs as d; print(d.page(), end='')"
+@pytest.mark.parametrize(
+    ("name", "page"), [("command_docs", "commands.md"), ("settings_docs", "settings.md")]
+)
+def test_generated_pages_are_current(name: str, page: str):
+    """Write a page again with `.venv/bin/python scripts/NAME.py`."""
+    script = f"import sys; sys.path[:0] = ['scripts']; import {name} as d; print(d.page(), end='')"
     written = subprocess.run(
         [sys.executable, "-c", script], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    assert (REFERENCE / "commands.md").read_text(encoding="utf-8") == written.stdout
+    assert (REFERENCE / page).read_text(encoding="utf-8") == written.stdout
 
 
 def test_the_first_screen_has_one_line_for_each_command(monkeypatch: pytest.MonkeyPatch):
