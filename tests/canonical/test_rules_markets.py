@@ -106,7 +106,7 @@ def test_check_warns_where_tokyos_charges_would_reach_london(tmp_path: Path):
     )
     assert {place: text.partition(":")[0] for place, text in lint_rules(load_rules(path))} == {
         "rules.consumption_tax": "this tax is charged in every market",
-        "rules.commission.tariffs[1]": "its amounts count in any currency, as pounds or as yen",
+        "rules.commission.tariffs[1]": "its amounts apply in every currency, whether pounds or yen",
         "rules.fees[1]": "the rate is unusually high",
         "rules.fees[2]": "this fee is charged in every market",
     }

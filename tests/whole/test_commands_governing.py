@@ -88,7 +88,7 @@ def test_what_would_not_count_is_told_before_it_is_said(node: Daemon, tmp_path: 
     again = refused("admit", node.folder / "member.toml", node.folder)
     assert "it would have no effect: sp1 is already a member" in again
     assert "the last member cannot be removed" in refused("remove", "sp1", node.folder)
-    assert "'SP 1' cannot be an SP's name" in refused("remove", "SP 1", node.folder)
+    assert "'SP 1' cannot be a provider's name" in refused("remove", "SP 1", node.folder)
     assert "sp9 is not a member" in refused("remove", "sp9", node.folder)
     (tmp_path / "none.json").write_text("{}")
     assert "is not an institution's statement" in refused("submit", tmp_path / "none.json", node.folder)
@@ -118,7 +118,7 @@ def test_an_institution_speaks_by_its_statements(node: Daemon, tmp_path: Path):
     other = tmp_path / "other.json"
     said("revoke", identity(node, MANAGER), "sp1", *signing(node, MANAGER, other))
     altered.write_text(other.read_text().replace("sp1", "sp2"))
-    assert "not signed by the institution's identity key" in refused("submit", altered, node.folder)
+    assert "not signed by the firm's identity key" in refused("submit", altered, node.folder)
 
 
 def test_an_institution_may_change_its_identity(node: Daemon, tmp_path: Path):
@@ -130,7 +130,7 @@ def test_an_institution_may_change_its_identity(node: Daemon, tmp_path: Path):
     assert "in effect" in said("submit", statement, node.folder)
     late = tmp_path / "late.json"
     said("keys", "shred", identity(node, BROKER), LONG_AGO, *signing(node, BROKER, late))
-    assert "not signed by the institution's identity key" in refused("submit", late, node.folder)
+    assert "not signed by the firm's identity key" in refused("submit", late, node.folder)
     wrong = refused("replace-identity", heir, identity(node, MANAGER), *signing(node, BROKER, tmp_path / "x"))
     assert f"the new identity belongs to {MANAGER}" in wrong
 
@@ -138,9 +138,9 @@ def test_an_institution_may_change_its_identity(node: Daemon, tmp_path: Path):
 def test_a_day_is_destroyed_once_it_is_over(node: Daemon, tmp_path: Path):
     early, good = tmp_path / "early.json", tmp_path / "good.json"
     said("keys", "shred", identity(node, MANAGER), "2100-01-05", *signing(node, MANAGER, early))
-    assert "only a day that is over can be destroyed" in refused("submit", early, node.folder)
+    assert "only a past day can be destroyed" in refused("submit", early, node.folder)
     said("keys", "shred", identity(node, MANAGER), LONG_AGO, *signing(node, MANAGER, good))
-    assert f"{MANAGER} has its day {LONG_AGO} destroyed" in said("submit", good, node.folder)
+    assert f"{MANAGER} orders the destruction of its data of {LONG_AGO}" in said("submit", good, node.folder)
 
 
 def test_a_reader_is_granted_days(node: Daemon, tmp_path: Path):

@@ -49,5 +49,7 @@ async def test_streams_of_two_generations_are_never_beside_one_another(tmp_path:
 
 async def test_a_lost_stream_is_not_made_anew_by_who_has_read_it(tmp_path: Path):
     async with EmbeddedServer(single_settings(tmp_path)) as server:
-        with pytest.raises(LedgerUnsafeError, match="If most of the servers have lost their data for good"):
+        with pytest.raises(
+            LedgerUnsafeError, match="If most of the servers have lost their data permanently"
+        ):
             await later(server, create=False).__aenter__()

@@ -95,7 +95,7 @@ def follow(consortium: Consortium) -> None:
 def admit(consortium: Consortium) -> None:
     card = consortium.folder("sp4") / "member.toml"
     again = yakujo("admit", card, consortium.folder("sp1"))
-    assert (again.returncode, "sp1 has said so already" in again.stderr) == (2, True)
+    assert (again.returncode, "sp1 has already approved this proposal" in again.stderr) == (2, True)
     assert consortium.told("admit", card, consortium.folder("sp2"))["in_effect"]
     until(lambda: "sp4" in members(consortium, "sp4"))
 

@@ -176,7 +176,8 @@ async def test_who_has_not_read_its_own_blocks_publishes_nothing(tmp_path: Path)
         assert await before.append(b"first", "sp1-1", 0) == 1
         assert await other.append(b"another's", "sp2-1", 0) == 2
         with pytest.raises(
-            LedgerUnavailableError, match="block of this node's at sequence 1, it has read as far"
+            LedgerUnavailableError,
+            match="block from this node at sequence 1, but the node has read only up to",
         ):
             await now.append(b"first again", "sp1-1-x", 0)
         assert await now.append(b"second", "sp1-2", 1) == 3  # what others have said since is no hindrance
@@ -254,7 +255,7 @@ async def test_a_gap_is_named(tmp_path: Path) -> None:
         with pytest.raises(LedgerGapError, match="expected sequence 2, saw 3"):
             await feed.next()
         holes = await check_monitoring(server.monitoring, STREAM)
-        assert ["has holes" in str(finding) for finding in holes] == [True]
+        assert ["has gaps" in str(finding) for finding in holes] == [True]
 
 
 async def test_a_ledger_that_has_been_rewound_is_refused(

@@ -102,7 +102,7 @@ async def test_without_a_quorum_the_wait_ends_and_says_why(tmp_path: Path) -> No
 async def test_settings_that_waiting_never_mends_are_refused_at_once(tmp_path: Path) -> None:
     """Three replicas on one lone server, and a ledger that has vanished, are told as what they are."""
     async with EmbeddedServer(single_settings(tmp_path)) as server:
-        with pytest.raises(LedgerUnsafeError, match="cannot be made"):
+        with pytest.raises(LedgerUnsafeError, match="cannot be created"):
             await ledger_on(server, replicas=3).__aenter__()
         with pytest.raises(LedgerUnsafeError, match="the stream was deleted or lost"):
             await ledger_on(server, create=False).__aenter__()

@@ -25,7 +25,7 @@ from node.trials.demo.scenario_builder import build_scenario
 ALL = ("sp1", "sp2", "sp3")
 BLOCKS = 60
 GIVEN_UP_SECONDS = 60.0
-REASONS = ("yakujo rebuild", "its directory is lost")  # the node says so, or the guard of its own server
+REASONS = ("yakujo rebuild", "its folder is lost")  # the node says so, or the guard of its own server
 
 pytestmark = pytest.mark.timeout(400)
 
@@ -66,7 +66,7 @@ def test_an_archive_that_is_lost_too_comes_back(tmp_path: Path):
         trade(consortium, 1)
         level(consortium, *ALL)
         refused = yakujo("rebuild", folders[0])
-        assert (refused.returncode, "a node is running already" in refused.stderr) == (2, True)
+        assert (refused.returncode, "a node is already running" in refused.stderr) == (2, True)
         for sp in ALL:
             consortium.daemons[sp].end()
         lose(*folders[:2])

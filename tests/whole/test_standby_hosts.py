@@ -177,8 +177,10 @@ def test_there_is_no_takeover_while_a_member_runs_an_earlier_release(tmp_path: P
             stack.callback(daemon.end)
         for daemon in members:
             daemon.wait_until_it_runs()
-        until(lambda: "sp3 has no release yet that knows takeover" in refusal("propose", "takeover", sp1))
-        assert "sp3 has no release yet that knows takeover" in refusal("propose", "takeover", sp2)
+        until(
+            lambda: "sp3 runs a release that does not support takeover" in refusal("propose", "takeover", sp1)
+        )
+        assert "sp3 runs a release that does not support takeover" in refusal("propose", "takeover", sp2)
         until(lambda: "yakujo propose takeover" in refusal("takeover", standby))
 
         def roots() -> set[str]:

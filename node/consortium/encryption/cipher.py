@@ -99,7 +99,7 @@ class DaySecret:
         if not len(self.value) == len(self.network) == len(self.previous) == SECRET_BYTES:
             raise ValueError("a day secret, a network id and a key id have 32 bytes each")
         if not len(self.broker) == len(self.investor) == LEI_CHARACTERS:
-            raise ValueError("a party of a relationship is named by an LEI of 20 characters")
+            raise ValueError("each party to a relationship must have an LEI of 20 characters")
         relationship: list[cbor.Item] = [self.network, self.broker, self.investor, self.day.isoformat()]
         committed = cbor.encode([_COMMITMENT_LABEL, *relationship, self.previous, self.acts, self.value])
         object.__setattr__(self, "key_id", hashlib.sha256(committed).digest())
@@ -189,7 +189,7 @@ def check_suite(suite: int) -> None:
     """Raise UnknownSuiteError if this release does not know the encryption suite."""
     if suite != SUITE:
         raise UnknownSuiteError(
-            f"this release does not know the encryption suite {suite}: install a newer version"
+            f"this release does not support the encryption suite {suite}: install a newer release"
         )
 
 
@@ -207,7 +207,7 @@ def unpad(padded: bytes) -> bytes:
     """Remove ISO/IEC 7816-4 padding. Raises BadCiphertextError if there is none."""
     plaintext = padded.rstrip(b"\x00")
     if plaintext[-1:] != b"\x80":
-        raise BadCiphertextError("the padding is broken")
+        raise BadCiphertextError("the entry's padding is invalid")
     return plaintext[:-1]
 
 
@@ -267,7 +267,9 @@ def encrypt_entry(
     random_bytes: replaced only in tests. An entry id must never repeat under one secret.
     """
     if len(plaintext) > PLAINTEXT_BYTES_MAX:
-        raise EncryptionError(f"a message has at most {PLAINTEXT_BYTES_MAX} bytes, this one {len(plaintext)}")
+        raise EncryptionError(
+            f"a message may have at most {PLAINTEXT_BYTES_MAX} bytes, but this one has {len(plaintext)}"
+        )
     entry_id = random_bytes(ENTRY_ID_BYTES)
     header = _message_header(secret, entry_id, sp, kind)
     box = encrypt_padded(secret.message_key(entry_id), plaintext, header)
@@ -278,17 +280,17 @@ def decrypt_entry(entry: SealedEntry, secret: DaySecret, sp: str) -> bytes:
     """Decrypt an entry from a block of `sp`. Raises BadCiphertextError if it was altered or moved."""
     check_suite(entry.suite)
     if not hmac.compare_digest(entry.key_id, secret.key_id):
-        raise BadCiphertextError("the entry was sealed under another secret")
+        raise BadCiphertextError("the entry was encrypted with a different secret")
     header = _message_header(secret, entry.entry_id, sp, entry.kind)
     try:
         filled = decrypt_padded(secret.message_key(entry.entry_id), entry.box, header)
     except (InvalidTag, ValueError) as error:
         raise BadCiphertextError(
-            "the entry was altered, or put into another SP's block or network"
+            "the entry was altered, or put into another provider's block or network"
         ) from error
     plaintext = unpad(filled)
     if len(filled) != size_class(len(plaintext) + 1):
-        raise BadCiphertextError("the entry is not of the size class that its length asks for")
+        raise BadCiphertextError("the entry's size class does not match its length")
     return plaintext
 
 
@@ -323,10 +325,12 @@ def _committed_secret(plaintext: bytes, entry: KeyEntry | GrantEntry, network: b
         on = datetime.date.fromisoformat(day)
         secret = DaySecret(network, broker, investor, on, value, previous, acts)
     except ValueError as error:
-        raise BadCiphertextError("a key box holds no day secret: its maker is broken or malicious") from error
+        raise BadCiphertextError(
+            "a key box holds no day secret: the node that created it is faulty or malicious"
+        ) from error
     if not hmac.compare_digest(secret.key_id, entry.key_id) or secret.day != entry.day:
         raise BadCiphertextError(
-            "a key box has another secret than its entry names: do not trust the member that made it"
+            "the secret in a key box does not match its ledger entry: do not trust the member that created it"
         )
     return secret
 
@@ -335,7 +339,7 @@ def _box_parts(item: object) -> tuple[str, str, str, bytes, int, bytes]:
     match item:
         case [str(broker), str(investor), str(day), bytes(previous), int(acts), bytes(value)] if acts >= 0:
             return broker, investor, day, previous, acts, value
-    raise ValueError("not a broker, an investor, a day, a key id, a number of acts and a secret")
+    raise ValueError("expected a broker, an asset manager, a day, a key id, a number of acts and a secret")
 
 
 def _message_header(secret: DaySecret, entry_id: bytes, sp: str, kind: EntryKind) -> bytes:

@@ -240,7 +240,7 @@ class DaySecrets:
         if not self._register.is_relationship(*relationship):
             raise BadCiphertextError("a day secret names a relationship that this network does not have")
         if not self._register.served_by(sp) & set(relationship):
-            raise BadCiphertextError(f"{sp} made a day secret for two institutions, but it acts for neither")
+            raise BadCiphertextError(f"{sp} made a day secret for two firms, but it acts for neither")
 
     def _is_abandoned(self, secret: DaySecret, position: int) -> bool:
         """Return whether the operator has given up a secret that one party could not read."""

@@ -162,7 +162,9 @@ def _committed(entry: DocumentEntry, network: bytes, key: bytes) -> PrivateDocum
         said = cbor.decode(unpad(decrypt_padded(key, entry.box, header)))
         document = _document(network, said, key)
     except (InvalidTag, ValueError, EncryptionError) as error:
-        raise BadCiphertextError("a document was altered: its maker is broken or malicious") from error
+        raise BadCiphertextError(
+            "a document was altered: the node that created it is faulty or malicious"
+        ) from error
     if not hmac.compare_digest(document.id, entry.document_id):
         raise BadCiphertextError("a document does not match its id: do not trust the member that made it")
     return document
@@ -172,12 +174,14 @@ def _document(network: bytes, said: object, key: bytes) -> PrivateDocument:
     match said:
         case [str(broker), str(investor), str(about), bytes(text)]:
             return PrivateDocument(network, broker, investor, DocumentKind(about), text, key)
-    raise ValueError("not a broker, an investor, what it is about and a text")
+    raise ValueError("expected a broker, an asset manager, a subject and a text")
 
 
 def _checked(document: PrivateDocument) -> PrivateDocument:
     if not 1 <= len(document.text) <= TEXT_BYTES_MAX:
-        raise ValueError(f"a document has 1 to {TEXT_BYTES_MAX} bytes, this one {len(document.text)}")
+        raise ValueError(
+            f"a document must have 1 to {TEXT_BYTES_MAX} bytes, but this one has {len(document.text)}"
+        )
     return document
 
 

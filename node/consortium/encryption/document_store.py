@@ -63,7 +63,7 @@ class DocumentStore:
         sides = (document.broker, document.investor)
         is_known = is_internal_document(document) or self._register.is_relationship(*sides)
         if not is_known or not self._register.served_by(sp) & set(sides):
-            raise BadCiphertextError(f"{sp} sent a document of two institutions, but it acts for neither")
+            raise BadCiphertextError(f"{sp} sent a document of two firms, but it acts for neither")
         if document.about is not DocumentKind.FUNDS:  # no grant needs it: later readers get a new list
             store_document(connection, entry.document_id, encode_entry(entry), position)
         self._learn(document)
@@ -74,9 +74,7 @@ class DocumentStore:
         if rules is not None:
             self._register.agreed.add_document(document.id.hex(), rules)
         elif document.about is DocumentKind.RULES:
-            log.warning(
-                "this release cannot read a rules document: install a newer one", document=document.id.hex()
-            )
+            log.warning("rules_document_needs_newer_release", document=document.id.hex())
 
 
 def is_internal_document(document: PrivateDocument) -> bool:

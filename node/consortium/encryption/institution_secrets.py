@@ -45,7 +45,7 @@ class InstitutionSecrets:
             return
         lei = secret.broker
         if secret.investor != lei or self._register.delegation(lei, sp, position) is None:
-            raise BadCiphertextError(f"{sp} made a secret for an institution that it does not act for")
+            raise BadCiphertextError(f"{sp} made a secret for a firm that it does not act for")
         if secret.day in self._register.shredded.get(lei, ()):
             return
         row = (secret.key_id, encode_entry(entry), position, lei, secret.day.isoformat())

@@ -72,9 +72,9 @@ class NatsServerSettings:
 def settings_problems(settings: NatsServerSettings) -> Iterator[str]:
     """Yield a sentence for each setting that cannot be written safely into a nats-server configuration."""
     if not (_NAME.fullmatch(settings.name) and _NAME.fullmatch(settings.cluster)):
-        yield "names of server and cluster are letters, digits, _ and -, at most 64"
+        yield "server and cluster names must be at most 64 letters, digits, _ and -"
     if settings.routes and not _SECRET.fullmatch(settings.cluster_secret):
-        yield "the cluster secret is 16 to 128 letters, digits, _ and -"
+        yield "the cluster secret must be 16 to 128 letters, digits, _ and -"
     for route in settings.routes:
         if not ADDRESS.fullmatch(route):
             yield f"the route {route!r} is not host:port"

@@ -91,12 +91,12 @@ class BlockFeed:
             await self._client.publish(answer)
         last = headers.get("Nats-Last-Consumer")
         if last is not None and int(last) != self._delivered:
-            raise FeedLostError("messages were lost on the way")
+            raise FeedLostError("messages were lost in transit")
 
     def _count(self, message: Msg) -> None:
         sequence = message.metadata.sequence
         if sequence.consumer != self._delivered + 1:
-            raise FeedLostError("messages were lost on the way")
+            raise FeedLostError("messages were lost in transit")
         if sequence.stream != self._sequence + 1:
             raise LedgerGapError(self._sequence + 1, sequence.stream)
         self._delivered = sequence.consumer

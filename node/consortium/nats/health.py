@@ -67,10 +67,10 @@ def find_copy_damage(copy: StreamCopy, first: int = FIRST_SEQUENCE) -> str | Non
     A copy that merely ends early is not damaged: the server gets the rest from its peers.
     """
     if copy.lost:
-        return f"the server has lost {copy.lost} blocks that it can name"
+        return f"the server reports {copy.lost} lost blocks"
     missing = max(0, copy.last - first + 1) - copy.messages
     if copy.deleted or missing:
-        return f"{max(copy.deleted, abs(missing))} of {copy.last} blocks are not there"
+        return f"{max(copy.deleted, abs(missing))} of {copy.last} blocks are missing"
     if copy.messages and copy.first != first:
         return f"the first block has sequence {copy.first}, not {first}"
     return None
@@ -85,7 +85,7 @@ def find_health_error(health: Mapping[str, Any]) -> str | None:
     """Return the error in a nats-server's /healthz response; None if it is healthy."""
     if health.get("status") == "ok":
         return None
-    return str(health.get("error") or health.get("status") or "the health check says nothing")
+    return str(health.get("error") or health.get("status") or "the health check gives no reason")
 
 
 def mentions_corruption(text: str) -> bool:

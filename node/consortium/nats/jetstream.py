@@ -150,7 +150,7 @@ class JetStreamLedger:
                     pause = RECONNECT_SECONDS
                     yield after, block
             except (FeedLostError, LedgerUnavailableError) as error:
-                log.info("reading the ledger resumes", after=after, reason=str(error))
+                log.info("ledger_reading_resumed", after=after, reason=str(error))
             finally:
                 if feed is not None:
                     self._feeds.discard(feed)
@@ -239,7 +239,7 @@ class JetStreamLedger:
         if any(finding.refuse for finding in findings):
             raise LedgerUnsafeError(findings)
         for finding in findings:
-            log.warning("the ledger could not be checked in full", finding=str(finding))
+            log.warning("ledger_check_incomplete", finding=str(finding))
 
     async def _ensure_stream(self) -> None:
         """Create the stream if it is absent. Safe when several nodes do so at once."""
@@ -261,7 +261,7 @@ class JetStreamLedger:
         except JetStreamApiError as error:
             if error.code in _NEVER_BY_WAITING:
                 raise LedgerUnsafeError(
-                    [LedgerFinding(f"the stream {name} cannot be made: {error}")]
+                    [LedgerFinding(f"the stream {name} cannot be created: {error}")]
                 ) from error
             if (
                 error.code != _STREAM_NAME_IN_USE
@@ -345,12 +345,12 @@ class JetStreamLedger:
         """Remember the client's latest connection error, to report if connecting fails."""
         if self._trouble != describe_nats_error(error):
             self._trouble = describe_nats_error(error)
-            log.info("trouble with the connection to the ledger", reason=self._trouble)
+            log.info("ledger_connection_error", reason=self._trouble)
 
 
 def _log_waiting(state: RetryCallState) -> None:
     reason = state.outcome.exception() if state.outcome else None
-    log.info("waiting for the ledger", seconds=round(state.seconds_since_start or 0, 1), reason=str(reason))
+    log.info("waiting_for_ledger", seconds=round(state.seconds_since_start or 0, 1), reason=str(reason))
 
 
 def describe_nats_error(error: BaseException) -> str:
@@ -382,7 +382,10 @@ class PublishFence:
             return {}
         last = await self._last()
         if last > read:
-            text = f"the ledger has a block of this node's at sequence {last}, it has read as far as {read}"
+            text = (
+                f"the ledger has a block from this node at sequence {last},"
+                f" but the node has read only up to {read}"
+            )
             raise LedgerUnavailableError(text)
         return {"Nats-Expected-Last-Subject-Sequence": str(last)}
 

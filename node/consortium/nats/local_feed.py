@@ -34,7 +34,7 @@ async def open_local_feed(client: Client, stream: str, after: int, api: JetStrea
     if not holds_stream(await api(f"STREAM.INFO.{stream}", {}), here):
         feed, server = await _create_feed(client, stream, after, api)
         log.info(
-            "this node's own server has no copy of the ledger: it reads from another member's server",
+            "reading_remote_server_without_local_replica",
             server=server,
         )
         return feed
@@ -47,8 +47,8 @@ async def open_local_feed(client: Client, stream: str, after: int, api: JetStrea
             await api(f"CONSUMER.DELETE.{feed.path}", {})
     feed, server = await _create_feed(client, stream, after, api)
     if server != here:
-        log.info("this node reads from another member's server for now", server=server)
-        why = f"it was the server of {server} that served it"
+        log.info("reading_remote_server_temporarily", server=server)
+        why = f"the server of {server} answered instead"
         asyncio.get_running_loop().call_later(AGAIN_SECONDS, feed.interrupt, why)
     return feed
 

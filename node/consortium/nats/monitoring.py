@@ -25,7 +25,7 @@ async def fetch_monitoring(url: str, path: str) -> dict[str, Any]:
 
 def _fetched(url: str) -> dict[str, Any]:
     if not url.startswith(("http://", "https://")):
-        raise ValueError("a monitoring URL begins with http:// or https://")
+        raise ValueError("a monitoring URL must begin with http:// or https://")
     try:
         with _DIRECT.open(url, timeout=MONITORING_SECONDS) as answer:
             text = answer.read(MONITORING_BYTES_MAX)

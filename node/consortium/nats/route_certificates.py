@@ -114,13 +114,16 @@ def route_file_fault(server: NatsServerSettings) -> str | None:
     if not path.exists():
         return None
     if path.stat().st_mode & 0o077:
-        return f"{path} is open to others: `chmod 600 {path}`, and let the members vote for a new signing key"
-    again = "start the node again, which makes a new one"
+        return (
+            f"{path} is accessible to other users: run `chmod 600 {path}`,"
+            " and have the members vote for a new signing key"
+        )
+    again = "restart the node to create a new one"
     ends = read_certificate_expiry(path)
     if ends is None:
-        return f"{path} holds no certificate with its key: {again}"
+        return f"{path} does not contain a certificate and its key: {again}"
     if ends < current_time():
-        return f"the certificate in {path} ended on {ends.date()}: {again}"
+        return f"the certificate in {path} expired on {ends.date()}: {again}"
     return None
 
 

@@ -17,12 +17,12 @@ _LINE = re.compile(
 _START = "[INF] Starting nats-server"
 _NOT_NAMED = "its certificate does not name this address: its node.toml must have it in routes"
 _WHY = {
-    "Authorization Violation": "it has another cluster secret: all members need the same file",
-    "first record does not look like": "its connections are in clear: give both nodes the same route_tls",
+    "Authorization Violation": "it has a different cluster secret: all members need the same file",
+    "first record does not look like": "its connections are unencrypted: give both nodes the same route_tls",
     "unknown authority": "its key is not the one that the members have voted for, as far as this node knows",
     "wanted to match": _NOT_NAMED,
     "certificate is valid for": _NOT_NAMED,
-    "not yet valid": "its certificate does not hold at this time: compare the clocks of both machines",
+    "not yet valid": "its certificate is not valid at this time: compare the clocks of both machines",
 }
 
 

@@ -176,7 +176,7 @@ class EmbeddedServer:
             pause = RESTART_SECONDS_MIN if lived >= SETTLED_SECONDS or not self._open.is_set() else pause
             if self._open.is_set():
                 last = process.last_log_line()
-                log.warning("nats-server ended and is started again", lived_seconds=round(lived), last=last)
+                log.warning("nats_server_restarting", lived_seconds=round(lived), last=last)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, RESTART_SECONDS_MAX)
             await self._open.wait()
@@ -185,7 +185,7 @@ class EmbeddedServer:
                 await self._start(process)
             except (LedgerError, NatsServerError, OSError) as error:
                 self.trouble = str(error)
-                log.error("nats-server does not start", reason=self.trouble)  # noqa: TRY400 - no traceback needed
+                log.error("nats_server_start_failed", reason=self.trouble)  # noqa: TRY400 - no traceback needed
                 await process.stop()
 
     async def _start(self, process: NatsProcess) -> None:

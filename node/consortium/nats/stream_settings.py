@@ -17,7 +17,7 @@ from node.core.ledger.ledger import LedgerFinding
 DUPLICATE_WINDOW_SECONDS = 120
 GROWN_REPLICAS = 3  # of a stream that was founded with one, once the network has as many members
 
-REBUILD = "If most of the servers have lost their data for good, see `yakujo rebuild`"
+REBUILD = "If most of the servers have lost their data permanently, see `yakujo rebuild`"
 _MEND = "edit the stream, or create it again while it is empty"
 
 # Settings outside `stream_config` that could remove, change or inject blocks.
@@ -112,8 +112,8 @@ def report_foreign_streams(names: Iterable[str]) -> tuple[LedgerFinding, ...]:
     """Return a finding for each non-ledger stream on this node's server, which any member can create."""
     return tuple(
         LedgerFinding(
-            f"the server also keeps the stream {name}, which is not the ledger's and takes room on the disk: "
-            f"ask the other members who made it, and delete it with `nats stream rm {name}`"
+            f"the server also keeps the stream {name}, which is not the ledger's and uses disk space: ask"
+            f" the other members who created it, and delete it with `nats stream rm {name}`"
         )
         for name in names
     )
@@ -165,7 +165,7 @@ def check_stream_holes(jetstream: Mapping[str, Any], stream: str) -> tuple[Ledge
     found = find_copy_damage(copy) if copy else None
     if found is None:
         return ()
-    text = f"the server's copy of {stream} has holes ({found})"
+    text = f"the server's copy of {stream} has gaps ({found})"
     return (
         LedgerFinding(f"{text}. Stop the server, and let it resynchronise from the other members' servers"),
     )

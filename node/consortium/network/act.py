@@ -129,20 +129,22 @@ def encode_act(act: GovernanceAct) -> bytes:
     """Encode a governance act as canonical JSON. Raises ActInvalidError if it is too large."""
     raw = canonical_bytes(act)
     if len(raw) > ACT_BYTES_MAX:
-        raise ActInvalidError(f"an act has at most {ACT_BYTES_MAX} bytes")
+        raise ActInvalidError(f"a governance act may have at most {ACT_BYTES_MAX} bytes")
     return raw
 
 
 def decode_act(raw: bytes) -> GovernanceAct:
     """Decode a governance act. Raises ActInvalidError."""
     if len(raw) > ACT_BYTES_MAX:
-        raise ActInvalidError(f"an act has at most {ACT_BYTES_MAX} bytes")
+        raise ActInvalidError(f"a governance act may have at most {ACT_BYTES_MAX} bytes")
     try:
         return from_canonical_bytes(ACT, raw)
     except ValidationError as error:
         first = error.errors()[0]
         place = ".".join(map(str, first["loc"]))
-        raise ActInvalidError(f"not an act of this version: {place}: {first['msg']}") from error
+        raise ActInvalidError(
+            f"not a governance act that this release can read: {place}: {first['msg']}"
+        ) from error
     except ValueError as error:
         raise ActInvalidError(str(error)) from error
 

@@ -44,7 +44,7 @@ _NAMED_MAX: Final = 10
 _FREQUENCIES: Final = {1: "yearly", 2: "half-yearly", 4: "quarterly", 12: "monthly"}
 _LIST: Final = "list "
 _HAS_FUNDS: Final = " has funds "
-_NO_MORE: Final = ", no more "
+_NO_MORE: Final = ", and closes "
 
 
 def describe_act(act: Canonical) -> str:
@@ -105,7 +105,9 @@ def describe_deadlines(deadlines: NetworkDeadlines) -> str:
     """Describe when clients are reminded of open trades, and from which trade date on."""
     times = format_times(deadlines.remind_at)
     at_once = (
-        "; the other side is told at once when its message is missing" if deadlines.allege_at_once else ""
+        "; the counterparty is notified at once when its message is missing"
+        if deadlines.allege_at_once
+        else ""
     )
     told = f"clients are reminded of open trades at {times}" if times else "nobody is reminded"
     return f"{told}{at_once}, for trades from {deadlines.from_trade_date} on"
@@ -124,8 +126,8 @@ def _governing(act: Canonical) -> str:
         case WithdrawVote(proposal=digest):
             return f"withdraw the vote for {digest[:SHORT_DIGITS]}"
         case InstalledContracts(contracts=contracts):
-            return f"has installed {', '.join(map(short_contract, contracts)) or 'no contract'}"
-    raise AssertionError(f"{type(act).__name__} has no words")
+            return f"has installed {', '.join(map(short_contract, contracts)) or 'no matching version'}"
+    raise AssertionError(f"{type(act).__name__} has no description")
 
 
 def _statement(act: InstitutionStatement) -> str:
@@ -139,7 +141,7 @@ def _statement(act: InstitutionStatement) -> str:
         case ReplaceIdentity(identity_key=key):
             return f"{lei} signs with the identity {fingerprint(key)}"
         case DestroyDay(day=day):
-            return f"{lei} has its day {day} destroyed"
+            return f"{lei} orders the destruction of its data of {day}"
         case DeclareCodes(name=name):
             return f"{lei} is called {name}"
         case DeclareFunds():
@@ -166,7 +168,7 @@ def _joint(act: InstitutionStatement) -> str:
         case CorrectEntry():
             between = f"{act.broker} and {act.investor}"
             return f"{between} correct entry {act.position}: document {act.document[:SHORT_DIGITS]}"
-    raise AssertionError(f"{type(act).__name__} has no words")
+    raise AssertionError(f"{type(act).__name__} has no description")
 
 
 def short_contract(contract: str) -> str:
@@ -186,4 +188,4 @@ def fingerprint(key: str) -> str:
     try:
         return key_id(parse_signing_key(key)).hex()
     except PublicKeyInvalidError:
-        return "that is none"
+        return "(invalid)"

@@ -50,7 +50,7 @@ class Quorum(NamedTuple):
     def fault(self) -> str | None:
         """An error text if the quorum can never be reached, else None."""
         if self.part > self.of or (self.over and self.part == self.of):
-            return f"{self} of the members can never be reached"
+            return f"a quorum of {self} of the members can never be reached"
         return None
 
     def __str__(self) -> str:
@@ -119,7 +119,9 @@ class ActivateContract(Vote):
     @model_validator(mode="after")
     def _one_beginning(self) -> Self:
         if self.since is not None and self.notice is not None:
-            raise ValueError("a contract begins at a position or after a notice, not both")
+            raise ValueError(
+                "a matching version starts at a position or after a notice period: give only one"
+            )
         return self
 
 

@@ -12,7 +12,7 @@ from node.core.keys.node_keys import PublicKeyInvalidError, parse_encryption_key
 EntryNames: TypeAlias = Iterable[Sequence[tuple[str, str | None]]]
 """The identifying field names and values of each entry in a list."""
 
-_IN_WORDS: Mapping[Role, str] = {Role.BROKER: "a broker", Role.INVESTOR: "an investor"}
+_IN_WORDS: Mapping[Role, str] = {Role.BROKER: "a broker", Role.INVESTOR: "an asset manager"}
 
 
 def network_faults(network: Network, before: Network | None = None) -> Iterator[str]:
@@ -37,23 +37,31 @@ def founding_faults(network: Network) -> Iterator[str]:
     yield from network_faults(network)
     if network.markets and network.first_contract not in WITH_MARKETS:
         needed = min(WITH_MARKETS)
-        yield f'markets: {network.first_contract} knows none: write contract = "{needed}", or leave them out'
+        yield (
+            f'markets: {network.first_contract} does not support markets: write contract = "{needed}",'
+            " or leave them out"
+        )
     if network.first_contract in WITH_BONDS:
         return
     remedy = f'write contract = "{min(WITH_BONDS)}", or leave them out'
     for number, security in enumerate(network.securities):
         if security.has_newer_fields:
-            yield f"securities.{number}: {network.first_contract} knows no kinds or English names: {remedy}"
+            yield (
+                f"securities.{number}: {network.first_contract} does not support kinds or English names:"
+                f" {remedy}"
+            )
     for number, market in enumerate(network.markets):
         if market.has_cycles_by_kind:
-            yield f"markets.{number}.cycles: {network.first_contract} knows no cycles by kind: {remedy}"
+            yield (
+                f"markets.{number}.cycles: {network.first_contract} does not support cycles by kind: {remedy}"
+            )
 
 
 def _time_zone(network: Network) -> Iterator[str]:
     try:
         ZoneInfo(network.time_zone)
     except (ZoneInfoNotFoundError, ValueError, OSError):
-        yield f"time_zone: {network.time_zone} is not known here: give one such as Asia/Tokyo"
+        yield f"time_zone: {network.time_zone} is not a known time zone: give one such as Asia/Tokyo"
 
 
 def _members(network: Network) -> Iterator[str]:
@@ -127,7 +135,7 @@ def _funds(network: Network) -> Iterator[str]:
 
 def _party(place: str, known: Mapping[str, Institution], lei: str, role: Role) -> Iterator[str]:
     if lei not in known:
-        yield f"{place}: {lei} is not among the institutions"
+        yield f"{place}: {lei} is not a firm in this network"
     elif known[lei].role is not role:
         yield f"{place}: {lei} is {_IN_WORDS[known[lei].role]}, not {_IN_WORDS[role]}"
 
@@ -147,5 +155,5 @@ def _find_duplicates(place: str, entries: EntryNames) -> Iterator[str]:
             if value is None:
                 continue
             if (name, value) in seen:
-                yield f"{place}.{number}.{name}: {value} stands twice"
+                yield f"{place}.{number}.{name}: {value} appears twice"
             seen.add((name, value))

@@ -30,7 +30,7 @@ def signature_faults(network: Network) -> Iterator[str]:
         if member.sp not in signed:
             yield f"signatures: {member.sp} has not signed this network: see `yakujo sign`"
         elif not is_founding_signature(network, member.sp, signed[member.sp]):
-            yield f"signatures: that of {member.sp} is for another network: compare the networks' ids"
+            yield f"signatures: {member.sp} has signed another network: compare the networks' ids"
     if strange := sorted(set(signed) - {member.sp for member in network.members}):
         yield f"signatures: {strange[0]} is not a member"
 
@@ -53,7 +53,7 @@ def unsigned_delegations(network: Network) -> Iterator[str]:
             said = _delegation_bytes(network.name, institution.lei, delegation)
             if not verify_statement(institution.identity_key, said, delegation.signature):
                 place = f"institutions.{number}.delegations"
-                said_by = f"that to {delegation.sp} is not signed by {institution.name}"
+                said_by = f"the delegation to {delegation.sp} is not signed by {institution.name}"
                 yield f"{place}: {said_by}: see `yakujo delegate`"
 
 

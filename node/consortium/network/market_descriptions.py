@@ -37,12 +37,12 @@ def _unlike(market: Market) -> str:
     try:
         zone = ZoneInfo(market.time_zone)
     except (ZoneInfoNotFoundError, ValueError, OSError):
-        return " (which this machine does not know)"
+        return " (a time zone unknown to this machine)"
     for moment in sorted(_moments(market)):
         clock, known = market.on_its_clock(moment), moment.astimezone(zone)
         if clock.utcoffset() != known.utcoffset():
             shown = f"{clock:%H:%M} instead of {known:%H:%M} on {known:%Y-%m-%d}"
-            return f" (but it shows {shown}: do not approve it)"
+            return f" (but its UTC offsets give {shown}: do not approve it)"
     return ""
 
 

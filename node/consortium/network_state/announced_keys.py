@@ -26,7 +26,7 @@ class AnnouncedKeys:
     def announce(self, sp: str, delegation: bytes, day: datetime.date, public: bytes) -> None:
         """Record an SP's public key for one delegation and day. Raises ActRejectedError."""
         if self._delegations.get(delegation) != sp:
-            raise ActRejectedError(f"{sp} announces keys for an institution that it does not act for")
+            raise ActRejectedError(f"{sp} announces keys for a firm that it does not act for")
         text = base64.b64encode(public).decode()
         check_key(text, parse_encryption_key)
         self._day_keys.setdefault(delegation, {})[day] = text

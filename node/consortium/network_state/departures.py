@@ -23,7 +23,7 @@ class Departures:
         """End a relationship, or bring its end forward. Raises ActRejectedError."""
         sides = (act.broker, act.investor)
         if act.institution not in sides or sides not in network.first_rules:
-            raise ActRejectedError("only a side of an existing relationship can end it")
+            raise ActRejectedError("only a party to an existing relationship can end it")
         known = self.endings.get(sides)
         if known is not None and known.last_trade_date <= act.last_trade_date:
             text = f"the relationship already ends with trade date {known.last_trade_date}"

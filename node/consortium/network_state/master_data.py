@@ -35,10 +35,10 @@ def apply_master_data(network: Network, act: MasterAct) -> Network:
 def _of_act(fault: str) -> str:
     """Reword a network's error for the act's author, to whom its list indexes mean nothing."""
     place, _, text = fault.partition(": ")
-    value = text.removesuffix(" stands twice")
+    value = text.removesuffix(" appears twice")
     if value == text:
         return f"{place.rpartition('.')[2]}: {text}"
-    return f"{value} would stand twice, because another of the network's {place.partition('.')[0]} has it"
+    return f"{value} would appear twice among the network's {place.partition('.')[0]}"
 
 
 def apply_vote(network: Network, act: CommonAct | MembershipVote) -> Network:
@@ -54,7 +54,7 @@ def check_not_retroactive(act: Vote, day: datetime.date) -> None:
         case SetDeadlines(deadlines=dated) | SetMarket(market=dated):
             since = dated.from_trade_date
             if since <= day:
-                text = f"this is for trades from {since} on, and it is {day} already"
+                text = f"the change applies to trades from {since} on, but it is already {day}"
                 raise ActRejectedError(f"{text}: name a later day")
 
 
@@ -68,12 +68,12 @@ def _with_common(network: Network, act: CommonAct) -> Network:
             return copy_network(network, securities=tuple(listed.values()))
         case SetCalendar():
             if act.calendar in network.calendars:
-                raise ActRejectedError(f"calendar {act.calendar.name} says so already")
+                raise ActRejectedError(f"calendar {act.calendar.name} already has these days")
             named = {one.name: one for one in network.calendars} | {act.calendar.name: act.calendar}
             return copy_network(network, calendars=tuple(named.values()))
         case SetDeadlines():
             if act.deadlines in network.deadlines[-1:]:
-                raise ActRejectedError("the deadlines are these already")
+                raise ActRejectedError("these deadlines are already in force")
             return copy_network(network, deadlines=(*network.deadlines, act.deadlines))
         case SetMarket():
             return _with_market(network, act.market)
@@ -81,9 +81,9 @@ def _with_common(network: Network, act: CommonAct) -> Network:
 
 def _with_market(network: Network, market: Market) -> Network:
     if market in network.markets:
-        raise ActRejectedError(f"market {market.name} is so already")
+        raise ActRejectedError(f"market {market.name} already has these settings")
     if calendar_named(network.calendars, market.calendar) is None:
-        raise ActRejectedError(f"there is no calendar {market.calendar}: vote on that first")
+        raise ActRejectedError(f"there is no calendar {market.calendar}: vote on the calendar first")
     return copy_network(network, markets=(*network.markets, market))
 
 
@@ -105,7 +105,9 @@ def _with_institution(network: Network, act: AdmitInstitution) -> Network:
     if new.lei in network.by_lei:
         raise ActRejectedError(f"{new.lei} is in this network already")
     if new.delegations:
-        raise ActRejectedError("who acts for an institution it says itself, once it is in the network")
+        raise ActRejectedError(
+            "an admission cannot include delegations: the firm signs them after it is admitted"
+        )
     for one in act.relationships:
         if new.lei not in (one.broker, one.investor):
             raise ActRejectedError(f"{one.broker} and {one.investor}: not a relationship of {new.lei}")
@@ -117,19 +119,19 @@ def _with_institution(network: Network, act: AdmitInstitution) -> Network:
 
 def _with_relationship(network: Network, act: StartRelationship) -> Network:
     if act.institution not in (act.broker, act.investor):
-        raise ActRejectedError("only the two sides begin a relationship")
+        raise ActRejectedError("only its two firms can start a relationship")
     if (act.broker, act.investor) in network.first_rules:
-        raise ActRejectedError("the two confirm trades with one another already")
+        raise ActRejectedError("the two firms already have a relationship")
     new = Relationship(broker=act.broker, investor=act.investor)
     return copy_network(network, relationships=(*network.relationships, new))
 
 
 def _with_funds(network: Network, act: DeclareFunds) -> Network:
     if any(one.investor != act.institution for one in act.funds):
-        raise ActRejectedError("an institution states its own funds alone")
+        raise ActRejectedError("a firm can change only its own funds")
     own = {one.account: one for one in network.funds if one.investor == act.institution}
     if unknown := [account for account in act.closed if account not in own]:
-        raise ActRejectedError(f"{unknown[0].code} is none of its funds, and cannot be closed")
+        raise ActRejectedError(f"{unknown[0].code} is not one of the firm's funds, so it cannot be closed")
     stated: dict[Any, FundEntry] = {**own, **{one.account: one for one in act.funds}}
     kept = [one for account, one in stated.items() if account not in act.closed]
     others = [one for one in network.funds if one.investor != act.institution]

@@ -89,7 +89,7 @@ def _as_stated(
     if isinstance(act, Delegate):
         kept.append(_checked(act.delegation, is_member))
     elif len(kept) == len(institution.delegations):
-        raise ActRejectedError(f"{sp} does not act for this institution")
+        raise ActRejectedError(f"{sp} does not act for this firm")
     return institution.model_copy(update={"delegations": tuple(sorted(kept, key=lambda d: d.sp))})
 
 

@@ -65,7 +65,7 @@ class Proposals:
         found = self._open.get(name) or Proposal(name, act)
         is_complete = len({*found.said, who}) >= needed
         if who in found.said and not is_complete:
-            raise ActRejectedError(f"{who} has said so already")
+            raise ActRejectedError(f"{who} has already approved this proposal")
         if name not in self._open:
             self._open[name] = found
             self.all.append(found)
@@ -81,7 +81,7 @@ class Proposals:
         """Withdraw `who`'s support. Raises ActRejectedError if it gave none or the proposal is decided."""
         found = self._open.get(name)
         if found is None or who not in found.said:
-            raise ActRejectedError(f"{who} has said nothing that is pending and has this id")
+            raise ActRejectedError(f"{who} has not approved a pending proposal with this id")
         del found.said[who]
         if not found.said:
             del self._open[name]

@@ -135,4 +135,4 @@ def _words(raw: str) -> str:
     try:
         return describe_act(decode_act(raw.encode()))
     except ActInvalidError:
-        return "no act of this version"
+        return "an act that this release cannot read"

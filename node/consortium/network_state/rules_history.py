@@ -98,12 +98,12 @@ class RulesHistory:
         if (act.broker, act.investor) not in network.first_rules:
             raise ActRejectedError("this network has no such relationship")
         if act.institution not in (act.broker, act.investor):
-            raise ActRejectedError("only the two sides agree on their rules")
+            raise ActRejectedError("only the two firms of a relationship can agree on its rules")
         if act.version != (due := self.next_version(act.broker, act.investor)):
             raise ActRejectedError(f"these rules have version {act.version}; the next one is {due}")
         if act.from_trade_date <= day:
-            text = f"they are for trades from {act.from_trade_date} on, and it is {day} already"
-            raise ActRejectedError(f"{text}: rules hold for days to come")
+            text = f"the rules apply to trades from {act.from_trade_date} on, but it is already {day}"
+            raise ActRejectedError(f"{text}: choose a later from_trade_date")
 
     def agree(self, act: AgreeRules, position: int) -> None:
         """Record agreed rules, which apply to the entries after `position`."""

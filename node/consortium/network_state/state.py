@@ -340,11 +340,11 @@ class NetworkState:
         """Apply an institution's statement, and return whether it is in effect."""
         institution = self.now.by_lei.get(act.institution)
         if institution is None:
-            raise ActRejectedError("the institution is not in this network")
+            raise ActRejectedError("the firm is not in this network")
         if act.number != (expected := self.next_number(act.institution)):
             raise ActRejectedError(f"the statement has number {act.number}; the next one is {expected}")
         if not verify_statement(institution.identity_key, act.bytes_to_sign(self.id.hex()), act.signature):
-            raise ActRejectedError("not signed by the institution's identity key, or altered since")
+            raise ActRejectedError("not signed by the firm's identity key, or altered since")
         in_effect = self._dispatch_statement(institution, act, position, day)
         self.numbers[act.institution] = act.number
         return in_effect
@@ -392,9 +392,9 @@ class NetworkState:
         """Raise ActRejectedError where a correction is of nothing, or by somebody whom it does not bind."""
         sides = (act.broker, act.investor)
         if act.institution not in sides or not self.is_relationship(*sides):
-            raise ActRejectedError("only the two sides of a relationship correct what they have said")
+            raise ActRejectedError("only the two firms of a relationship can correct its ledger entries")
         if act.position >= position:
-            raise ActRejectedError("only what stands on the ledger already can be corrected")
+            raise ActRejectedError("only an entry that is already on the ledger can be corrected")
 
     def _apply_joint(self, act: AgreeRules | CorrectEntry | StartRelationship, position: int) -> bool:
         """Count one side's statement, and return whether both sides have now made it."""
@@ -415,7 +415,7 @@ class NetworkState:
 
     def _shred(self, act: DestroyDay, position: int, day: datetime.date) -> None:
         if act.day >= day:
-            raise ActRejectedError("only a day that is over can be destroyed")
+            raise ActRejectedError("only a past day can be destroyed")
         self.shredded[act.institution] = (*self.shredded.get(act.institution, ()), act.day)
         self._shredded_at.setdefault((act.institution, act.day), position)
 

@@ -34,15 +34,15 @@ def check_activation(
     """
     stopped = contracts.stopped_since
     if stopped is not None and (act.since is not None or act.notice):
-        text = f"contracts are stopped since position {stopped}: what is activated judges from there on"
+        text = f"matching has been stopped since position {stopped}: the next version applies from there"
         raise ActRejectedError(f"{text}, so name no position and no notice")
     members = [member.sp for member in network.members]
     without = [sp for sp in members if act.contract not in installed.get(sp, ())]
     if len(members) - len(without) < needed:
         have = len(members) - len(without)
         raise ActRejectedError(
-            f"{needed} members must have installed {short_contract(act.contract)}, and {have} have announced"
-            f" it: not yet {', '.join(without)}"
+            f"{needed} members must have installed {short_contract(act.contract)}, but only {have} have"
+            f" announced it: waiting for {', '.join(without)}"
         )
 
 
@@ -107,13 +107,15 @@ def check_releases(
     for member in network.members:
         names = {each.partition(":")[0] for each in installed.get(member.sp, ())}
         if not names & versions:
-            raise ActRejectedError(f"{member.sp} has no release yet that knows {feature}: wait until it has")
+            raise ActRejectedError(
+                f"{member.sp} runs a release that does not support {feature}: wait until it upgrades"
+            )
 
 
 def check_stop(contracts: ContractHistory) -> None:
     """Raise ActRejectedError if matching is already stopped."""
     if (stopped := contracts.stopped_since) is not None:
-        raise ActRejectedError(f"contracts are stopped since position {stopped} already")
+        raise ActRejectedError(f"matching has already been stopped since position {stopped}")
 
 
 def check_quorum(act: SetQuorum, quorums: Mapping[str, Quorum]) -> None:

@@ -251,7 +251,7 @@ def _explain_errors(path: Path) -> Iterator[None]:
         yield
     except sqlite3.OperationalError as error:
         is_busy = error.sqlite_errorcode == sqlite3.SQLITE_BUSY
-        cause = "another import is running: wait for its end" if is_busy else error
+        cause = "another import is running: wait for it to finish" if is_busy else error
         raise CrossReferenceError(f"{path}: {cause}") from error
     except sqlite3.DatabaseError as error:
         raise CrossReferenceError(f"{path}: {error}: delete it, and import your lists again") from error

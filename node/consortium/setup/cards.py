@@ -85,7 +85,7 @@ def link_card(folder: Path, sp: str) -> Path:
 def validate_sp_name(text: str) -> str:
     """Return `text` if it is a valid SP name, else raise SetupError."""
     if SP_NAME.fullmatch(text) is None:
-        raise SetupError(f"{text!r} cannot be an SP's name: use a-z, 0-9 and -, at most 32 characters")
+        raise SetupError(f"{text!r} cannot be a provider's name: use a-z, 0-9 and -, at most 32 characters")
     return text
 
 

@@ -26,7 +26,7 @@ def lock_data_folder(folder: Path) -> Iterator[IO[bytes]]:
     with (folder / LOCK_FILE).open("wb") as lock:
         os.fchmod(lock.fileno(), 0o600)
         if not any(_is_taken(lock) for _ in range(_LOOKS)):
-            raise SettingsError(f"a node is running already on {folder}: stop it first")
+            raise SettingsError(f"a node is already running on {folder}: stop it first")
         yield lock
 
 

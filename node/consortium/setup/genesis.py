@@ -52,9 +52,11 @@ def assemble_network(plan: Mapping[str, Any], cards: Iterable[MemberCard]) -> Ne
     try:
         network = Network.model_validate(made)
     except ValidationError as error:
-        raise SetupError(f"plan and cards do not fit: {format_first_error(error, Network)}") from error
+        raise SetupError(
+            f"the plan and the member cards do not match: {format_first_error(error, Network)}"
+        ) from error
     if fault := next(chain(founding_faults(network), unsigned_delegations(network)), None):
-        raise SetupError(f"plan and cards do not fit: {fault}")
+        raise SetupError(f"the plan and the member cards do not match: {fault}")
     missing = (find_version_problem(one.rules, network.first_contract) for one in network.relationships)
     if text := next(filter(None, missing), None):
         raise SetupError(f"plan: {text}")
@@ -135,7 +137,10 @@ def with_signature_file(network: Network, path: Path) -> Network:
     except ValueError as error:
         raise SetupError(f"{path} is not a founder's signature, as `yakujo sign` writes it") from error
     if signature.network != network.id.hex():
-        text = f"{path}: {signature.sp} has signed {signature.network}, this network is {network.id.hex()}"
+        text = (
+            f"{path}: {signature.sp} has signed network {signature.network},"
+            f" but this network is {network.id.hex()}"
+        )
         raise SetupError(f"{text}: compare plan and cards with {signature.sp}")
     return with_signature(network, signature.sp, signature.signature)
 

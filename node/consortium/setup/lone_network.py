@@ -49,7 +49,7 @@ class NewProvider:
 def found_alone(folder: Path, provider: NewProvider, name: str, time_zone: str) -> Network:
     """Create the node of a new network with one member and no institutions. Raises SetupError."""
     if (folder / NODE_FILE).exists() or (folder / "data").exists():
-        raise SetupError(f"{folder} has a node, which is not overwritten: choose another folder")
+        raise SetupError(f"{folder} already contains a node: choose another folder")
     settings = draft_settings(provider)
     card = ensure_keys(folder, provider)
     key = load_keys(folder / "keys", read_secret(provider.passphrase_file)).signing

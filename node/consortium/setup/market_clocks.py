@@ -44,7 +44,9 @@ def _zone(name: str) -> ZoneInfo:
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError) as error:
-        raise SetupError(f"time_zone: {name} is not known here: give one such as Europe/London") from error
+        raise SetupError(
+            f"time_zone: {name} is not a known time zone: give one such as Europe/London"
+        ) from error
 
 
 def _changes(zone: ZoneInfo, first_year: int) -> Iterator[ClockChange]:

@@ -26,7 +26,7 @@ Port = Annotated[int, Field(ge=1, le=65535)]
 PageAddress = Annotated[
     str,
     pattern_validator(
-        r"https?://[^/?#@\s]+", "write scheme, name and port alone, such as https://page.sp1.example"
+        r"https?://[^/?#@\s]+", "write only the scheme, host and port, such as https://page.sp1.example"
     ),
 ]
 HeaderName = Annotated[
@@ -129,7 +129,10 @@ class PageSettings(BaseModel):
     @model_validator(mode="after")
     def _has_a_name(self) -> "PageSettings":
         if self.host in EVERYWHERE and not self.addresses:
-            raise ValueError('addresses: say how browsers reach the page, as ["https://page.sp1.example"]')
+            raise ValueError(
+                "addresses: list the URLs at which browsers reach the page, such as"
+                ' ["https://page.sp1.example"]'
+            )
         return self
 
     def check_approvals(self, institutions: Container[str]) -> Iterator[str]:
@@ -137,6 +140,6 @@ class PageSettings(BaseModel):
         for lei in dict.fromkeys(rule.institution for rule in self.approvals):
             if lei not in institutions:
                 yield (
-                    f"[[page.approvals]]: institution: {lei} is not in this network, as far as this node "
-                    "knows, so the rule protects nobody: correct the LEI"
+                    f"[[page.approvals]]: institution: {lei} is not in this network, as far as this node"
+                    " knows, so the rule has no effect: correct the LEI"
                 )

@@ -13,7 +13,7 @@ _Entry = Annotated[
     str,
     pattern_validator(
         r"[A-Z]{2}[A-Z0-9]{0,10}|[0-9][A-Z0-9]{3,8}",
-        "write an ISIN, how ISINs begin, or a Japanese security code, such as JP1103551K72, JP1 or 7203",
+        "write an ISIN, an ISIN prefix, or a Japanese security code, such as JP1103551K72, JP1 or 7203",
     ),
 ]
 
@@ -29,7 +29,7 @@ class SecurityList(BaseModel):
     @model_validator(mode="after")
     def _each_once(self) -> "SecurityList":
         if twice := sorted({*self.face_amount} & {*self.units}):
-            raise ValueError(f"{twice[0]} stands under both face_amount and units: remove one of the two")
+            raise ValueError(f"{twice[0]} is listed under both face_amount and units: remove one of the two")
         return self
 
     @cached_property

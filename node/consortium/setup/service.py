@@ -35,7 +35,7 @@ def write_service_files(root: Path, folder: Path, user: str) -> list[Path]:
     for said in instead.values():
         if any(sign.isspace() or sign in "%\"'\\$" for sign in said):
             raise SettingsError(
-                f"{said}: systemd reads spaces and % \" ' \\ $ otherwise: choose another name"
+                f"{said}: spaces and % \" ' \\ $ have a special meaning in systemd units: choose another name"
             )
     written = []
     for name, place in PLACES.items():

@@ -44,7 +44,7 @@ from node.core.base.toml_files import WHOLE, explain_errors
 def _written_time(given: object) -> object:
     """Require HH:MM in a time string. A number means seconds after midnight; `yakujo check` warns."""
     if isinstance(given, str) and not re.fullmatch(r"([01]\d|2[0-3]):[0-5]\d.*", given):
-        raise ValueError('write a time of day with two digits each, such as "02:30"')
+        raise ValueError('write a time of day as HH:MM, such as "02:30"')
     return given
 
 
@@ -168,7 +168,9 @@ class ClientSettings(SettingsModel):
     def _fits_its_link(self) -> "ClientSettings":
         kind, link = self.format.kind, self.link
         if link.joins_answers and self.format.sends_alone:
-            raise ValueError(f"answers_together: in the format {kind} each answer is a file of its own")
+            raise ValueError(
+                f"answers_together: format {kind} needs a separate file for each answer: remove this setting"
+            )
         if link.carries and kind not in link.carries:
             raise ValueError(
                 f'link kind "{link.kind}" carries only format "{link.carries[0]}": set that format'
@@ -184,21 +186,21 @@ class ClientSettings(SettingsModel):
     @model_validator(mode="after")
     def _speaks_or_listens(self) -> "ClientSettings":
         if self.drop_copy and not (self.copies or self.result or self.instructions):
-            raise ValueError("a drop copy has [copies], a result or instructions: name what it gets")
+            raise ValueError("a drop copy needs [copies], result or instructions: add at least one")
         if self.staff and self.drop_copy:
-            raise ValueError("staff: a third party hears nothing of it: leave it out, or drop_copy")
+            raise ValueError("staff: this setting does not apply to a drop copy: remove staff or drop_copy")
         if self.result and not self.drop_copy:
-            raise ValueError("result: only who has drop_copy is told results with it; others get answers")
+            raise ValueError("result: this setting applies only to a drop copy: remove it, or set drop_copy")
         if self.funds and self.drop_copy != "agreed":
-            raise ValueError('funds: only who has drop_copy = "agreed" hears of some funds alone')
+            raise ValueError('funds: this filter needs drop_copy = "agreed": set that, or remove funds')
         if self.instructions and self.drop_copy != "agreed":
             raise ValueError('instructions: they follow from agreed trades, so set drop_copy = "agreed"')
         if (self.bic or self.securities.face_amount or self.securities.units) and not self.instructions:
-            subject = "bic: it" if self.bic else "securities: the list"
+            subject = "bic: this setting" if self.bic else "securities: the list"
             raise ValueError(f"{subject} belongs in the file of a custodian, which has instructions")
         if self.instructions and self.format.unmapped:
             text = 'give the custodian a format with mappings, such as "iso20022", "swift_mt" or "json"'
-            raise ValueError(f'instructions: format "{self.format.kind}" has none: {text}')
+            raise ValueError(f'instructions: format "{self.format.kind}" cannot carry them: {text}')
         if not self.drop_copy and not self.reads:
             raise ValueError("reads: name the messages that the client may send, in a table [reads]")
         return self
@@ -256,7 +258,7 @@ class WebhookSettings(SettingsModel):
     def _keeps_its_token(self) -> "WebhookSettings":
         is_open = self.url.startswith("http:") and urlsplit(self.url).hostname not in LOOPBACK
         if self.token_file is not None and is_open:
-            raise ValueError("token_file: others could read the token on its way: use an address with https")
+            raise ValueError("token_file: others could read the token in transit: use an address with https")
         return self
 
 
@@ -285,7 +287,7 @@ class MailSettings(SettingsModel):
         if bool(self.user) != (self.password_file is not None):
             raise ValueError("give both user and password_file, or neither")
         if self.user and self.security == "none" and self.host not in LOOPBACK:
-            raise ValueError('security: others could read the password on its way: use "starttls" or "tls"')
+            raise ValueError('security: others could read the password in transit: use "starttls" or "tls"')
         return self
 
 
@@ -335,7 +337,7 @@ class NodeSettings(SettingsModel):
     sp: Annotated[
         str,
         pattern_validator(
-            r"[a-z0-9][a-z0-9-]{0,31}", "write up to 32 small letters, digits and -, such as sp1"
+            r"[a-z0-9][a-z0-9-]{0,31}", "write up to 32 lowercase letters, digits and -, such as sp1"
         ),
     ]
     network_file: Path = Path("network.toml")
@@ -418,10 +420,10 @@ def load_without_clients(path: Path) -> NodeSettings:
     """Load only node.toml from `path`, ignoring the clients' files. Raises SettingsError."""
     path = path.absolute()
     if os.path.isdir(path.parent) and not os.path.lexists(path):  # noqa: PTH112 - it never raises
-        remedy = "Write the node's folder behind the command"
+        remedy = "Give the node's folder after the command"
         raise SettingsError(f"{path} cannot be read: there is no node in this folder. {remedy}")
     if os.path.isfile(path.parent):  # noqa: PTH113 - as above
-        raise SettingsError(f"{path.parent} is a file. Write the node's folder behind the command")
+        raise SettingsError(f"{path.parent} is a file. Give the node's folder after the command")
     settings = _load(path, NodeSettings, _tree(path))
     if settings.clients:
         raise SettingsError(f"{path}: clients: each client has its own file in {path.parent / 'clients'}")

@@ -9,7 +9,7 @@ from node.consortium.setup.page_settings import CLOSED
 from node.core.ledger.entry import HOST_NAME
 
 HostName = Annotated[
-    str, pattern_validator(HOST_NAME.pattern, "write up to 24 small letters, digits and -, such as osaka")
+    str, pattern_validator(HOST_NAME.pattern, "write up to 24 lowercase letters, digits and -, such as osaka")
 ]
 
 

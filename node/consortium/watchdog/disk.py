@@ -62,13 +62,16 @@ def find_space_shortage(space: DiskUsage, marks: DiskThresholds, *, is_low: bool
     where = f"the file system of {space.folder}"
     if space.free_bytes < low:
         return (
-            f"{where} has {format_megabytes(space.free_bytes)} free, "
-            f"{format_megabytes(low)} are needed: make room"
+            f"{where} has {format_megabytes(space.free_bytes)} free, but {format_megabytes(low)} are needed:"
+            " free disk space"
         )
     if space.used_percent >= percent and space.free_bytes < plenty:
-        return f"{where} is {space.used_percent} % full, messages are accepted below {percent} %: make room"
+        return (
+            f"{where} is {space.used_percent} % full, and messages are accepted only below {percent} %:"
+            " free disk space"
+        )
     if space.free_files is not None and space.free_files < _FREE_FILES_MIN:
-        return f"{where} can hold only {space.free_files} more files: make room"
+        return f"{where} can hold only {space.free_files} more files: free disk space"
     return None
 
 

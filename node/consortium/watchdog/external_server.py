@@ -87,7 +87,7 @@ class ExternalWatchdog:
         try:
             look = await poll_server(monitoring, self._settings.stream, self._settings.replicas)
         except (OSError, ValueError) as error:
-            self._report_unhealthy(f"its monitoring at {monitoring} does not answer: {error}", now)
+            self._report_unhealthy(f"the server's monitoring at {monitoring} does not answer: {error}", now)
             return
         self._report.looks += 1
         self._report.sequence = look.copy.last if look.copy is not None else None
@@ -98,14 +98,14 @@ class ExternalWatchdog:
         elif (damaged := look.damage or look.corruption) is not None:
             await self._fence(damaged, look)
         elif look.off:
-            text = "JetStream is off, as after a full disk: make room, and restart the server"
+            text = "JetStream is off, as after a full disk: free disk space, and restart the server"
             self._report.say(ServerCondition.NEEDS_A_PERSON, text)
         elif self._is_gone():
             self._report_unhealthy(describe_lost_stream(self._settings.stream), now)
         elif look.findings:
             self._report.say(ServerCondition.NEEDS_A_PERSON, "; ".join(map(str, look.findings)))
         elif look.illness is not None:
-            self._report_unhealthy(f"it is not well: {look.illness}", now)
+            self._report_unhealthy(f"the server is unhealthy: {look.illness}", now)
         else:
             self._ill.seconds(None, now)
             held = f"{look.copy.last} blocks, none missing" if look.copy is not None else "no copy here"
@@ -129,7 +129,7 @@ class ExternalWatchdog:
         try:
             process = await asyncio.create_subprocess_exec(*command, stdin=asyncio.subprocess.DEVNULL)
         except OSError as error:
-            log.error("the fence command cannot be run", command=command[0], reason=error.strerror)  # noqa: TRY400 - no traceback needed
+            log.error("fence_command_not_started", command=command[0], reason=error.strerror)  # noqa: TRY400 - no traceback needed
             return False
         try:
             async with asyncio.timeout(COMMAND_SECONDS):
@@ -138,7 +138,7 @@ class ExternalWatchdog:
             process.kill()
             code = await process.wait()
         if code:
-            log.error("the fence command has failed", command=command[0], exit_code=code)
+            log.error("fence_command_failed", command=command[0], exit_code=code)
         return code == 0
 
 

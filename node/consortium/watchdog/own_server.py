@@ -36,8 +36,8 @@ GROUP_SECONDS = 20.0  # a Raft group briefly has no node while it is created
 OFF_SECONDS = 60.0  # between two restarts of a server that switches JetStream off
 SWEEP_SECONDS = 24 * 3600.0
 NO_MAJORITY = (
-    "; all members' servers are connected. So one that counts is a former member's, or has lost its data: "
-    "rebuild the ledger's stream with the other members, see `yakujo rebuild`"
+    "; all members' servers are connected. A server that the majority needs belongs to a former member, or"
+    " has lost its data: rebuild the ledger's stream with the other members, see `yakujo rebuild`"
 )
 
 log = structlog.get_logger(__name__)
@@ -121,7 +121,7 @@ class EmbeddedWatchdog:
                 raise self._admission.hopeless
             has_replica = self.server.settings.has_replica
             if self.server.ready and not has_replica:
-                self._report.say(ServerCondition.WELL, "it only routes, and keeps no replica")
+                self._report.say(ServerCondition.WELL, "the server only routes, and keeps no replica")
             elif self.server.ready and loop.time() >= next_look:
                 await self._poll(loop.time())
                 is_quick = self._report.word in {ServerCondition.RESYNCHRONISING, ServerCondition.CHECKING}
@@ -159,14 +159,14 @@ class EmbeddedWatchdog:
         trouble = None if self.server.ready or self._disk.low is not None else self.server.trouble
         known = self._report.word not in {ServerCondition.WELL, ServerCondition.CHECKING}
         if self._down.seconds("down" if trouble else None, now) >= ILL_SECONDS and not known:
-            self._report.say(ServerCondition.NEEDS_A_PERSON, f"it does not start: {trouble}")
+            self._report.say(ServerCondition.NEEDS_A_PERSON, f"the server does not start: {trouble}")
 
     async def _poll(self, now: float) -> None:
         try:
             look = await poll_server(self.server.monitoring, self._settings.stream, self._settings.replicas)
         except (OSError, ValueError) as error:
             if self._silent.seconds("silent", now) >= SILENT_SECONDS:
-                await self._restart(f"its monitoring has not answered for a minute: {error}")
+                await self._restart(f"the server's monitoring has not answered for a minute: {error}")
             return
         self._silent.seconds(None, now)
         self._report.looks += 1
@@ -204,7 +204,7 @@ class EmbeddedWatchdog:
         for each in (self._silent, self._ill, self._behind, self._groupless):
             each.end()
         self._report.restarted += 1
-        log.warning("the watchdog restarts this node's nats-server", reason=why)
+        log.warning("watchdog_restarting_nats_server", reason=why)
         self._report.say(ServerCondition.CHECKING, f"restarted, because {why}")
         await self.server.fence()
         self.server.unfence()
@@ -214,7 +214,7 @@ class EmbeddedWatchdog:
         if self._disk.low is not None:
             self._report.say(
                 ServerCondition.CHECKING,
-                "JetStream is off because the disk is full. The server is restarted when there is room",
+                "JetStream is off because the disk is full. The server is restarted once you free disk space",
             )
         elif now - self._switched_on >= OFF_SECONDS or not self._switched_on:
             self._switched_on = now
@@ -236,7 +236,7 @@ class EmbeddedWatchdog:
             why = look.damage or look.illness or "the other members' servers send nothing"
             self._report.say(ServerCondition.NEEDS_A_PERSON, await self._stalled(last, target, why))
         else:
-            self._report.say(ServerCondition.RESYNCHRONISING, f"{last} of {target} blocks are back")
+            self._report.say(ServerCondition.RESYNCHRONISING, f"{last} of {target} blocks are recovered")
 
     async def _stalled(self, last: int, target: int, why: str) -> str:
         text = (
@@ -250,7 +250,7 @@ class EmbeddedWatchdog:
         """Return whether the copy has stalled while others advance; restart once, then resynchronise."""
         why = None
         if self._groupless.seconds("groupless" if look.is_groupless else None, now) >= GROUP_SECONDS:
-            why = f"it does not take part in Raft: {look.illness}"
+            why = f"it is not taking part in replication (Raft): {look.illness}"
         copy = look.copy
         led = copy is not None and copy.leader not in {"", self._own}
         behind = copy.last if copy is not None and led and copy.last < self._archived() else None
@@ -274,7 +274,7 @@ class EmbeddedWatchdog:
                 if together < ILL_SECONDS:
                     return  # servers that just came back are electing a leader
                 away = NO_MAJORITY
-            self._report.say(ServerCondition.NEEDS_A_PERSON, f"it is not well: {look.illness}{away}")
+            self._report.say(ServerCondition.NEEDS_A_PERSON, f"the server is unhealthy: {look.illness}{away}")
         elif look.illness is None:
             self._together.end()
             if look.copy is None or look.copy.last >= self._archived():

@@ -56,7 +56,7 @@ def find_resync_obstacle(
     missing = f"; not connected: {', '.join(away)}" if away else ""
     majority = replicas // 2 + 1
     if others.leader is None:
-        return f"the other members have no leader of the ledger{missing}"
+        return f"the other members' servers have not elected a leader{missing}"
     if others.messages != max(0, others.last - FIRST_SEQUENCE + 1):
         return f"the leading server, {others.leader}, has only {others.messages} of {others.last} blocks"
     if others.last < archived:

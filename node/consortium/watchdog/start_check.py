@@ -103,7 +103,9 @@ class StartCheck:
         if self._condemned is not None:
             await self._move_aside(self._condemned)
         elif self._report.target is None:
-            self._report.say(ServerCondition.CHECKING, "its store is whole; it joins the others")
+            self._report.say(
+                ServerCondition.CHECKING, "the server's store is intact; it is joining the cluster"
+            )
 
     def mark_damaged(self, verdict: StoreDamage) -> None:
         """Mark the store as unfit to start from. Raises LedgerDamagedError if it is the only replica."""
@@ -118,18 +120,23 @@ class StartCheck:
             self.hopeless = LedgerDamagedError(text)
             raise self.hopeless
         if not verdict.absent:
-            self._report.say(ServerCondition.FENCED, f"its copy of the ledger is damaged: {verdict.reason}")
+            self._report.say(
+                ServerCondition.FENCED, f"the server's copy of the ledger is damaged: {verdict.reason}"
+            )
         else:  # as on every new host
-            log.info("this host has no copy of the ledger", reason=verdict.reason)
-            self._report.say(ServerCondition.CHECKING, "it has no copy of the ledger, and asks the others")
+            log.info("local_ledger_copy_missing", reason=verdict.reason)
+            self._report.say(
+                ServerCondition.CHECKING,
+                "the server has no copy of the ledger, and is contacting the other members",
+            )
 
     async def _find_damage(self) -> StoreDamage | None:
         """Return the damage to the store; None if it is fit, or as new as the node."""
         archived = self._archived()
         if not self._store.exists:
-            lost = f"its directory is lost: there is no store, but this node has archived {archived} blocks"
+            lost = f"its folder is lost: there is no store, but this node has archived {archived} blocks"
             return StoreDamage(lost, whole=True, absent=True) if archived else None
-        self._report.say(ServerCondition.CHECKING, "its store is checked before it starts")
+        self._report.say(ServerCondition.CHECKING, "the server's store is being checked before it starts")
         is_enough = await self.verified.is_enough_for_start()
         found = await examine_store(self._settings, self._store, keep_index=is_enough)
         if found.corrupt is not None:
@@ -158,7 +165,8 @@ class StartCheck:
         self._report.target = target
         where = f". Its old data is in {moved}" if moved else ""
         text = (
-            f"it is getting the ledger back from the other members' servers, because {verdict.reason}{where}"
+            "the server is recovering the ledger from the other members' servers,"
+            f" because {verdict.reason}{where}"
         )
         self._report.say(ServerCondition.RESYNCHRONISING, text)
 
@@ -167,7 +175,7 @@ class StartCheck:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + PEERS_SECONDS
         while True:
-            why = "they could not be asked"
+            why = "the other members' servers could not be queried"
             try:
                 others = await query_peers(self._settings, self._store.stream)
                 members = {*self._members()} - {self._settings.name}
@@ -178,17 +186,17 @@ class StartCheck:
                     return others
                 why = found
             except (NatsServerError, OSError) as error:
-                why = f"they could not be asked: {error}"
+                why = f"the other members' servers could not be queried: {error}"
             if loop.time() >= deadline:
                 raise self._waiting(why)
-            log.info("waiting for the other members before resynchronising", reason=why)
+            log.info("resync_waiting_for_members", reason=why)
             await asyncio.sleep(PEERS_PAUSE_SECONDS)
 
     def _waiting(self, why: str) -> LedgerUnavailableError:
         text = (
-            f"the server stays stopped until it can be resynchronised: {why}. Start the other members' "
-            "nodes; the server then continues by itself. If most of the servers have lost their data for "
-            "good, see `yakujo rebuild`"
+            f"the server stays stopped until it can be resynchronised: {why}. Start the other members'"
+            " nodes; the server then continues by itself. If most of the servers have lost their data"
+            " permanently, see `yakujo rebuild`"
         )
         self._report.say(ServerCondition.NEEDS_A_PERSON, text)
         return LedgerUnavailableError(text)
@@ -201,8 +209,10 @@ class StartCheck:
             free = shutil.disk_usage(self._settings.directory).free
         if free < needed:
             text = (
-                f"no room to {purpose}: {format_megabytes(needed)} are needed at {self._settings.directory}"
+                f"not enough disk space to {purpose}:"
+                f" {format_megabytes(needed)} are needed at {self._settings.directory}"
             )
             raise ServerStartError(
-                f"{text}, {format_megabytes(free)} are free. Make room; the server then continues by itself"
+                f"{text}, {format_megabytes(free)} are free. Free disk space;"
+                " the server then continues by itself"
             )

@@ -62,7 +62,7 @@ class WatchdogReport:
 
     def __init__(self, clock: Callable[[], float] = epoch_seconds) -> None:
         self._clock = clock
-        self._word, self._text = ServerCondition.CHECKING, "not looked at yet"
+        self._word, self._text = ServerCondition.CHECKING, "not checked yet"
         self._since = clock()
         self._low: str | None = None
         self.looks = self.fenced = self.resynchronised = self.restarted = 0
@@ -106,7 +106,7 @@ class WatchdogReport:
         self._note(shown)
         if changed or graver:
             tell = log.error if word in GRAVE else log.info
-            tell("watchdog of this node's nats-server", state=word.value, text=text)
+            tell("watchdog_server_state", state=word.value, text=text)
 
     def set_disk_low(self, low: str | None) -> None:
         """Record why the disk is low, or None if it is not, and log any change."""
@@ -115,7 +115,7 @@ class WatchdogReport:
         self._note(shown)
         if (was is None) is not (low is None):
             tell = log.info if low is None else log.error
-            tell("watchdog of the disk", text=low or "there is room again: messages are accepted")
+            tell("watchdog_disk_state", text=low or "disk space is available again: messages are accepted")
 
     def _note(self, shown: ServerCondition) -> None:
         if self.state.word is not shown:

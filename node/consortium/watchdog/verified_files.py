@@ -61,7 +61,7 @@ class VerifiedFiles:
         try:
             return _size(older) == done.bytes and await self._are_intact(recent)
         except (OSError, NatsServerError) as error:
-            log.warning("the newest block files cannot be verified alone", reason=str(error))
+            log.warning("newest_block_files_not_verified", reason=str(error))
             return False
 
     async def verify_next_batch(self, scan: BlockFileScan, now: float) -> str | None:
@@ -79,7 +79,7 @@ class VerifiedFiles:
             write_private(self._file, verified.model_dump_json().encode())
         except (OSError, NatsServerError) as error:  # until it succeeds, a start reads more
             self._retry_at = now + RETRY_SECONDS
-            log.warning("finished block files cannot be verified now", reason=str(error))
+            log.warning("finished_block_files_not_verified", reason=str(error))
         return None
 
     def forget(self) -> None:

@@ -38,7 +38,7 @@ def decode(raw: bytes) -> object:
     """
     item = _item(raw)
     if cbor2.dumps(item, canonical=True) != raw:
-        raise CborInvalidError("not in deterministic encoding: another byte form says the same")
+        raise CborInvalidError("not in deterministic encoding: the value must be encoded differently")
     return item
 
 
@@ -53,7 +53,7 @@ def decode_byte_strings(raw: bytes) -> list[bytes]:
         raise CborInvalidError("not an array of byte strings")
     shortest = sum(len(encode_head(BYTES, len(item))) + len(item) for item in items)
     if len(raw) != len(encode_head(ARRAY, len(items))) + shortest:
-        raise CborInvalidError("not in deterministic encoding: a shorter form says the same")
+        raise CborInvalidError("not in deterministic encoding: the value has a shorter encoding")
     return items
 
 

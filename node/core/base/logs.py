@@ -72,7 +72,7 @@ def configure_logging(form: LogFormat = LogFormat.AUTO, level: LogLevel = LogLev
 def capture_library_errors() -> None:
     """Send this process's uncaught exceptions and library log records to the node's log."""
     logging.basicConfig(handlers=[_LibraryHandler()], level=logging.WARNING, force=True)
-    install_exception_hooks(lambda error: log.critical("an error that nobody caught", exc_info=error))
+    install_exception_hooks(lambda error: log.critical("uncaught_error", exc_info=error))
 
 
 class _LibraryHandler(logging.Handler):
@@ -84,7 +84,7 @@ class _LibraryHandler(logging.Handler):
         raised = record.exc_info if record.exc_info and record.exc_info[1] else None
         where = f"{record.filename}:{record.lineno}"
         tell = log.error if record.levelno >= logging.ERROR else log.warning
-        tell("a library reports", library=record.name, where=where, **said, exc_info=raised)
+        tell("library_message", library=record.name, where=where, **said, exc_info=raised)
 
 
 class _LogFile:
@@ -129,7 +129,7 @@ def _log_file(processors: Sequence[Any]) -> TextIO:
     """Wrap standard error in a _LogFile, unless it has no file descriptor."""
 
     def told(missing: int) -> str:
-        line: Any = {"event": "lines of the log are missing: its disk had no room", "lines": missing}
+        line: Any = {"event": "log_lines_lost_disk_full", "lines": missing}
         for step in processors:
             line = step(None, "warning", line)
         return f"{line}\n"

@@ -13,4 +13,4 @@ def lower_priority(increment: int) -> None:
         os.nice(increment)
     except OSError as error:
         remedy = "allow the system call setpriority, as the unit from `yakujo install` does"
-        log.warning("a process cannot lower its priority", reason=error.strerror, remedy=remedy)
+        log.warning("process_priority_not_lowered", reason=error.strerror, remedy=remedy)

@@ -38,7 +38,11 @@ def send_request(folder: Path, question: bytes, seconds: float = PATIENCE_SECOND
             return found
         time.sleep(LOOK_SECONDS)
     is_begun = not _claim(asked)
-    done = "it may still be doing it: see `yakujo status`" if is_begun else "nothing was done: see its log"
+    done = (
+        "it may still be working on the request: see `yakujo status`"
+        if is_begun
+        else "nothing was done: see its log"
+    )
     raise NoResponseError(f"the node has not answered within {seconds:.0f} seconds; {done}")
 
 
@@ -79,7 +83,7 @@ def _take_request(path: Path) -> bytes | None:
     except FileNotFoundError:
         return None
     except PermissionError:
-        log.warning("a command of another user cannot be read: run it as the user of the node")
+        log.warning("command_unreadable", remedy="run the command as the node's user")
     return request if _claim(path) else None
 
 

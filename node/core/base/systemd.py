@@ -24,7 +24,7 @@ def notify(state: str) -> None:
             to_systemd.connect(name)
             to_systemd.sendall(state.encode())
         except OSError as error:
-            log.warning("systemd could not be notified", state=state, reason=error.strerror)
+            log.warning("systemd_notification_failed", state=state, reason=error.strerror)
 
 
 async def extend_start_timeout() -> None:

@@ -26,7 +26,7 @@ def read_toml(path: Path, refused: type[YakujoError], bytes_max: int | None = No
     """Parse a TOML file, with floats as Decimal. Raises `refused` if unreadable, invalid or too large."""
     try:
         if bytes_max is not None and path.stat().st_size > bytes_max:
-            raise refused(f"{path} has more than {bytes_max} bytes: it is another file than was asked for")
+            raise refused(f"{path} has more than {bytes_max} bytes: check that it is the right file")
         return parse_toml(path.read_bytes(), Decimal)
     except OSError as error:
         raise refused(describe_read_error(path, error)) from error
@@ -145,10 +145,10 @@ _NO_KIND = ("union_tag_not_found", "union_tag_invalid")
 _UNKNOWN = ("extra_forbidden", "unexpected_keyword_argument")
 _MISSING = {"missing": "it is missing: add it", "union_tag_not_found": "kind is missing: add it"}
 _NO_NUMBER = dict.fromkeys(
-    ("int_type", "int_parsing", "int_from_float"), "is no whole number: write digits alone, as 85"
+    ("int_type", "int_parsing", "int_from_float"), "is not a whole number: write only digits, such as 85"
 ) | dict.fromkeys(
     ("is_instance_of", "decimal_parsing", "float_type", "float_parsing"),
-    "is no number: write it as 0.0010, without quotation marks or a separator",
+    "is not a number: write it like 0.0010, without quotation marks or thousands separators",
 )
 
 
@@ -183,13 +183,15 @@ def _sentence(fault: Any, model: AnyModel) -> str:
         case "bool_type" | "bool_parsing":
             return f"{_shown(given)} is neither true nor false"
         case "model_type" | "model_attributes_type" | "dataclass_type" | "dict_type":
-            return f"{_shown(given)} stands where a table with names of its own must be"
+            return f"expected a table of settings, found {_shown(given)}"
         case "tuple_type" | "list_type":
-            return f"{_shown(given)} stands where a list in square brackets must be"
+            return f"expected a list in square brackets, found {_shown(given)}"
         case "too_short" | "too_long":
             needed = context.get("min_length")
-            limit = f"at least {needed} are needed" if needed else f"at most {context['max_length']} may be"
-            return f"there are {context['actual_length']}, {limit}"
+            limit = (
+                f"at least {needed} are needed" if needed else f"at most {context['max_length']} are allowed"
+            )
+            return f"the list has {context['actual_length']}, but {limit}"
     told = str(fault["msg"]).removeprefix("Value error, ")
     is_ours = fault["type"] == "value_error" and not told.startswith("Input should")
     return told if is_ours or told[1:2].isupper() else told[:1].lower() + told[1:]
@@ -199,26 +201,26 @@ def _no_choice(given: object, choices: str) -> str:
     """Describe an invalid choice. choices: pydantic's list, 'a', 'b' or 'c', or with commas alone."""
     known = re.findall(r"'([^']*)'", choices) or choices.split(", ")
     close = find_close_match(given, known) if isinstance(given, str) else []
-    return f"{_shown(given)} is none of {choices}{f': do you mean {close[0]}?' if close else ''}"
+    return f"{_shown(given)} is not one of {choices}{f': do you mean {close[0]}?' if close else ''}"
 
 
 def _no_text(given: object) -> str:
     if isinstance(given, int | float | Decimal) and not isinstance(given, bool):
         return f"{given} is a number: write all its digits in quotation marks"
-    return f"{given} stands where a text in quotation marks must be"
+    return f"expected text in quotation marks, found {given}"
 
 
 def _unknown(model: AnyModel, place: tuple[int | str, ...]) -> str:
     name, known = str(place[-1]), _names_at(model, place[:-1])
     close = [] if name in model.model_fields else find_close_match(name, known)  # users add lines at the end
-    hint = _elsewhere(model, name, place[0]) or f"known are {', '.join(known)}"
+    hint = _elsewhere(model, name, place[0]) or f"the valid keys are {', '.join(known)}"
     return f"there is no {name} here: {f'do you mean {close[0]}?' if close else hint}"
 
 
 def _elsewhere(model: AnyModel, name: str, here: int | str) -> str:
     """Return a hint on where in the file a misplaced key belongs; empty if nowhere."""
     if name in model.model_fields:
-        return "it counts only above the first line in square brackets: move it there"
+        return "it belongs above the first line in square brackets: move it there"
     tables = [
         f"[{table}]"
         for table, field in model.model_fields.items()
@@ -226,7 +228,7 @@ def _elsewhere(model: AnyModel, name: str, here: int | str) -> str:
         and get_origin(field.annotation) is not tuple  # skip arrays of tables
         and any(name in inner.model_fields for inner in _models_in(field).values())
     ]
-    return f"it counts under {' or '.join(tables)}: move it there" if tables else ""
+    return f"it belongs under {' or '.join(tables)}: move it there" if tables else ""
 
 
 def _names_at(model: AnyModel, steps: tuple[int | str, ...]) -> list[str]:

@@ -34,7 +34,7 @@ def load_abandoned(folder: Path) -> tuple[AbandonedSecrets, ...]:
     except FileNotFoundError:
         return ()
     except (OSError, ValueError) as error:
-        raise KeyFileError(f"{folder / FILE} cannot be read: put its copy back") from error
+        raise KeyFileError(f"{folder / FILE} cannot be read: restore it from a backup") from error
 
 
 def save_abandoned(folder: Path, abandoned: Sequence[AbandonedSecrets]) -> None:

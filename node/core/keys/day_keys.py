@@ -66,7 +66,7 @@ class DayTree:
         leaf = _leaf(day)
         above = self._above(leaf)
         if above is None:
-            raise DayDestroyedError(f"the key of {day} was destroyed: what was sealed to it cannot be read")
+            raise DayDestroyedError(f"the key of {day} was destroyed: data encrypted with it cannot be read")
         key = self._keys.get(leaf)
         if key is None:
             if len(self._keys) >= _KEYS_KEPT:
@@ -121,7 +121,7 @@ class DayTree:
             raise DayTreeBrokenError("not a day tree of this version")
         tree = cls(seeds)
         if any(number > _ROOT and tree._above(number >> 1) is not None for number in seeds):
-            raise DayTreeBrokenError("not a day tree: one seed lies above another")
+            raise DayTreeBrokenError("not a day tree: two seeds overlap")
         return tree
 
     def _above(self, number: int) -> int | None:
@@ -140,13 +140,13 @@ def new_day_tree() -> DayTree:
 def day_tree(root: bytes) -> DayTree:
     """Create the complete tree of day keys from the 32-byte seed `root`."""
     if len(root) != SEED_BYTES:
-        raise ValueError(f"a seed has {SEED_BYTES} bytes")
+        raise ValueError(f"a seed must have {SEED_BYTES} bytes")
     return DayTree({_ROOT: root})
 
 
 def _leaf(day: datetime.date) -> int:
     if not FIRST_DAY <= day <= LAST_DAY:
-        raise DayOutOfRangeError(f"there are day keys from {FIRST_DAY} to {LAST_DAY} alone, not for {day}")
+        raise DayOutOfRangeError(f"day keys exist only from {FIRST_DAY} to {LAST_DAY}, not for {day}")
     return _FIRST_LEAF + (day - FIRST_DAY).days
 
 

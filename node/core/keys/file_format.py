@@ -42,7 +42,7 @@ def read_fields(path: Path, owner: str | None = None) -> dict[str, Any]:
             check_private(path, os.fstat(file.fileno()))
             fields = json.loads(file.read(FILE_BYTES_MAX))
     except FileNotFoundError as error:
-        raise KeyFileMissingError(f"there is no {path}: make the keys, or correct the directory") from error
+        raise KeyFileMissingError(f"there is no {path}: create the keys, or correct the folder") from error
     except OSError as error:
         raise KeyFileError(describe_read_error(path, error)) from error
     except ValueError as error:
@@ -143,7 +143,9 @@ def check_private(path: Path, status: os.stat_result) -> None:
         raise KeyFileExposedError(describe_wrong_owner(path))
     if stat.S_IMODE(status.st_mode) & 0o077:
         wanted = "700" if stat.S_ISDIR(status.st_mode) else "600"
-        raise KeyFileExposedError(f"{path} is open to others: `chmod {wanted} {path}`, and consider new keys")
+        raise KeyFileExposedError(
+            f"{path} is accessible to other users: run `chmod {wanted} {path}`, and consider new keys"
+        )
 
 
 def check_absent(path: Path) -> None:

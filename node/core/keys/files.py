@@ -82,7 +82,9 @@ def add_institution(directory: Path, institution: str, protection: Protection) -
 def load_keys(directory: Path, protection: Protection) -> NodeKeys:
     """Load all keys in `directory`, checking that no other user can read them. Raises KeyFileError."""
     if not directory.is_dir():
-        raise KeyFileMissingError(f"there is no directory {directory}: make the keys first, or correct it")
+        raise KeyFileMissingError(
+            f"there is no folder {directory}: create the keys first, or correct the path"
+        )
     check_private(directory, directory.stat())
     files = {owner: read_fields(_path(directory, owner), owner) for owner in _owners(directory)}
     contents = _opened(directory, files, make_wrapping(protection))
@@ -156,7 +158,7 @@ def _owners(directory: Path) -> list[str]:
 
 def _path(directory: Path, owner: str) -> Path:
     if owner != SP_OWNER and INSTITUTION.fullmatch(owner) is None:
-        raise KeyFileError(f"{owner!r} is not an LEI: keys are named after the institution they belong to")
+        raise KeyFileError(f"{owner!r} is not an LEI: keys are named after the firm they belong to")
     return directory / f"{owner}.key"
 
 

@@ -50,7 +50,7 @@ def create_identity(folder: Path, lei: str, protection: Protection) -> Instituti
     Raises KeyFileExistsError if there is a key: an identity is never overwritten.
     """
     if INSTITUTION.fullmatch(lei) is None:
-        raise KeyFileError(f"{lei!r} is not an LEI: an identity is that of one institution")
+        raise KeyFileError(f"{lei!r} is not an LEI: give the LEI of the firm that the identity is for")
     identity = load_identity(folder, write_new_seed(folder / KEY_FILE, _OWNER + lei, protection))
     card = {"lei": lei, "identity_key": identity.public_text}
     write_private(folder / CARD_FILE, tomli_w.dumps(card).encode())
@@ -59,7 +59,7 @@ def create_identity(folder: Path, lei: str, protection: Protection) -> Instituti
 
 def load_identity(folder: Path, protection: Protection) -> InstitutionIdentity:
     """Load an institution's identity key from `folder`. Raises KeyFileError."""
-    what = "an institution's identity"
+    what = "a firm's identity"
     lei, seed = read_seed(folder / KEY_FILE, _OWNER, INSTITUTION, protection, what)
     return InstitutionIdentity(lei, Ed25519PrivateKey.from_private_bytes(seed))
 

@@ -114,7 +114,7 @@ def parse_encryption_key(text: str) -> MLKEM768X25519PublicKey:
     try:
         mlkem = MLKEM768PublicKey.from_public_bytes(raw[:MLKEM_PUBLIC_BYTES])
     except (ValueError, UnsupportedAlgorithm) as error:
-        raise PublicKeyInvalidError("the text is not an encryption key: ML-KEM refuses it") from error
+        raise PublicKeyInvalidError("the text is not an encryption key: ML-KEM rejects it") from error
     return MLKEM768X25519PublicKey(mlkem, X25519PublicKey.from_public_bytes(raw[MLKEM_PUBLIC_BYTES:]))
 
 

@@ -69,7 +69,7 @@ class TokenWrapping(KeyedWrapping):
         wrapped = nonce + _crypt(self._place, "encrypt", nonce, key)
         if self._key_of(wrapped) != key:  # some modules replace the nonce by one of their own
             raise TokenError(
-                f"the token {self._place.token!r} does not open what it wrapped: use another one"
+                f"the token {self._place.token!r} cannot unwrap a key that it wrapped: use another token"
             )
         return wrapped
 
@@ -119,7 +119,9 @@ def _crypt(place: TokenLocation, act: str, nonce: bytes, text: bytes) -> bytes:
             raise TokenError(f"the token {place.token!r} does not offer AES-GCM: use another one") from error
         except pkcs11.PKCS11Error as error:
             why = f"the key {place.key!r} of the token {place.token!r} does not {act} ({_named(error)})"
-            raise TokenKeyError(f"{why}: it is not the key that wrapped, or the file was altered") from error
+            raise TokenKeyError(
+                f"{why}: the file was wrapped with a different key, or was altered"
+            ) from error
         return done
 
 
@@ -160,7 +162,7 @@ def _session(place: TokenLocation, *, writing: bool = False) -> Iterator["pkcs11
             why = f"wrong PIN for the token {place.token!r}: correct the file before you try again"
             raise TokenPinError(f"{why}. The token locks itself after a few wrong PINs") from error
         except (pkcs11.PinLocked, pkcs11.PinExpired, pkcs11.UserPinNotInitialized) as error:
-            why = f"the token {place.token!r} lets nobody log in ({_named(error)})"
+            why = f"the token {place.token!r} does not allow signing in ({_named(error)})"
             raise TokenPinError(f"{why}: set its user PIN with its own tools") from error
         except pkcs11.PKCS11Error as error:
             raise TokenError(f"the token {place.token!r} cannot be opened: {_named(error)}") from error
@@ -181,10 +183,10 @@ def _token(place: TokenLocation) -> "pkcs11.Token":
     try:
         return pkcs11.lib(str(place.module)).get_token(token_label=place.token)
     except pkcs11.NoSuchToken as error:
-        why = f"{place.module} sees no token {place.token!r}"
+        why = f"{place.module} finds no token {place.token!r}"
         raise TokenMissingError(f"{why}: plug it in or set it up, or correct the name") from error
     except pkcs11.MultipleTokensReturned as error:
-        raise TokenMissingError(f"{place.module} sees several tokens {place.token!r}: rename one") from error
+        raise TokenMissingError(f"{place.module} finds several tokens {place.token!r}: rename one") from error
     except pkcs11.PKCS11Error as error:
         raise TokenLibraryError(f"{place.module} does not start: {_named(error)}") from error
 

@@ -123,7 +123,7 @@ class PassphraseWrapping(KeyedWrapping):
     def __init__(self, passphrase: bytes) -> None:
         if not passphrase:
             raise PassphraseError(
-                "the passphrase is empty: give one, or leave it out to keep the keys in clear"
+                "the passphrase is empty: give one, or leave it out to keep the keys unencrypted"
             )
         super().__init__()
         self._passphrase = passphrase
@@ -164,9 +164,11 @@ def describe_wrapping(fields: Mapping[str, Any]) -> str:
             f"wrapped by the key {key!r} of the token {token!r}: name both, and the token's library and PIN"
         )
     return {
-        _NONE: "in clear: give no passphrase and no token, or encrypt them first: `yakujo keys protect`",
+        _NONE: "not encrypted: give no passphrase and no token, or encrypt them first: `yakujo keys protect`",
         _SCRYPT: "encrypted: give the passphrase",
-    }.get(str(cipher), "wrapped in a way that this version does not know, or the file is damaged: restore it")
+    }.get(
+        str(cipher), "wrapped in a way that this release does not support, or the file is damaged: restore it"
+    )
 
 
 def to_text(raw: bytes) -> str:

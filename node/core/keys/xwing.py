@@ -31,7 +31,7 @@ class EncryptionKey:
 def encryption_key(seed: bytes) -> EncryptionKey:
     """Derive an X-Wing key pair from a 32-byte seed (the draft's expandDecapsulationKey, SHAKE256)."""
     if len(seed) != SEED_BYTES:
-        raise ValueError(f"a seed has {SEED_BYTES} bytes")
+        raise ValueError(f"a seed must have {SEED_BYTES} bytes")
     expanded = hashlib.shake_256(seed).digest(_MLKEM_SEED_BYTES + 32)
     mlkem = MLKEM768PrivateKey.from_seed_bytes(expanded[:_MLKEM_SEED_BYTES])
     x25519 = X25519PrivateKey.from_private_bytes(expanded[_MLKEM_SEED_BYTES:])

@@ -79,7 +79,7 @@ class BlockInvalidError(Exception):
     """A ledger block is invalid and must not be applied. `reason` is the machine-readable cause."""
 
     def __init__(self, reason: BlockFault, text: str) -> None:
-        super().__init__(f"block refused: {text}")
+        super().__init__(f"block rejected: {text}")
         self.reason = reason
 
 
@@ -94,7 +94,9 @@ def sign_block(block: Block, key: Ed25519PrivateKey) -> bytes:
     signed = _sign1(cbor.encode([*author, len(block.entries), digest]), key)
     frame = cbor.encode_head(cbor.ARRAY, 1 + len(block.entries)) + cbor.encode_head(cbor.BYTES, len(signed))
     raw = b"".join((frame, signed, body))
-    _require(len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block has at most {BLOCK_BYTES_MAX} bytes")
+    _require(
+        len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block may have at most {BLOCK_BYTES_MAX} bytes"
+    )
     return raw
 
 
@@ -103,9 +105,11 @@ def open_block(raw: bytes, members: Mapping[str, Ed25519PublicKey], network: byt
 
     members: keys by SP name. The caller must check that the block's number follows its author's last one.
     """
-    _require(len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block has at most {BLOCK_BYTES_MAX} bytes")
+    _require(
+        len(raw) <= BLOCK_BYTES_MAX, BlockFault.LIMIT, f"a block may have at most {BLOCK_BYTES_MAX} bytes"
+    )
     if (fault := placeholder_fault(raw)) in set(BlockFault):
-        raise BlockInvalidError(BlockFault(fault), "it did not count, and only its digest is left")
+        raise BlockInvalidError(BlockFault(fault), "it was invalid, and only its digest is kept")
     parsed = _parsed(raw)
     block = parsed.block
     _check_fields(block, parsed.count)
@@ -113,7 +117,7 @@ def open_block(raw: bytes, members: Mapping[str, Ed25519PublicKey], network: byt
     _check_signature(members, block.sp, parsed)
     body = memoryview(raw)[-parsed.body_bytes :]
     same = parsed.count == len(block.entries) and hashlib.sha256(body).digest() == parsed.digest
-    _require(same, BlockFault.DIGEST, "its entries are not those that its author signed")
+    _require(same, BlockFault.DIGEST, "its entries differ from the ones that its author signed")
     return block
 
 
@@ -219,13 +223,19 @@ def _framed_bytes(item: bytes) -> int:
 
 
 def _check_fields(block: Block, count: int) -> None:
-    _require(block.version == BLOCK_VERSION, BlockFault.VERSION, f"version {block.version} is not known here")
-    _require(len(block.network) == NETWORK_ID_BYTES, BlockFault.LIMIT, "a network id has 32 bytes")
+    _require(
+        block.version == BLOCK_VERSION,
+        BlockFault.VERSION,
+        f"version {block.version} is not supported by this release",
+    )
+    _require(len(block.network) == NETWORK_ID_BYTES, BlockFault.LIMIT, "a network id must have 32 bytes")
     named = SP_NAME.fullmatch(block.sp) is not None
-    _require(named, BlockFault.LIMIT, "an SP's name is a-z, 0-9 and -, at most 32 characters")
+    _require(
+        named, BlockFault.LIMIT, "a provider's name must consist of a-z, 0-9 and -, at most 32 characters"
+    )
     _require(1 <= block.seq <= INTEGER_MAX, BlockFault.LIMIT, "the number is out of range")
     _require(0 <= block.time <= INTEGER_MAX, BlockFault.LIMIT, "the time is out of range")
-    limit = f"a block has 1 to {BLOCK_ENTRIES_MAX} entries"
+    limit = f"a block must have 1 to {BLOCK_ENTRIES_MAX} entries"
     _require(1 <= count <= BLOCK_ENTRIES_MAX, BlockFault.LIMIT, limit)
 
 
@@ -234,7 +244,7 @@ def _check_signature(members: Mapping[str, Ed25519PublicKey], sp: str, parsed: _
     if key is None:
         raise BlockInvalidError(BlockFault.MEMBER, f"{sp} is not a member")
     known = _signer(parsed.protected) == key_id(key)
-    _require(known, BlockFault.KEY, f"its key is not the one that {sp} has here")
+    _require(known, BlockFault.KEY, f"its key is not the registered signing key of {sp}")
     try:
         key.verify(parsed.signature, _signed_bytes(parsed.protected, parsed.payload))
     except InvalidSignature as error:

@@ -53,10 +53,10 @@ def open_header(signed: bytes, keys: Iterable[Ed25519PublicKey]) -> tuple[BlockH
     except cbor.CborInvalidError as error:
         raise BlockInvalidError(BlockFault.MALFORMED, str(error)) from error
     if version != BLOCK_VERSION:
-        raise BlockInvalidError(BlockFault.VERSION, f"version {version} is not known here")
+        raise BlockInvalidError(BlockFault.VERSION, f"version {version} is not supported by this release")
     key = next((key for key in keys if parameters == {1: _EDDSA, 4: key_id(key)}), None)
     if unprotected or key is None:
-        raise BlockInvalidError(BlockFault.KEY, "its header is not signed by a key that is known here")
+        raise BlockInvalidError(BlockFault.KEY, "its header is not signed by a known key")
     try:
         key.verify(signature, cbor.encode(["Signature1", protected, b"", payload]))
     except InvalidSignature as error:

@@ -115,35 +115,35 @@ def parse_verifier_key(text: str) -> VerifierKey:
 def check_key_name(name: str) -> None:
     """Raise SignedNoteError if `name` is not a valid key name in a signed note."""
     if not 1 <= len(name) <= NAME_CHARACTERS_MAX:
-        raise SignedNoteError(f"the name of a key has 1 to {NAME_CHARACTERS_MAX} characters")
+        raise SignedNoteError(f"the name of a key must have 1 to {NAME_CHARACTERS_MAX} characters")
     if "+" in name or any(letter.isspace() or letter < " " for letter in name):
-        raise SignedNoteError("the name of a key has no space, control character or +")
+        raise SignedNoteError("the name of a key must not contain a space, control character or +")
 
 
 def encode_note(note: SignedNote) -> bytes:
     """Encode a signed note. Raises SignedNoteError if it exceeds a limit."""
     _check_text(note.text)
     if not 1 <= len(note.signatures) <= SIGNATURES_MAX:
-        raise SignedNoteError(f"a note has 1 to {SIGNATURES_MAX} signatures")
+        raise SignedNoteError(f"a note must have 1 to {SIGNATURES_MAX} signatures")
     raw = (note.text + "\n" + "".join(map(_line, note.signatures))).encode()
     if len(raw) > NOTE_BYTES_MAX:
-        raise SignedNoteError(f"a note has at most {NOTE_BYTES_MAX} bytes")
+        raise SignedNoteError(f"a note may have at most {NOTE_BYTES_MAX} bytes")
     return raw
 
 
 def decode_note(raw: bytes) -> SignedNote:
     """Parse a signed note without verifying it. Raises SignedNoteError if malformed or over a limit."""
     if len(raw) > NOTE_BYTES_MAX:
-        raise SignedNoteError(f"a note has at most {NOTE_BYTES_MAX} bytes")
+        raise SignedNoteError(f"a note may have at most {NOTE_BYTES_MAX} bytes")
     try:
         text, blank, lines = raw.decode().rpartition("\n\n")
     except UnicodeDecodeError as error:
         raise SignedNoteError("not UTF-8") from error
     if not blank or not lines.endswith("\n"):
-        raise SignedNoteError("not a text, an empty line and lines of signatures")
+        raise SignedNoteError("expected a text, an empty line and signature lines")
     note = SignedNote(text + "\n", tuple(_signature(line) for line in lines[:-1].split("\n")))
     if encode_note(note) != raw:
-        raise SignedNoteError("not in its one byte form")
+        raise SignedNoteError("not in canonical encoding")
     return note
 
 
@@ -183,21 +183,21 @@ def from_base64(text: str) -> bytes:
     except (binascii.Error, ValueError) as error:
         raise SignedNoteError("not base64") from error
     if base64.b64encode(raw).decode() != text:
-        raise SignedNoteError("not base64 in its one form")
+        raise SignedNoteError("not canonical base64")
     return raw
 
 
 def _check_text(text: str) -> None:
     if not text.endswith("\n"):
-        raise SignedNoteError("the text of a note ends in a newline")
+        raise SignedNoteError("the text of a note must end in a newline")
     if any(letter < " " and letter != "\n" for letter in text):
-        raise SignedNoteError("a note has no control characters but newlines")
+        raise SignedNoteError("a note must not contain control characters other than newlines")
 
 
 def _line(signature: NoteSignature) -> str:
     check_key_name(signature.name)
     if len(signature.key_id) != _KEY_ID_BYTES or not signature.signature:
-        raise SignedNoteError("a signature is the id of a key, 4 bytes, and what follows")
+        raise SignedNoteError("a signature must be a 4-byte key id followed by the signature bytes")
     encoded = base64.b64encode(signature.key_id + signature.signature).decode()
     return f"{_LINE}{signature.name} {encoded}\n"
 
@@ -205,7 +205,7 @@ def _line(signature: NoteSignature) -> str:
 def _signature(line: str) -> NoteSignature:
     name, space, encoded = line.removeprefix(_LINE).partition(" ")
     if not line.startswith(_LINE) or not space:
-        raise SignedNoteError("a line under a note is not an em dash, a name and a signature")
+        raise SignedNoteError("a signature line must consist of an em dash, a name and a signature")
     raw = from_base64(encoded)
     return NoteSignature(name, raw[:_KEY_ID_BYTES], raw[_KEY_ID_BYTES:])
 
@@ -236,7 +236,7 @@ class CheckpointInvalidError(ValueError):
     """A ledger checkpoint is malformed, or was not signed by the member that it names."""
 
     def __init__(self, text: str) -> None:
-        super().__init__(f"checkpoint refused: {text}")
+        super().__init__(f"checkpoint rejected: {text}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -283,9 +283,9 @@ def parse_checkpoint(raw: bytes) -> tuple[Checkpoint, tuple[NoteSignature, ...]]
     except SignedNoteError as error:
         raise CheckpointInvalidError(str(error)) from error
     if strange := next((each.name for each in note.signatures if each.time is None), None):
-        raise CheckpointInvalidError(f"the line of {strange} is no cosignature")
+        raise CheckpointInvalidError(f"the line of {strange} is not a cosignature")
     if list(note.signatures) != sorted(_latest(note.signatures), key=_key):
-        raise CheckpointInvalidError("the cosignatures are not in order, or one stands twice")
+        raise CheckpointInvalidError("the cosignatures are not in order, or one appears twice")
     return checkpoint, note.signatures
 
 
@@ -312,7 +312,7 @@ def merge_checkpoints(notes: Iterable[bytes]) -> bytes:
     parsed = [parse_checkpoint(raw) for raw in notes]
     checkpoints = {checkpoint for checkpoint, _ in parsed}
     if len(checkpoints) != 1:
-        raise CheckpointInvalidError(f"{len(checkpoints)} different ones cannot be merged")
+        raise CheckpointInvalidError(f"{len(checkpoints)} different checkpoints cannot be merged")
     found = sorted(_latest(each for _, signatures in parsed for each in signatures), key=_key)
     return encode_note(SignedNote(checkpoints.pop().text, tuple(found)))
 
@@ -320,7 +320,7 @@ def merge_checkpoints(notes: Iterable[bytes]) -> bytes:
 def _from_text(text: str) -> Checkpoint:
     form = _TEXT.fullmatch(text)
     if form is None:
-        raise CheckpointInvalidError("not an origin, a size, a root and a line with the state")
+        raise CheckpointInvalidError("expected an origin, a size, a root and a line with the state")
     origin, size, root, state = form.groups()
     checkpoint = Checkpoint(origin, int(size), from_base64(root), from_base64(state))
     _check(checkpoint)
@@ -329,11 +329,11 @@ def _from_text(text: str) -> Checkpoint:
 
 def _check(checkpoint: Checkpoint) -> None:
     if not checkpoint.origin or any(letter.isspace() or letter == "+" for letter in checkpoint.origin):
-        raise CheckpointInvalidError("an origin has no space and no +")
+        raise CheckpointInvalidError("an origin must not contain a space or +")
     if not 0 <= checkpoint.size <= SIZE_MAX:
         raise CheckpointInvalidError("the size is out of range")
     if not len(checkpoint.root) == len(checkpoint.state) == HASH_BYTES:
-        raise CheckpointInvalidError(f"root and state have {HASH_BYTES} bytes")
+        raise CheckpointInvalidError(f"root and state must have {HASH_BYTES} bytes")
 
 
 def _latest(signatures: Iterable[NoteSignature]) -> list[NoteSignature]:

@@ -27,20 +27,24 @@ DELEGATION_ID_BYTES = 16
 ORIGIN_BOXES_MAX = 1_000  # as many as a block has entries
 HOST_NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,23}")  # with its SP's name, also a nats-server's name
 
-_SIZE_RULE = f"an entry has at most {ENTRY_BYTES_MAX} bytes"
-_KEY_RULE = f"a key entry is a suite, a key id of {KEY_ID_BYTES} bytes, a day, and 1 to {BOXES_MAX} boxes"
-_GRANT_RULE = f"a grant is a suite, a key id of {KEY_ID_BYTES} bytes, a day, and one box"
-_TEXT_RULE = f"a checkpoint or an act has 1 to {TEXT_BYTES_MAX} bytes"
-_RETIRE_RULE = f"what retires a secret is its key id of {KEY_ID_BYTES} bytes"
-_DOCUMENT_RULE = (
-    f"a document is a suite, an id of {KEY_ID_BYTES} bytes, 1 to {BOXES_MAX} boxes for readers, and a box of"
-    f" at most {DOCUMENT_BOX_BYTES_MAX} bytes"
+_SIZE_RULE = f"an entry may have at most {ENTRY_BYTES_MAX} bytes"
+_KEY_RULE = (
+    f"a key entry must consist of a suite, a key id of {KEY_ID_BYTES} bytes, a day,"
+    f" and 1 to {BOXES_MAX} boxes"
 )
-_DAYS_RULE = f"day keys are a delegation, the first day, and 1 to {DAYS_MAX} public keys"
-_ORIGIN_RULE = f"origins are a suite, a day, and 1 to {ORIGIN_BOXES_MAX} boxes"
-_HOST_RULE = "a host's name is a-z, 0-9 and -, at most 24 characters"
+_GRANT_RULE = f"a grant must consist of a suite, a key id of {KEY_ID_BYTES} bytes, a day, and one box"
+_TEXT_RULE = f"a checkpoint or an act must have 1 to {TEXT_BYTES_MAX} bytes"
+_RETIRE_RULE = f"an entry that retires a secret must hold its key id of {KEY_ID_BYTES} bytes"
+_DOCUMENT_RULE = (
+    f"a document must consist of a suite, an id of {KEY_ID_BYTES} bytes, 1 to {BOXES_MAX} boxes for readers,"
+    f" and a box of at most {DOCUMENT_BOX_BYTES_MAX} bytes"
+)
+_DAYS_RULE = f"day keys must consist of a delegation, the first day, and 1 to {DAYS_MAX} public keys"
+_ORIGIN_RULE = f"origins must consist of a suite, a day, and 1 to {ORIGIN_BOXES_MAX} boxes"
+_HOST_RULE = "a host's name must consist of a-z, 0-9 and -, at most 24 characters"
 _SEALED_RULE = (
-    f"a sealed entry is a suite, a key id of {KEY_ID_BYTES} bytes, an id of {ENTRY_ID_BYTES}, and a box"
+    f"a sealed entry must consist of a suite, a key id of {KEY_ID_BYTES} bytes, an id of {ENTRY_ID_BYTES},"
+    " and a box"
 )
 
 
@@ -260,13 +264,13 @@ def decode_entry(raw: bytes) -> Entry:
         decoder = _DECODERS.get(kind)
         return UnknownEntry(kind, raw) if decoder is None else decoder(item)
     except cbor.CborInvalidError as error:
-        raise EntryInvalidError(f"entry refused: {error}") from error
+        raise EntryInvalidError(f"entry rejected: {error}") from error
 
 
 def _kind(item: object) -> int:
     kind = item[0] if type(item) is list and item else None
     if type(kind) is not int or not 1 <= kind <= KIND_MAX:
-        raise EntryInvalidError("entry refused: not an array that begins with a kind")
+        raise EntryInvalidError("entry rejected: not an array that begins with a kind")
     return kind
 
 
@@ -374,8 +378,8 @@ def _day(text: str) -> datetime.date:
     try:
         day = datetime.date.fromisoformat(text)
     except ValueError as error:
-        raise EntryInvalidError("entry refused: a day is written as 2026-11-20") from error
-    _require(day.isoformat() == text, "a day is written as 2026-11-20")  # ISO 8601 allows other forms
+        raise EntryInvalidError("entry rejected: a day must be written like 2026-11-20") from error
+    _require(day.isoformat() == text, "a day must be written like 2026-11-20")  # ISO 8601 allows other forms
     return day
 
 
@@ -422,4 +426,4 @@ def _header_holds(entry: KeyEntry | SealedEntry | GrantEntry) -> bool:
 
 def _require(holds: object, rule: str) -> None:
     if not holds:
-        raise EntryInvalidError(f"entry refused: {rule}")
+        raise EntryInvalidError(f"entry rejected: {rule}")

@@ -74,8 +74,8 @@ _DRAFTS = {
     "LONDON": _Draft(
         "holidays",
         _english,
-        "the bank holidays of England, by {library}. Compare it with\n"
-        "# https://www.gov.uk/bank-holidays, which also has those that are proclaimed for one year.",
+        "the bank holidays of England, by {library}. Compare it with\n# https://www.gov.uk/bank-holidays,"
+        " which also lists one-off holidays.",
     ),
 }
 
@@ -90,7 +90,7 @@ def draft_calendar(name: str, first_year: int, last_year: int) -> CalendarDraft:
     draft = _DRAFTS.get(name)
     if draft is None:
         known = ", ".join(_DRAFTS)
-        raise CalendarDraftError(f"there is no draft for the calendar {name}: there are {known}")
+        raise CalendarDraftError(f"there is no draft for the calendar {name}: drafts exist for {known}")
     if not _FIRST_YEAR <= first_year <= last_year <= _LAST_YEAR or last_year - first_year >= YEARS_MAX:
         raise CalendarDraftError(
             f"give a first and a last year between {_FIRST_YEAR} and {_LAST_YEAR}, at most {YEARS_MAX} years"

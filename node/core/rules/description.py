@@ -110,7 +110,7 @@ def _calculation_and_timing(rules: Rules) -> Iterator[RuleLine]:
     days = rules.settlement.days
     settled = f"{days} business days after the trade, by calendar {rules.settlement.calendar}"
     usual = (days, rules.settlement.calendar) == (Settlement().days, Settlement().calendar)
-    yield "settlement", f"{settled}, or as the security's market has it" if usual else settled
+    yield "settlement", f"{settled}, or by the cycle of the security's market" if usual else settled
     if rules.settlement.by_kind:
         cycles = (f"{each.kind.replace('_', ' ')} T+{each.days}" for each in rules.settlement.by_kind)
         yield "settlement.by_kind", ", ".join(cycles)
@@ -120,8 +120,8 @@ def _calculation_and_timing(rules: Rules) -> Iterator[RuleLine]:
     )
     yield "deadlines.remind_at", f"both sides are reminded of open trades {reminded}"
     wait = rules.provisional_after_seconds
-    told = f"a result is sent as provisional if the other side's node is away for {wait} seconds"
-    yield "provisional_after_seconds", told if wait else "results wait until the other side's node is back"
+    told = f"a result is sent as provisional if the counterparty's node is offline for {wait} seconds"
+    yield "provisional_after_seconds", told if wait else "results wait until the counterparty's node is back"
 
 
 def _compare(compare: Compare) -> Iterator[RuleLine]:
@@ -224,7 +224,7 @@ def _tax(tax: ConsumptionTax) -> Iterator[RuleLine]:
     yield "consumption_tax.rounding", MODES[tax.rounding]
     if tax.level is Level.BLOCK:
         yield "consumption_tax.spread", describe_spread(tax.spread)
-    yield "consumption_tax.on_fees", "on commission and fees" if tax.on_fees else "on commission alone"
+    yield "consumption_tax.on_fees", "on commission and fees" if tax.on_fees else "on commission only"
     rates = ", ".join(f"{plain(rate.rate * 100)} % from {rate.since}" for rate in tax.rates)
     yield "consumption_tax.rates", rates
     if tax.has_conditions:

@@ -62,7 +62,10 @@ def _compared(rules: Rules) -> Iterator[RuleWarning]:
             if tolerance.allows_deviation:
                 yield from ((f"compare.{level}.{field}", text) for text in _deviation(field, tolerance))
             elif level != "total" and field in _INSTRUCTED and not tolerance.compares:
-                text = "trades then match although this differs, and their instructions are held: compare it"
+                text = (
+                    "trades then match although this field differs, and their instructions are held:"
+                    " compare it"
+                )
                 yield f"compare.{level}.{field}", text
     for field, total in compare.total.tolerances.items():
         fund = compare.fund.tolerances[field]
@@ -71,8 +74,8 @@ def _compared(rules: Rules) -> Iterator[RuleWarning]:
             yield f"compare.fund.{field}", text
         if fund.allows_deviation and total.allows_deviation and fund.holds is not total.holds:
             text = (
-                f"the {fund.holds}'s figure counts for each fund, but the {total.holds}'s for their total: "
-                "set the same `holds` for both"
+                f"the {fund.holds}'s figure applies for each fund, but the {total.holds}'s for their total:"
+                " set the same `holds` for both"
             )
             yield f"compare.total.{field}", text
 
@@ -81,7 +84,7 @@ def _deviation(field: str, tolerance: Tolerance) -> Iterator[str]:
     if field == "quantity":
         yield "trades can then match although the quantities differ: the missing shares are never delivered"
     if field in ("quantity", "price") and tolerance.holds is Holder.CALCULATION:
-        text = f"the shared calculation gives no {field}, so the asset manager's counts"
+        text = f"the shared calculation gives no {field}, so the asset manager's figure applies"
         yield f"{text}: set `holds` to broker or investor"
     if not any((tolerance.percent, tolerance.below, tolerance.above)):
         yield 'the tolerance is zero: write "EXCT" instead'
@@ -156,7 +159,7 @@ def _unscoped(rules: Rules) -> Iterator[RuleWarning]:
     for place, tariff in enumerate(tariffs, start=1):
         amounts = (tariff.minimum, tariff.maximum, *(b.above or b.flat or b.per_share for b in tariff.bands))
         if any(amounts) and tariff.currency is None and tariff.venue is None and tariff.venues is None:
-            text = "its amounts count in any currency, as pounds or as yen: add `currency`"
+            text = "its amounts apply in every currency, whether pounds or yen: add `currency`"
             yield f"commission.tariffs[{place}]", text
     for place, fee in enumerate(rules.fees, start=1):
         if not fee.has_conditions:

@@ -19,7 +19,7 @@ def find_version_problem(rules: Rules, contract: str | None) -> str | None:
         key, needed = "agreeing.own_figures_first", min(SPEAKING_FIRST)
     else:
         return None
-    judges = f"this network judges by {name}" if contract else "matching is stopped"
+    judges = f"this network uses {name}" if contract else "matching is stopped"
     return (
         f"rules.{key} needs {needed}, and {judges}: leave the key out, and agree on it once the "
         f"members have chosen {needed}"

@@ -59,7 +59,7 @@ def clear_alarm(connection: sqlite3.Connection, key: str) -> None:
         "UPDATE alarm SET cleared = ? WHERE key = ? AND cleared IS NULL", (epoch_microseconds(), key)
     )
     if cursor.rowcount:
-        log.info("alarm is over", about=key)
+        log.info("alarm_cleared", about=key)
 
 
 def sync_alarms(connection: sqlite3.Connection, about: str, found: Mapping[str, CodedText]) -> None:

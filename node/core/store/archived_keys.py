@@ -67,7 +67,9 @@ class LedgerKeys:
     def misplaced(self, position: int) -> StoreDamagedError:
         """Return the error for a row whose position does not lead to its key."""
         path = Path(fetch_all(self._connection, "PRAGMA database_list")[0][2])
-        return StoreDamagedError(path, f"a key that it lists at position {position} is not in the ledger")
+        return StoreDamagedError(
+            path, f"a key that the store lists at position {position} is not in the ledger"
+        )
 
     def _decode(self, position: int) -> Entry | None:
         try:

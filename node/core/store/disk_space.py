@@ -31,7 +31,7 @@ class FreeSpace:
         """Wait until at least ROOM_BYTES_MIN are free."""
         while (free := shutil.disk_usage(self._folder).free) < ROOM_BYTES_MIN:  # noqa: ASYNC110 - free space must be polled
             await asyncio.sleep(LOOK_SECONDS)
-        log.info("there is room again, the node goes on", free_bytes=free)
+        log.info("disk_space_available", free_bytes=free)
 
 
 @contextmanager
@@ -43,7 +43,7 @@ def suppress_disk_full(folder: Path) -> Iterator[FreeSpace]:
         _, others = group.split(_is_disk_full)
         if others is not None:
             raise
-        log.error("no room on the disk: nothing is taken until there is some", folder=str(folder))  # noqa: TRY400 - the cause is known
+        log.error("disk_full_intake_paused", folder=str(folder))  # noqa: TRY400 - the cause is known
 
 
 def _is_disk_full(error: BaseException) -> bool:

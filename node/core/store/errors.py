@@ -24,8 +24,8 @@ def missing_day_file(day: str, path: Path, error: Exception) -> ArchivedDayError
     """Return the error for a day's file that cannot be opened."""
     reason = getattr(error, "strerror", None) or str(error)
     return ArchivedDayError(
-        f"the archived day {day} is in {path}, which cannot be read ({reason}):"
-        " mount its folder, or bring it back with `yakujo backup restore-days`",
+        f"the archived day {day} is in {path}, which cannot be read ({reason}): mount its folder, or restore"
+        " it with `yakujo backup restore-days`",
         day,
     )
 
@@ -33,7 +33,7 @@ def missing_day_file(day: str, path: Path, error: Exception) -> ArchivedDayError
 def damaged_day_file(day: str, path: Path) -> ArchivedDayError:
     """Return the error for a day's file that differs from what the node wrote."""
     return ArchivedDayError(
-        f"{path} has been changed or damaged since the node sealed {day} in it: put another copy there,"
-        " as `yakujo backup restore-days` does",
+        f"{path} has been changed or damaged since the node archived {day} in it: put another copy there, as"
+        " `yakujo backup restore-days` does",
         day,
     )

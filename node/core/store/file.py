@@ -60,7 +60,9 @@ class StoreDamagedError(StoreError):
 class StoreFullError(StoreError):
     """The store's disk is full. The job wrote nothing and may be retried."""
 
-    def __init__(self, path: Path, what: str = "the disk is full. Make room: the node then goes on") -> None:
+    def __init__(
+        self, path: Path, what: str = "the disk is full. Free disk space: the node then continues"
+    ) -> None:
         super().__init__(f"{path} cannot be written: {what}")
 
 
@@ -80,15 +82,15 @@ class StoreVersionError(StoreError):
 class StoreOutdatedError(StoreVersionError):
     """The store was made by an earlier release, and this release's node has not migrated it yet."""
 
-    mend = "start the node with `yakujo run`, which changes it for this release, and try again once it runs"
+    mend = "start the node with `yakujo run`, which migrates it to this release, and try again once it runs"
 
 
 class StoreDowngradedError(StoreOutdatedError):
     """The store is the stub left by `yakujo downgrade`; any release can restore it from the ledger."""
 
     mend = (
-        "`yakujo downgrade` has written it for an earlier release. To go on with that one, run its `yakujo"
-        " restore FOLDER`; to stay with this release, run this one's"
+        "`yakujo downgrade` has written it for an earlier release. To continue with that one, run its"
+        " `yakujo restore FOLDER`; to stay with this release, run this one's"
     )
 
 
@@ -131,12 +133,12 @@ def close_store(connection: sqlite3.Connection, path: Path, progress: ProgressCa
             busy, *_ = connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
             connection.execute("BEGIN IMMEDIATE")  # another writer waits, then sees the seal
             if busy or (wal_path(path).exists() and wal_path(path).stat().st_size):
-                log.warning("the store is closed without a seal", reason="another program holds it open")
+                log.warning("store_closed_without_seal", reason="another program holds it open")
             else:
                 write_seal(path, SCHEMA_VERSION, progress)
             connection.execute("ROLLBACK")
     except (OSError, sqlite3.Error) as error:
-        log.warning("the store is closed without a seal", reason=str(error))
+        log.warning("store_closed_without_seal", reason=str(error))
 
 
 def connect_for_reading(path: Path, oldest: int | None = None) -> StoreConnection:
@@ -219,8 +221,9 @@ def _check_room(path: Path, needed: int) -> None:
     if free < needed:
         raise StoreFullError(
             path,
-            f"to change it for this release takes {needed / 2**20:,.0f} MiB free on its disk, and there are"
-            f" {free / 2**20:,.0f}. Make room and start the node again: nothing has been changed",
+            f"migrating it to this release needs {needed / 2**20:,.0f} MiB of free disk space, but only"
+            f" {free / 2**20:,.0f} are free. Free disk space and start the node again: nothing has been"
+            " changed",
         )
 
 
@@ -250,7 +253,7 @@ def as_store_error(path: Path, verb: str, error: Exception) -> StoreError:
     if _is(error, _DAMAGE):
         return StoreDamagedError(path, str(error))
     if isinstance(error, OSError) and error.errno == errno.EIO:
-        return StoreDamagedError(path, "the disk does not give back what was written")
+        return StoreDamagedError(path, "the disk returns different data than was written")
     if _is(error, _NO_ROOM) or (isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)):
         return StoreFullError(path)
     return StoreError(find_permission_problem(path) or f"{path} cannot be {verb}: {error}")

@@ -49,15 +49,15 @@ def find_file_damage(path: Path) -> Iterator[str]:
     """Yield the damage to a store's files, such as truncation, before SQLite opens them. Raises OSError."""
     if path.stat().st_size == 0:
         if wal_path(path).exists() and wal_path(path).stat().st_size:
-            yield "nothing is left of it but its log"
+            yield "only its write-ahead log is left"
         return
     with PageReader(path) as pages:
         if not pages.has_head:
-            yield "its first page is not that of a store"
+            yield "its first page is not a valid store header"
         if missing := pages.count_missing():
             yield f"{missing} of its {pages.expected} pages are cut off"
         if pages.log_is_damaged:
-            yield "its log is damaged: what was written last would be lost"
+            yield "its write-ahead log is damaged: the latest changes would be lost"
 
 
 def find_content_damage(
@@ -111,7 +111,7 @@ def find_digest_mismatches(
         for number, content, digest in found:
             is_whole = _is_digest(content, digest, is_text=rows.is_text)
             if not is_whole and not _is_sealed(connection, rows, number, content):
-                yield f"{rows.noun} {number} is not what was stored"
+                yield f"{rows.noun} {number} does not match its checksum"
             newest -= len(content or b"")
             last = number - 1
             if newest <= 0:

@@ -86,7 +86,7 @@ def report_error(data_folder: Path, subject: str, consequence: str, error: Excep
 
 def report_request_error(data_folder: Path, request: str, error: Exception) -> None:
     """Report a bug in answering a request to the page, the API or the metrics. request: method and route."""
-    report_error(data_folder, f"answering {request}", "That request has failed; all else goes on", error)
+    report_error(data_folder, f"answering {request}", "That request has failed; other work continues", error)
 
 
 class InternalError(YakujoError):
@@ -100,7 +100,7 @@ def reporting_bugs(data_folder: Path, subject: str) -> Iterator[None]:
         yield
     except Exception as raised:  # noqa: BLE001 - an alarm is raised
         error = _first_bug(raised)
-        report_error(data_folder, subject, "Trades go on", error)
+        report_error(data_folder, subject, "Trade processing continues", error)
         text = f"internal error while {subject}: {describe_error(error)}. The node raises an alarm for it"
         raise InternalError(text) from error
 
@@ -112,7 +112,7 @@ async def collect_reports(data_folder: Path, store: Store) -> None:
             try:
                 report = ErrorReport(*json.loads(path.read_bytes()))
             except (OSError, ValueError, TypeError) as error:
-                log.warning("an error report cannot be read", file=path.name, reason=type(error).__name__)
+                log.warning("error_report_unreadable", file=path.name, reason=type(error).__name__)
             else:
                 await store.write(partial(_raise_reported, report=report))
             path.unlink(missing_ok=True)
@@ -126,7 +126,9 @@ async def keep_running(data_folder: Path, name: str, task: Callable[[], Awaitabl
             return await task()
         except Exception as raised:  # noqa: BLE001 - an alarm is raised
             error = _first_bug(raised)
-            consequence = f"Trades go on, and the task is restarted every {RESTART_SECONDS:g} seconds"
+            consequence = (
+                f"Trade processing continues, and the task is restarted every {RESTART_SECONDS:g} seconds"
+            )
             report_error(data_folder, f"running the task '{name}'", consequence, error)
         await asyncio.sleep(RESTART_SECONDS)
 

@@ -132,6 +132,6 @@ def delete_locator(path: Path) -> None:
 def unusable_locator(path: Path | None, error: Exception) -> StoreError:
     """Return the error for a locator that cannot be read or written."""
     return StoreError(
-        f"{path}, the index of archived days, cannot be used ({error}): make room if its disk is full."
+        f"{path}, the index of archived days, cannot be used ({error}): free disk space if its disk is full."
         " Otherwise stop the node and delete the file; the next start builds it again"
     )

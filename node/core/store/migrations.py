@@ -417,7 +417,7 @@ def estimate_migration_bytes(connection: sqlite3.Connection, version: int) -> in
 def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
     """Migrate a store from schema `version` to this release's. On sqlite3.Error it stays unchanged."""
     began = time.monotonic()
-    log.info("the store is changed for this release", version=version, to=SCHEMA_VERSION)
+    log.info("store_migration_started", version=version, to=SCHEMA_VERSION)
     with _report_progress(path, began):
         connection.execute("PRAGMA foreign_keys = OFF")  # needed to rebuild a table
         connection.execute("BEGIN IMMEDIATE")
@@ -434,7 +434,7 @@ def migrate(connection: sqlite3.Connection, path: Path, version: int) -> None:
                 connection.execute("ROLLBACK")
             connection.execute("PRAGMA foreign_keys = ON")
             connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
-    log.info("the store is changed", version=SCHEMA_VERSION, seconds=round(time.monotonic() - began, 1))
+    log.info("store_migration_finished", version=SCHEMA_VERSION, seconds=round(time.monotonic() - began, 1))
 
 
 def _steps(version: int) -> tuple[Migration, ...]:
@@ -456,7 +456,7 @@ def _report_progress(path: Path, began: float) -> Iterator[None]:
         while not ended.wait(TELL_SECONDS):
             notify(f"EXTEND_TIMEOUT_USEC={_SILENT_SECONDS_MAX * 1_000_000}")
             log.info(
-                "the store is still being changed",
+                "store_migration_running",
                 seconds=round(time.monotonic() - began),
                 written_bytes=wal_path(path).stat().st_size,
             )

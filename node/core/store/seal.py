@@ -80,9 +80,9 @@ def find_seal_mismatch(seal: StoreSeal, store: Path, progress: ProgressCallback 
         return f"it had {seal.size} bytes when it was closed, and has {size}"
     log = wal_path(store)
     if log.exists() and log.stat().st_size:
-        return "it was written after it was closed, by something else than the node"
+        return "another program wrote to it after the node closed it"
     if _digest(store, size, seal.unread, progress) != seal.sha256:
-        return "it is not what it was when it was closed"
+        return "its contents have changed since it was closed"
     return None
 
 

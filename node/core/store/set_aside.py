@@ -52,13 +52,13 @@ class WorkKind(StrEnum):
     INSTRUCTION = "instruction"  # one side's settlement instructions for one trade or fund
 
 
-_UNDELIVERED: Final = "It is undelivered until it is retried; all others go out"
+_UNDELIVERED: Final = "It is undelivered until it is retried; other deliveries continue"
 _CONSEQUENCES: Final = {
-    WorkKind.MESSAGE: "The message is kept, and the client was told; other messages go on",
-    WorkKind.MATCHING: "Their messages wait in ledger order; all other relationships go on",
-    WorkKind.ENTRY: "The entry takes no effect until it is retried; all others go on",
-    WorkKind.ORIGIN: "This host lacks the record until then; all else goes on",
-    WorkKind.UPDATE: "This host lacks the change until then; all else goes on",
+    WorkKind.MESSAGE: "The message is kept, and the client was notified; other messages continue",
+    WorkKind.MATCHING: "Their messages wait in ledger order; all other relationships continue",
+    WorkKind.ENTRY: "The ledger entry has no effect until it is retried; other entries continue",
+    WorkKind.ORIGIN: "This host lacks the record until it is retried; other work continues",
+    WorkKind.UPDATE: "This host lacks the change until it is retried; other work continues",
     WorkKind.INSTRUCTION: "It is undelivered until it is retried: do not send it in another way as well",
 }
 
@@ -106,7 +106,7 @@ def set_aside(connection: sqlite3.Connection, item: WorkItem, error: Exception) 
     query = "SELECT 1 FROM set_aside WHERE state = 'waiting' LIMIT 1 OFFSET ?"
     consequence = _CONSEQUENCES.get(item.kind, _UNDELIVERED)
     if fetch_all(connection, query, ALARMS_MAX):
-        log.error("work is set aside", id=item.id, subject=item.subject, error=describe_error(error))
+        log.error("work_set_aside", id=item.id, subject=item.subject, error=describe_error(error))
         raise_error_alarm(connection, f"{item.subject}, and others", consequence, error)
     else:
         raise_error_alarm(connection, item.subject, consequence, error, key=item.id)

@@ -141,7 +141,7 @@ class Store:
         Raises as `write` does.
         """
         if self._is_closed or self._reader is None:
-            raise StoreError(f"{self._path} is closed: the node is ending")
+            raise StoreError(f"{self._path} is closed: the node is stopping")
         try:
             return job(self._reader)
         except sqlite3.Error as error:
@@ -158,7 +158,7 @@ class Store:
     async def _done(self, job: Job[Result]) -> Result:
         assert self._loop is not None
         if self._is_closed:
-            raise StoreError(f"{self._path} is closed: the node is ending")
+            raise StoreError(f"{self._path} is closed: the node is stopping")
         future: asyncio.Future[Result] = self._loop.create_future()
         self._jobs.put((job, future))
         return await future
@@ -279,7 +279,7 @@ class Store:
         return error
 
     def _given_up(self) -> StoreError:
-        return StoreError(f"{self._path} cannot be written: SQLite gave up the transaction")
+        return StoreError(f"{self._path} cannot be written: SQLite aborted the transaction")
 
     def _failed(self, error: sqlite3.Error | StoreError) -> StoreError:
         """Return the error for a failed batch. Damage is permanent and blocks all further writes."""
@@ -298,7 +298,7 @@ class Store:
                 with self._turn:
                     close_store(self._connection, self._path, self._progress)
             except StoreError as error:
-                log.warning("the store is closed without a seal", reason=str(error))
+                log.warning("store_closed_without_seal", reason=str(error))
 
 
 def _empty_log(connection: sqlite3.Connection) -> bool:

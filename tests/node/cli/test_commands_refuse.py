@@ -61,14 +61,14 @@ def test_no_node_here(tmp_path: Path, command: str):
     done = yakujo(command, tmp_path)
     assert (done.returncode, done.stderr.count("\n")) == (2, 1)
     assert "node.toml cannot be read" in done.stderr
-    assert "Write the node's folder behind the command" in done.stderr
+    assert "Give the node's folder after the command" in done.stderr
 
 
 @pytest.mark.parametrize("command", ["run", "status", "trades"])
 def test_a_file_of_the_node_in_the_place_of_its_folder(folder: Path, command: str):
     done = yakujo(command, folder / "network.toml")
     assert done.returncode == 2
-    assert f"{folder / 'network.toml'} is a file. Write the node's folder behind the command" in done.stderr
+    assert f"{folder / 'network.toml'} is a file. Give the node's folder after the command" in done.stderr
 
 
 def test_a_folder_of_another_user(folder: Path, monkeypatch: pytest.MonkeyPatch):
@@ -238,7 +238,7 @@ def test_nothing_is_made_twice(folder: Path):
         ("node.toml", 'sp = "sp1"', 'spp = "sp1"', "do you mean sp?"),
         ("node.toml", "[ledger]", "[ledger", "is not TOML"),
         ("node.toml", "routes = []", 'routes = ["sp2.example"]', "'sp2.example' is not host:port"),
-        ("node.toml", "full_percent = 85", 'full_percent = "85%"', "no whole number: write digits alone"),
+        ("node.toml", "full_percent = 85", 'full_percent = "85%"', "not a whole number: write only digits"),
         ("node.toml", 'host = "127.0.0.1"', 'host = "http://127.0.0.1"', "a name or an address alone"),
         ("network.toml", 'role = "broker"', 'role = "brokr"', "role"),
         ("network.toml", 'time_zone = "Asia/Tokyo"', 'time_zone = "Asia/Tokio"', "time"),
@@ -368,8 +368,8 @@ def test_a_vote_that_cannot_be_said(folder: Path, command: str, told: str):
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [
-        (["--sp", "S P"], "cannot be an SP's name: use a-z, 0-9 and -"),
-        (["--member", "--sp", "s" * 33], "cannot be an SP's name: use a-z, 0-9 and -"),
+        (["--sp", "S P"], "cannot be a provider's name: use a-z, 0-9 and -"),
+        (["--member", "--sp", "s" * 33], "cannot be a provider's name: use a-z, 0-9 and -"),
         (["--member", "--bic", "x"], "bic: not a valid BIC"),
         (["--member", "--institution", "54930000000000000A01"], "LEI has a wrong check digit"),
     ],

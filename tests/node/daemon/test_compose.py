@@ -88,7 +88,7 @@ async def test_a_node_that_starts_is_not_taken_for_one_that_hangs(settings: Node
 async def test_two_nodes_on_one_folder_are_refused(settings: NodeSettings):
     """They would destroy each other's store; the lock is free when the first has ended."""
     settings.data_folder.mkdir()
-    running_already = pytest.raises(SettingsError, match="a node is running already")
+    running_already = pytest.raises(SettingsError, match="a node is already running")
     with lock_data_folder(settings.data_folder), running_already:
         await run_node(settings)
     with pytest.raises(NoLedgerError):

@@ -13,7 +13,7 @@ from node.consortium.setup.settings import SettingsError
 def test_two_nodes_never_share_a_folder(tmp_path: Path):
     with lock_data_folder(tmp_path):
         assert is_running(tmp_path)
-        with pytest.raises(SettingsError, match="running already"), lock_data_folder(tmp_path):
+        with pytest.raises(SettingsError, match="already running"), lock_data_folder(tmp_path):
             pass
     assert not is_running(tmp_path)
 

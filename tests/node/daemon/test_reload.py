@@ -97,7 +97,7 @@ async def test_an_approval_rule_for_an_unknown_institution_is_an_error(tmp_path:
         for command in ("check", "reload"):
             ended = await operator.types(command)
             assert ended.returncode != 0
-            assert "protects nobody" in " ".join((ended.stdout + ended.stderr).split())
+            assert "has no effect" in " ".join((ended.stdout + ended.stderr).split())
 
 
 @pytest.mark.process

@@ -15,4 +15,6 @@ def test_a_disk_on_which_messages_are_rejected_is_not_called_well(tmp_path: Path
     settings = node / "node.toml"
     settings.write_text(re.sub(r"low_bytes = \d+", f"low_bytes = {10**17}", settings.read_text()))
     told = " ".join(yakujo("check", node).stdout.split())
-    assert re.search(r"warning data clients' messages will be rejected: .* MB are needed: make room", told)
+    assert re.search(
+        r"warning data clients' messages will be rejected: .* MB are needed: free disk space", told
+    )

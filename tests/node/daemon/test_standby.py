@@ -311,7 +311,7 @@ async def test_both_hosts_report_settings_that_differ(tmp_path: Path):
 
 @pytest.mark.parametrize(
     ("members", "upgraded", "reason"),
-    [(3, 2, "sp3 has no release yet that knows takeover"), (2, 2, "at least 3 members")],
+    [(3, 2, "sp3 runs a release that does not support takeover"), (2, 2, "at least 3 members")],
 )
 def test_the_vote_is_refused_and_changes_no_state(members: int, upgraded: int, reason: str):
     """A released node rejects the unknown vote, so the states must stay equal."""

@@ -77,7 +77,7 @@ def test_a_maker_cannot_give_two_readers_different_texts():
     mixed = replace(other, document_id=honest.document_id)
     assert decrypt_document(mixed, NETWORK, keys(READERS[1])) is None
     swapped = replace(honest, box=other.box)
-    with pytest.raises(EncryptionError, match="maker"):
+    with pytest.raises(EncryptionError, match="faulty or malicious"):
         decrypt_document(swapped, NETWORK, keys(READERS[0]))
 
 

@@ -222,11 +222,11 @@ def test_a_flipped_bit_in_a_box_hides_it_from_its_reader_alone() -> None:
 
 def test_a_later_suite_asks_for_a_newer_version() -> None:
     """The operator hears what to do when the network moves on."""
-    with pytest.raises(UnknownSuiteError, match="newer version"):
+    with pytest.raises(UnknownSuiteError, match="newer release"):
         decrypt_secret(KeyEntry(2, SECRET.key_id, DAY, (b"x",)), NETWORK, _keys(READERS[0]))
-    with pytest.raises(UnknownSuiteError, match="newer version"):
+    with pytest.raises(UnknownSuiteError, match="newer release"):
         decrypt_grant(GrantEntry(2, SECRET.key_id, DAY, b"x"), NETWORK, _keys(READERS[0]))
-    with pytest.raises(UnknownSuiteError, match="newer version"):
+    with pytest.raises(UnknownSuiteError, match="newer release"):
         decrypt_entry(SealedEntry(2, SECRET.key_id, bytes(16), b"x"), SECRET, "sp1")
 
 

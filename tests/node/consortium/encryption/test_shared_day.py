@@ -162,5 +162,5 @@ async def test_a_parted_relationship_rejoins(scene: Scene, tmp_path: Path, earli
 
 def test_a_damaged_list_of_abandoned_secrets_is_refused(tmp_path: Path):
     (tmp_path / FILE).write_text("[[1]]")
-    with pytest.raises(KeyFileError, match="put its copy back"):
+    with pytest.raises(KeyFileError, match="restore it from a backup"):
         KeyRing(keys_of("sp1"), tmp_path)

@@ -37,7 +37,7 @@ ACTS: list[tuple[GovernanceAct, str]] = [
     (AdmitMember(member=Member(sp="sp4", signing_key=KEY)), f"admit sp4 with the key {NAME}"),
     (RemoveMember(sp="sp4"), "remove sp4"),
     (ReplaceMemberKey(sp="sp4", signing_key=KEY), f"sp4 signs with the key {NAME}"),
-    (ReplaceMemberKey(sp="sp4", signing_key="none"), "sp4 signs with the key that is none"),
+    (ReplaceMemberKey(sp="sp4", signing_key="none"), r"sp4 signs with the key \(invalid\)"),
     (Delegate(institution=BROKER, number=1, delegation=ASKED), f"{BROKER} lets sp1 act for it"),
     (
         Delegate(institution=BROKER, number=1, delegation=ASKED.model_copy(update={"until": DAY})),
@@ -48,7 +48,10 @@ ACTS: list[tuple[GovernanceAct, str]] = [
         ReplaceIdentity(institution=BROKER, number=3, identity_key=KEY),
         f"{BROKER} signs with the identity {NAME}",
     ),
-    (DestroyDay(institution=BROKER, number=4, day=DAY), f"{BROKER} has its day 2026-11-20 destroyed"),
+    (
+        DestroyDay(institution=BROKER, number=4, day=DAY),
+        f"{BROKER} orders the destruction of its data of 2026-11-20",
+    ),
 ]
 
 
@@ -73,19 +76,22 @@ def spelt(act: GovernanceAct, **changes: object) -> bytes:
 @pytest.mark.parametrize(
     ("raw", "told"),
     [
-        (b"", "not an act of this version"),
-        (b"\xff", "not an act of this version"),
-        (b"[]", "not an act of this version"),
-        (b'{"act":"conquer"}', "not an act of this version"),
-        (spelt(RemoveMember(sp="sp4"), sp="SP 4"), "not an act of this version"),
-        (spelt(RemoveMember(sp="sp4"), reason="none"), "not an act of this version"),
-        (spelt(Revoke(institution=BROKER, number=1, sp="sp4"), number=0), "not an act of this version"),
+        (b"", "not a governance act that this release can read"),
+        (b"\xff", "not a governance act that this release can read"),
+        (b"[]", "not a governance act that this release can read"),
+        (b'{"act":"conquer"}', "not a governance act that this release can read"),
+        (spelt(RemoveMember(sp="sp4"), sp="SP 4"), "not a governance act that this release can read"),
+        (spelt(RemoveMember(sp="sp4"), reason="none"), "not a governance act that this release can read"),
+        (
+            spelt(Revoke(institution=BROKER, number=1, sp="sp4"), number=0),
+            "not a governance act that this release can read",
+        ),
         (
             spelt(Revoke(institution=BROKER, number=1, sp="sp4"), institution="X"),
-            "not an act of this version",
+            "not a governance act that this release can read",
         ),
         (spelt(RemoveMember(sp="sp4")), "not in canonical byte form"),  # it has spaces
-        (b" " * (ACT_BYTES_MAX + 1), f"an act has at most {ACT_BYTES_MAX} bytes"),
+        (b" " * (ACT_BYTES_MAX + 1), f"a governance act may have at most {ACT_BYTES_MAX} bytes"),
     ],
 )
 def test_what_is_no_act_is_refused(raw: bytes, told: str):

@@ -212,7 +212,7 @@ def test_a_running_node_is_left_alone(members: dict[str, StoppedNode], file: Pat
     member = members["sp1"]
     with lock_data_folder(member.settings.data_folder):
         for step in (propose_generation, sign_generation, adopt_generation):
-            with pytest.raises(SettingsError, match="a node is running already"):
+            with pytest.raises(SettingsError, match="a node is already running"):
                 step(member.settings, file)
 
 

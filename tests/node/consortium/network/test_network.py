@@ -62,15 +62,15 @@ KEY = network().members[0].signing_key
 
 WRONG: dict[str, Callable[[Tree], None]] = {
     "members.0.signing_key: ": changed("members", 0, "signing_key", to="short"),
-    "members.1.sp: sp1 stands twice": changed("members", 1, "sp", to="sp1"),
-    "members.1.signing_key: .* stands twice": changed("members", 1, "signing_key", to=KEY),
+    "members.1.sp: sp1 appears twice": changed("members", 1, "sp", to="sp1"),
+    "members.1.signing_key: .* appears twice": changed("members", 1, "signing_key", to=KEY),
     "members.0.sp: ": changed("members", 0, "sp", to="SP One"),
     "members: ": changed("members", to=[]),
     "replicas: ": changed("replicas", to=2),
     "time_zone: Asia/Atlantis": changed("time_zone", to="Asia/Atlantis"),
     "institutions.0.lei: .*check digit": changed("institutions", 0, "lei", to=BROKER[:-1] + "0"),
-    "institutions.1.lei: .* stands twice": changed("institutions", 1, "lei", to=BROKER),
-    "institutions.1.bic: BRKAJPJT stands twice": changed("institutions", 1, "bic", to="BRKAJPJT"),
+    "institutions.1.lei: .* appears twice": changed("institutions", 1, "lei", to=BROKER),
+    "institutions.1.bic: BRKAJPJT appears twice": changed("institutions", 1, "bic", to="BRKAJPJT"),
     "institutions.0.role: ": changed("institutions", 0, "role", to="bank"),
     "institutions.0.nmae: there is no nmae here: do you mean name": changed(
         "institutions", 0, "nmae", to="misspelt"
@@ -81,15 +81,17 @@ WRONG: dict[str, Callable[[Tree], None]] = {
     "institutions.0.delegations.0.encryption_key: ": changed(
         "institutions", 0, "delegations", 0, "encryption_key", to=KEY
     ),
-    "relationships.0.broker: .* is not among": changed("relationships", 0, "broker", to=lei("NOBODY")),
-    "relationships.0.broker: .* is an investor, not": changed("relationships", 0, "broker", to=RIVAL),
-    "relationships.1.investor: .* stands twice": changed("relationships", 1, "investor", to=INVESTOR),
-    "securities.1.isin: .* stands twice": changed("securities", 1, "isin", to="JP3633400001"),
+    "relationships.0.broker: .* is not a firm in this network": changed(
+        "relationships", 0, "broker", to=lei("NOBODY")
+    ),
+    "relationships.0.broker: .* is an asset manager, not": changed("relationships", 0, "broker", to=RIVAL),
+    "relationships.1.investor: .* appears twice": changed("relationships", 1, "investor", to=INVESTOR),
+    "securities.1.isin: .* appears twice": changed("securities", 1, "isin", to="JP3633400001"),
     "securities.0.isin: ": changed("securities", 0, "isin", to="JP3633400002"),
-    "funds.1.account: .* stands twice": changed("funds", 1, "account", "code", to="F1"),
+    "funds.1.account: .* appears twice": changed("funds", 1, "account", "code", to="F1"),
     "funds.0.investor: .* is a broker": changed("funds", 0, "investor", to=BROKER),
     "name: it is missing: add it": changed("name", to=None),
-    "members.0: .* stands where a table": changed("members", 0, to=3),
+    "members.0: expected a table": changed("members", 0, to=3),
 }
 
 
@@ -105,18 +107,18 @@ def test_a_wrong_file_is_refused_where_it_is_wrong(tmp_path: Path, good: Tree, f
 OTHER_SIGNATURE = network().signatures[1].signature
 
 UNSIGNED: dict[str, Callable[[Tree], None]] = {
-    "institutions.1.delegations: that to sp2 is not signed by Investor: see `yakujo delegate`": changed(
+    "institutions.1.delegations: .* to sp2 is not signed by Investor: see `yakujo delegate`": changed(
         "institutions", 1, "delegations", 0, "signature", to=None
     ),
-    "institutions.0.delegations: that to sp1 is not signed by Broker: see `yakujo delegate`": changed(
+    "institutions.0.delegations: .* to sp1 is not signed by Broker: see `yakujo delegate`": changed(
         "institutions", 0, "delegations", 0, "until", to="2027-03-31"
     ),
     "signatures: sp3 has not signed this network: see `yakujo sign`": changed("signatures", 2, to=None),
-    "signatures: that of sp1 is for another network: compare": changed(
+    "signatures: sp1 has signed another network: compare": changed(
         "signatures", 0, "signature", to=OTHER_SIGNATURE
     ),
-    "signatures: that of sp2 is for another network: compare": changed("signatures", 1, "signature", to="%"),
-    "signatures: that of sp1 is for another network": changed("time_zone", to="Europe/London"),
+    "signatures: sp2 has signed another network: compare": changed("signatures", 1, "signature", to="%"),
+    "signatures: sp1 has signed another network": changed("time_zone", to="Europe/London"),
     "signatures: sp9 is not a member": lambda tree: tree["signatures"].append(
         {"sp": "sp9", "signature": OTHER_SIGNATURE}
     ),
@@ -210,7 +212,7 @@ def test_cards_need_their_institutions_signatures():
     cards["sp1"] = sign_card(cards["sp1"], "elsewhere", identity_of(BROKER))
     for leis in (INVESTOR, RIVAL):
         cards["sp2"] = sign_card(cards["sp2"], "scene", identity_of(leis))
-    with pytest.raises(SetupError, match="that to sp1 is not signed by Broker"):
+    with pytest.raises(SetupError, match="the delegation to sp1 is not signed by Broker"):
         assemble_network(PLAN, cards.values())
     with pytest.raises(SetupError, match=f"the card of sp3 does not ask {BROKER} for a delegation"):
         sign_card(cards["sp3"], "scene", identity_of(BROKER))

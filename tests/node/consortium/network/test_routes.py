@@ -162,12 +162,12 @@ def test_a_certificate_that_cannot_be_used_is_told_and_made_anew(
     assert "is valid until" in find_expiring_certificates(settings)["certificate/routes"]
     monkeypatch.setattr(route_certificates, "LIFE_DAYS", -0.5)
     files.write([], joining=False)
-    assert "ended on" in (route_file_fault(server) or "")
+    assert "expired on" in (route_file_fault(server) or "")
     server.route_file.write_bytes(good.partition(b"-----BEGIN CERT")[0] + server.route_file.read_bytes())
-    assert "no certificate with its key" in (route_file_fault(server) or "")
+    assert "does not contain a certificate and its key" in (route_file_fault(server) or "")
     assert files.renewal_is_due()
     server.route_file.chmod(0o640)
-    assert "is open to others" in (route_file_fault(server) or "")
+    assert "is accessible to other users" in (route_file_fault(server) or "")
 
 
 async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
@@ -178,7 +178,7 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
     server = Server(tmp_path)
     routes = RouteTlsManager(settings_in(tmp_path), network(), server, [keys_of("sp1").signing])
     routes.prepare(NetworkState(network()), is_new=False)
-    assert (await routes.explain_isolation()).endswith("for good, see `yakujo rebuild`")  # no route fails
+    assert (await routes.explain_isolation()).endswith("permanently, see `yakujo rebuild`")  # no route fails
     now = datetime.datetime.now()  # noqa: DTZ005 - as nats-server writes it
     lines = [
         (now, "10.0.0.2:16222", "tls: first record does not look like a TLS handshake"),
@@ -201,9 +201,9 @@ async def test_why_two_servers_do_not_connect_is_told_in_plain_words(
         )
     )
     told = await routes.explain_isolation()
-    assert "at 10.0.0.2:16222: its connections are in clear: give both nodes the same route_tls" in told
+    assert "at 10.0.0.2:16222: its connections are unencrypted: give both nodes the same route_tls" in told
     assert "at 10.0.0.4:16222: its certificate does not name this address" in told
-    assert "at 10.0.0.5:16222: it has another cluster secret" in told
+    assert "at 10.0.0.5:16222: it has a different cluster secret" in told
     assert told.count("no connection") == 3
     async with Store(tmp_path / "yakujo.db") as store:
 

@@ -107,18 +107,18 @@ def test_a_later_version_holds_from_its_own_date_on(register: NetworkState):
 
 
 def test_rules_that_cannot_be_are_refused(register: NetworkState):
-    assert "it is 2026-11-20 already" in refusal(register, "sp1", agreed(BROKER, from_trade_date=DAY))
+    assert "it is already 2026-11-20" in refusal(register, "sp1", agreed(BROKER, from_trade_date=DAY))
     assert "the next one is 2" in refusal(register, "sp1", agreed(BROKER, version=3))
-    assert "only the two sides" in refusal(register, "sp1", agreed(RIVAL))
+    assert "only the two firms" in refusal(register, "sp1", agreed(RIVAL))
     assert "no such relationship" in refusal(
         register, "sp1", agreed(BROKER, broker=INVESTOR, investor=BROKER)
     )
     altered = agreed(BROKER).model_copy(update={"document": "ab" * 32})
     assert "altered since" in refusal(register, "sp1", altered)
     assert register.apply("sp1", agreed(BROKER), 5, DAY) is False
-    assert "has said so already" in refusal(register, "sp1", agreed(BROKER, 2), 6)
+    assert "has already approved this proposal" in refusal(register, "sp1", agreed(BROKER, 2), 6)
     late = agreed(INVESTOR)
-    assert "already: rules hold for days to come" in refusal(register, "sp1", late, 7, NEXT_DAY)
+    assert "already 2026-11-21: choose a later from_trade_date" in refusal(register, "sp1", late, 7, NEXT_DAY)
 
 
 def test_two_sides_that_say_different_things_have_agreed_on_nothing(register: NetworkState):
@@ -136,7 +136,7 @@ def test_an_institution_takes_back_what_the_other_has_not_said(register: Network
     assert not register.apply("sp1", first, 10, DAY)
     back = signed(WithdrawStatement(institution=BROKER, number=2, proposal=first.id))
     of_another = signed(WithdrawStatement(institution=INVESTOR, number=1, proposal=first.id))
-    assert "has said nothing that is pending" in refusal(register, "sp1", of_another)
+    assert "has not approved a pending proposal" in refusal(register, "sp1", of_another)
     assert register.apply("sp1", back, 11, DAY)
     assert register.pending == {}
     assert register.proposals.all[0].state is ProposalState.WITHDRAWN
@@ -147,11 +147,11 @@ def test_a_member_takes_its_word_back_while_it_is_pending(register: NetworkState
     act = admit("sp4", 1)
     taking_back = WithdrawVote(proposal=proposal_id(act) or "")
     assert not register.apply("sp1", act, 1, DAY)
-    assert "sp2 has said nothing" in refusal(register, "sp2", taking_back)
+    assert "sp2 has not approved" in refusal(register, "sp2", taking_back)
     assert register.apply("sp1", taking_back, 2, DAY)
     assert not register.apply("sp2", act, 3, DAY)
     assert register.apply("sp3", act, 4, DAY)
-    assert "has said nothing that is pending" in refusal(register, "sp2", taking_back)
+    assert "has not approved a pending proposal" in refusal(register, "sp2", taking_back)
     assert [(one.state, one.said) for one in register.proposals.all] == [
         (ProposalState.WITHDRAWN, {}),
         (ProposalState.DECIDED, {"sp2": 3, "sp3": 4}),

@@ -42,7 +42,7 @@ def test_an_end_changes_nothing_while_a_member_runs_an_older_release():
     """That member cannot read the act, and must reach the same state."""
     state = upgraded("sp1", "sp2")
     before = state.digest()
-    with pytest.raises(ActRejectedError, match="sp3 has no release yet"):
+    with pytest.raises(ActRejectedError, match="sp3 runs a release that does not support"):
         enact(state, end(BROKER, 1, DAY))
     assert state.digest() == before
 

@@ -48,7 +48,7 @@ def test_members_adopt_a_market(register: NetworkState):
     enact(register, *(SetCalendar(calendar=one) for one in calendars()), london)
     assert register.now.markets == (london.market,)
     assert register.digest() != before
-    assert "so already" in refusal(register, london)
+    assert "already has these settings" in refusal(register, london)
     assert "name a later day" in refusal(register, SetMarket(market=market("London", DAY)))
     thief = market("Euro area", AHEAD).model_copy(update={"securities": ("DE", "GB")})
     assert "GB belongs to London" in refusal(register, SetMarket(market=thief))
@@ -58,7 +58,9 @@ def test_a_member_with_an_earlier_release_comes_first(register: NetworkState):
     """Its node would pass over the vote, and sign another state than the others."""
     enact(register, *(SetCalendar(calendar=one) for one in calendars()))
     register.apply("sp3", InstalledContracts(contracts=(contract_id("matching/3"),)), 90, DAY)
-    assert "sp3 has no release yet" in refusal(register, SetMarket(market=market("London", AHEAD)))
+    assert "sp3 runs a release that does not support" in refusal(
+        register, SetMarket(market=market("London", AHEAD))
+    )
 
 
 def test_a_market_is_changed_for_trades_to_come(register: NetworkState):
@@ -136,7 +138,7 @@ def test_a_market_begins_in_a_week_unless_somebody_says_when(tmp_path: Path):
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        ("Asia/Tokyo", "Asia/Edo", "time_zone: Asia/Edo is not known"),
+        ("Asia/Tokyo", "Asia/Edo", "time_zone: Asia/Edo is not a known time zone"),
         ('"investor_agent"', '"investors_agent"', "no detail of a trade is called investors_agent"),
         ("16:00:00", "15:00:00", "times rise"),
         ("remind_at", "remind", "there is no remind here: do you mean remind_at"),

@@ -77,9 +77,9 @@ def test_an_institution_that_cannot_be_is_refused(register: NetworkState):
     taken = NEWCOMER.model_copy(update={"bic": "BRKAJPJT"})
     for changes, reason in (
         ({"relationships": (stranger,)}, "not a relationship of"),
-        ({"institution": with_delegation}, "it says itself"),
+        ({"institution": with_delegation}, "cannot include delegations"),
         ({"institution": wrong_role}, "is a broker"),
-        ({"institution": taken, "relationships": ()}, "would stand twice"),
+        ({"institution": taken, "relationships": ()}, "would appear twice"),
     ):
         changed: dict[str, Any] = changes
         assert reason in refusal(register, ADMISSION.model_copy(update=changed))
@@ -92,7 +92,7 @@ def test_members_list_securities(register: NetworkState):
     assert [one.japan_code for one in register.now.securities] == ["7203", "6758", "9433"]
     assert register.now.securities[0].name == "Toyota"
     twice = ListSecurities(securities=(Security(isin="JP3902900004", japan_code="6758"),))
-    assert "would stand twice" in refusal(register, twice)
+    assert "would appear twice" in refusal(register, twice)
 
 
 def test_an_institution_states_its_own_funds_and_codes(register: NetworkState):
@@ -107,18 +107,18 @@ def test_an_institution_states_its_own_funds_and_codes(register: NetworkState):
     enact(register, signed(DeclareCodes(institution=INVESTOR, number=2, name="Other", codes=(code,))))
     assert register.now.by_lei[INVESTOR].name == "Other"
     foreign = DeclareFunds(institution=RIVAL, number=1, funds=(third,))
-    assert "its own funds alone" in refusal(register, signed(foreign))
+    assert "only its own funds" in refusal(register, signed(foreign))
     unknown = DeclareFunds(institution=RIVAL, number=1, closed=(FundAccount(code="F9"),))
-    assert "none of its funds" in refusal(register, signed(unknown))
+    assert "not one of the firm's funds" in refusal(register, signed(unknown))
     taken = DeclareCodes(institution=RIVAL, number=1, name="Rival", codes=(code,))
-    assert "would stand twice" in refusal(register, signed(taken))
+    assert "would appear twice" in refusal(register, signed(taken))
 
 
 def test_members_vote_on_calendars(register: NetworkState):
     enact_all = [register.apply(sp, SetCalendar(calendar=CALENDAR), 1, DAY) for sp in ("sp1", "sp2")]
     assert enact_all == [False, True]
     assert register.now.calendars == (CALENDAR,)
-    assert "says so already" in refusal(register, SetCalendar(calendar=CALENDAR))
+    assert "already has these days" in refusal(register, SetCalendar(calendar=CALENDAR))
 
 
 AHEAD = DAY + datetime.timedelta(days=1)
@@ -142,7 +142,7 @@ def test_members_vote_on_the_deadlines_of_trades_to_come(register: NetworkState)
     assert times_on(register, DAY) == times_on(register, AHEAD, position=8) == ()
     assert times_on(register, AHEAD, position=9) == (datetime.time(15), datetime.time(16))
     assert "name a later day" in refusal(register, deadlines(17, since=DAY))
-    assert "these already" in refusal(register, deadlines(15, 16))
+    assert "already in force" in refusal(register, deadlines(15, 16))
     enact(register, deadlines(17, since=AHEAD + datetime.timedelta(days=1)))
     assert times_on(register, AHEAD) == (datetime.time(15), datetime.time(16))
     assert times_on(register, AHEAD + datetime.timedelta(days=9)) == (datetime.time(17),)
@@ -175,8 +175,10 @@ STRANGERS = copy_network(network(), relationships=network().relationships[:1])
 def test_two_institutions_begin_a_relationship():
     """By their own words alone: members have no say in who trades with whom."""
     register = NetworkState(STRANGERS)
-    assert "only the two sides" in refusal(register, relate(INVESTOR))
-    assert "is an investor, not a broker" in refusal(register, relate(RIVAL, broker=RIVAL, investor=INVESTOR))
+    assert "two firms" in refusal(register, relate(INVESTOR))
+    assert "is an asset manager, not a broker" in refusal(
+        register, relate(RIVAL, broker=RIVAL, investor=INVESTOR)
+    )
     assert not register.apply("sp3", relate(BROKER), 20, DAY)
     assert not register.is_relationship(BROKER, RIVAL)
     assert register.apply("sp3", relate(RIVAL), 30, DAY)
@@ -212,8 +214,8 @@ def test_both_sides_correct_what_they_have_said(register: NetworkState):
     assert register.apply("sp1", correction(INVESTOR), 11, DAY)
     [(position, act)] = register.corrections[3]
     assert (position, act.document) == (11, "ab" * 32)
-    assert "stands on the ledger already" in refusal(register, correction(BROKER, 2, position=5))
-    assert "only the two sides" in refusal(register, correction(RIVAL))
+    assert "already on the ledger" in refusal(register, correction(BROKER, 2, position=5))
+    assert "two firms" in refusal(register, correction(RIVAL))
 
 
 def test_what_changes_master_data_is_read_back_and_has_words():
@@ -239,9 +241,9 @@ def test_a_screen_has_the_first_ones_of_a_long_list():
     )
     closed = (FundAccount(code="OLD"),)
     words = describe_act(signed(DeclareFunds(institution=INVESTOR, number=1, funds=funds, closed=closed)))
-    assert words.endswith(", F88, F89, no more OLD")
+    assert words.endswith(", F88, F89, and closes OLD")
     assert shorten_description(words).endswith(
-        " has funds F0, F1, F2, F3, F4, F5, F6, F7, F8, F9 and 80 more, no more OLD"
+        " has funds F0, F1, F2, F3, F4, F5, F6, F7, F8, F9 and 80 more, and closes OLD"
     )
     assert shorten_description(describe_act(ADMISSION)) == describe_act(ADMISSION)
 

@@ -28,9 +28,7 @@ def test_new_networks_have_it_written_out():
 
 
 def test_it_is_refused_where_no_version_knows_it():
-    with pytest.raises(
-        SetupError, match="needs matching/4, and this network judges by matching/3: leave the key"
-    ):
+    with pytest.raises(SetupError, match="needs matching/4, and this network uses matching/3: leave the key"):
         founded(SERVED, "matching/3", agreeing={"own_figures_first": True})
     assert "matching is stopped" in (find_version_problem(rules(), None) or "")
     assert find_version_problem(rules(), f"matching/4:{'0' * 64}") is None

@@ -89,7 +89,7 @@ def test_a_vote_that_has_its_majority_because_somebody_left_is_said_once_more(re
     enact(register, admit("sp4", 1))
     for sp in ("sp1", "sp2"):
         assert not register.apply(sp, admit("sp5", 2), 50, DAY)
-    assert refusal(register, "sp2", admit("sp5", 2)) == "sp2 has said so already"
+    assert refusal(register, "sp2", admit("sp5", 2)) == "sp2 has already approved this proposal"
     enact(register, RemoveMember(sp="sp4"))
     assert not register.is_member("sp5")
     assert register.apply("sp2", admit("sp5", 2), 60, DAY)
@@ -125,7 +125,7 @@ def test_an_identity_is_handed_on(register: NetworkState):
     """From there on the new key speaks for the institution, and the old one no more."""
     heir = InstitutionIdentity(BROKER, Ed25519PrivateKey.from_private_bytes(b"\x07" * 32))
     enact(register, signed(ReplaceIdentity(institution=BROKER, number=1, identity_key=heir.public_text)))
-    by_the_old = "not signed by the institution's identity key, or altered since"
+    by_the_old = "not signed by the firm's identity key, or altered since"
     assert refusal(register, "sp1", delegate(BROKER, "sp3", 2)) == by_the_old
     enact(register, signed(Revoke(institution=BROKER, number=2, sp="sp1"), heir))
     assert register.served_by("sp1") == frozenset()
@@ -133,7 +133,7 @@ def test_an_identity_is_handed_on(register: NetworkState):
 
 def test_a_day_is_destroyed_once_it_is_over(register: NetworkState):
     shred = signed(DestroyDay(institution=INVESTOR, number=1, day=DAY))
-    assert refusal(register, "sp1", shred) == "only a day that is over can be destroyed"
+    assert refusal(register, "sp1", shred) == "only a past day can be destroyed"
     assert register.apply("sp1", shred, 1, NEXT_DAY)
     assert register.shredded == {INVESTOR: (DAY,)}
 
@@ -183,21 +183,21 @@ REFUSED: Mapping[str, tuple[GovernanceAct, str]] = {
     ),
     "no institution": (
         signed(Revoke(institution=lei("NOBODY"), number=1, sp="sp1"), identity_of(BROKER)),
-        "the institution is not in this network",
+        "the firm is not in this network",
     ),
     "by another": (
         signed(Revoke(institution=BROKER, number=1, sp="sp1"), identity_of(RIVAL)),
-        "not signed by the institution's identity key, or altered since",
+        "not signed by the firm's identity key, or altered since",
     ),
     "unsigned": (
         Revoke(institution=BROKER, number=1, sp="sp1"),
-        "not signed by the institution's identity key, or altered since",
+        "not signed by the firm's identity key, or altered since",
     ),
     "altered": (
         revoke(BROKER, "sp2", 1).model_copy(update={"sp": "sp1"}),
-        "not signed by the institution's identity key, or altered since",
+        "not signed by the firm's identity key, or altered since",
     ),
-    "not delegated": (revoke(BROKER, "sp3", 1), "sp3 does not act for this institution"),
+    "not delegated": (revoke(BROKER, "sp3", 1), "sp3 does not act for this firm"),
     "to a stranger": (delegate(BROKER, "sp9", 1), "sp9 is not a member"),
     "no encryption key": (
         delegate(BROKER, "sp3", 1, encryption_key=key(1)),

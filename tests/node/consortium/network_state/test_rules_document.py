@@ -78,14 +78,14 @@ def test_a_plan_takes_the_same_body(tmp_path: Path):
 
 
 WRONG = {
-    "gross = 'dwn'": ("rules.gross", "none of 'down', 'up'"),
+    "gross = 'dwn'": ("rules.gross", "not one of 'down', 'up'"),
     "grosss = 'down'": ("rules.grosss", "do you mean gross?"),
     "[rules.comission]": ("rules.comission", "do you mean commission?"),
     "[rules.commission]": ("rules.commission.tariffs", "it is missing: add it"),
     "[rules.commission]\ntariffs = []": ("rules.commission.tariffs", "at least 1"),
     "[rules.commission]\ntariffs = [{ bands = [{ rate = 'ten' }] }]": (
         "rules.commission.tariffs[1].bands[1].rate",
-        '"ten" is no number',
+        '"ten" is not a number',
     ),
     "[rules.commission]\ntariffs = [{ bands = [{ rate = 10 }] }]": (
         "rules.commission.tariffs[1].bands[1].rate",

@@ -34,7 +34,7 @@ MARKS = DiskThresholds(full_percent=85, plenty_bytes=1000, low_bytes=100, resume
 def test_watermarks_have_hysteresis(free: int, percent: int, is_low: bool, wanting: bool):  # noqa: FBT001 - a table
     want = find_space_shortage(DiskUsage(Path("/data"), free, percent), MARKS, is_low=is_low)
     assert (want is not None) is wanting
-    assert want is None or ("/data" in want and "make room" in want)
+    assert want is None or ("/data" in want and "free disk space" in want)
 
 
 def test_a_file_system_without_room_for_files_is_full():

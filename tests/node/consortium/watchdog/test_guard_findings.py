@@ -39,8 +39,8 @@ def test_a_copy_is_found_among_accounts_and_streams():
         ({"messages": 7, "first_seq": 4}, "3 of 10 blocks"),
         ({"messages": 0, "first_seq": 11}, "10 of 10 blocks"),
         ({"first_seq": 2, "last_seq": 11, "messages": 11}, "first block has sequence 2"),
-        ({"lost": {"msgs": [3, 4], "bytes": 100}}, "lost 2 blocks"),
-        ({"lost": {"bytes": 100}}, "lost 1 blocks"),
+        ({"lost": {"msgs": [3, 4], "bytes": 100}}, "2 lost blocks"),
+        ({"lost": {"bytes": 100}}, "1 lost blocks"),
     ],
 )
 def test_damage_is_named(state: dict[str, Any], text: str):
@@ -108,8 +108,8 @@ def test_a_server_that_the_leader_has_never_seen_is_known_by_its_number():
 @pytest.mark.parametrize(
     ("info", "connected", "archived", "text"),
     [
-        ({}, ["sp2"], 0, "no leader of the ledger; not connected: sp3"),
-        (_info("sp1", sp2={"current": True}), ["sp2", "sp3"], 0, "no leader"),
+        ({}, ["sp2"], 0, "not elected a leader; not connected: sp3"),
+        (_info("sp1", sp2={"current": True}), ["sp2", "sp3"], 0, "not elected a leader"),
         (_info(sp3={"current": False}), ["sp2", "sp3"], 0, "only sp2 has it"),
         (_info(sp3={"current": True, "offline": True}), ["sp2"], 0, "not connected: sp3"),
         (_info(sp3={"current": True}), ["sp2", "sp3"], 11, "have 10 blocks, but this node's archive has 11"),

@@ -190,6 +190,6 @@ async def test_a_server_that_does_not_start_is_told_with_its_reason(scene: Scene
     """An operator sees the port that is taken without reading logs."""
     scene.server.ready, scene.server.trouble = False, "address already in use"
     await scene.wait_for_progress(ServerCondition.NEEDS_A_PERSON)
-    assert scene.guard.state.text == "it does not start: address already in use"
+    assert scene.guard.state.text == "the server does not start: address already in use"
     scene.server.ready = True
     await scene.wait_for_progress(ServerCondition.WELL)

@@ -11,8 +11,8 @@ def test_the_gravest_thing_is_shown():
     report.say(ServerCondition.WELL, "10 blocks")
     report.set_disk_low("5 MB free")
     assert (report.state.word, report.state.text) == (ServerCondition.DISK_LOW, "5 MB free")
-    report.say(ServerCondition.FENCED, "3 blocks are not there")
-    assert (report.state.word, report.state.text) == (ServerCondition.FENCED, "3 blocks are not there")
+    report.say(ServerCondition.FENCED, "3 blocks are missing")
+    assert (report.state.word, report.state.text) == (ServerCondition.FENCED, "3 blocks are missing")
     report.set_disk_low(None)
     report.say(ServerCondition.WELL, "10 blocks")
     assert report.state.text == "10 blocks"

@@ -91,7 +91,7 @@ def test_damaged_fields_are_named(change: dict[str, object]) -> None:
 
 def test_an_unknown_way_is_told(tmp_path: Path) -> None:
     """A file of a later version says that it is one."""
-    with pytest.raises(WrappingError, match="does not know"):
+    with pytest.raises(WrappingError, match="does not support"):
         ClearWrapping().opened(LEI, {"cipher": "rot13", "secret": "AAAA"})
     with pytest.raises(WrappingError, match="key 'k' of the token 't'"):
         ClearWrapping().opened(LEI, {"cipher": "pkcs11 aes-256-gcm", "token": "t", "key": "k"})

@@ -116,7 +116,7 @@ def test_a_passphrase_must_be_right_and_expected(tmp_path: Path) -> None:
         load_keys(tmp_path / "sealed", PASSPHRASE + b" ")
     with pytest.raises(WrappingError, match="give the passphrase"):
         load_keys(tmp_path / "sealed", None)
-    with pytest.raises(WrappingError, match="in clear"):
+    with pytest.raises(WrappingError, match="not encrypted"):
         load_keys(tmp_path / "clear", PASSPHRASE)
     with pytest.raises(PassphraseError, match="empty"):
         load_keys(tmp_path / "clear", b"")

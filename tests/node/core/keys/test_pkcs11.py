@@ -104,7 +104,7 @@ def test_another_key_of_the_same_name_is_not_taken(place: TokenLocation, tmp_pat
     with pytest.raises(TokenKeyError, match="there is no AES key"):
         load_keys(folder, TokenWrapping(place))
     make_token_key(place)
-    with pytest.raises(TokenKeyError, match="not the key that wrapped"):
+    with pytest.raises(TokenKeyError, match="wrapped with a different key"):
         load_keys(folder, TokenWrapping(place))
 
 

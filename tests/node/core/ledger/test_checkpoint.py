@@ -119,12 +119,12 @@ def test_a_node_that_says_it_again_counts_once():
 )
 def test_what_differs_is_not_merged(other: Checkpoint):
     """Another root, state, size or network: a signature never comes to stand under what it is not for."""
-    with pytest.raises(CheckpointInvalidError, match="2 different ones"):
+    with pytest.raises(CheckpointInvalidError, match="2 different checkpoints"):
         merge_checkpoints([signed("sp1"), signed("sp2", other)])
 
 
 def test_nothing_is_not_merged():
-    with pytest.raises(CheckpointInvalidError, match="0 different ones"):
+    with pytest.raises(CheckpointInvalidError, match="0 different checkpoints"):
         merge_checkpoints([])
 
 
@@ -149,28 +149,28 @@ CUT = base64.b64encode(bytes(31)).decode()
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        (f"a\n5\n{ROOT}\n", "not an origin"),
-        (f"a\n5\n{ROOT}\nstate {ROOT}\nmore\n", "not an origin"),
-        (f"a\n5\n{ROOT}\nState {ROOT}\n", "not an origin"),
-        (f"\n5\n{ROOT}\nstate {ROOT}\n", "not an origin"),
-        (f"a\n05\n{ROOT}\nstate {ROOT}\n", "not an origin"),
-        (f"a\n-5\n{ROOT}\nstate {ROOT}\n", "not an origin"),
-        (f"a\n5_0\n{ROOT}\nstate {ROOT}\n", "not an origin"),
-        (f"a\n５\n{ROOT}\nstate {ROOT}\n", "not an origin"),
+        (f"a\n5\n{ROOT}\n", "expected an origin"),
+        (f"a\n5\n{ROOT}\nstate {ROOT}\nmore\n", "expected an origin"),
+        (f"a\n5\n{ROOT}\nState {ROOT}\n", "expected an origin"),
+        (f"\n5\n{ROOT}\nstate {ROOT}\n", "expected an origin"),
+        (f"a\n05\n{ROOT}\nstate {ROOT}\n", "expected an origin"),
+        (f"a\n-5\n{ROOT}\nstate {ROOT}\n", "expected an origin"),
+        (f"a\n5_0\n{ROOT}\nstate {ROOT}\n", "expected an origin"),
+        (f"a\n５\n{ROOT}\nstate {ROOT}\n", "expected an origin"),
         (f"a\n{SIZE_MAX + 1}\n{ROOT}\nstate {ROOT}\n", "out of range"),
         (f"a\n5\n{CUT}\nstate {ROOT}\n", "32 bytes"),
         (f"a\n5\n{ROOT}\nstate {CUT}\n", "32 bytes"),
-        (f"a\n5\n{ROOT[:-2]}B=\nstate {ROOT}\n", "one form"),
+        (f"a\n5\n{ROOT[:-2]}B=\nstate {ROOT}\n", "not canonical base64"),
         (f"a\n5\n{ROOT}\nstate {ROOT[:-1]}\n", "base64"),
         (f"a\n5\n{ROOT}\nstate  {ROOT}\n", "base64"),
-        (f"a b\n5\n{ROOT}\nstate {ROOT}\n", "no space"),
-        (f"a+b\n5\n{ROOT}\nstate {ROOT}\n", "no space and no"),
+        (f"a b\n5\n{ROOT}\nstate {ROOT}\n", "not contain a space"),
+        (f"a+b\n5\n{ROOT}\nstate {ROOT}\n", "not contain a space or"),
     ],
 )
 def test_a_text_of_another_form_is_refused_with_its_reason(text: str, said: str):
     key = KEYS["sp1"]
     note = encode_note(SignedNote(text, (sign_text(text, "a/sp1", key),)))
-    with pytest.raises(CheckpointInvalidError, match=f"checkpoint refused: .*{said}"):
+    with pytest.raises(CheckpointInvalidError, match=f"checkpoint rejected: .*{said}"):
         parse_checkpoint(note)
 
 
@@ -181,9 +181,9 @@ def test_lines_out_of_order_twice_or_of_another_type_are_refused():
     first, second = note.signatures
     text_alone = sign_text(note.text, f"{ORIGIN}/sp3", KEYS["sp3"])
     for lines in ((second, first), (first, first), (first, second, second)):
-        with pytest.raises(CheckpointInvalidError, match="not in order, or one stands twice"):
+        with pytest.raises(CheckpointInvalidError, match="not in order, or one appears twice"):
             parse_checkpoint(encode_note(SignedNote(note.text, lines)))
-    with pytest.raises(CheckpointInvalidError, match=f"the line of {ORIGIN}/sp3 is no cosignature"):
+    with pytest.raises(CheckpointInvalidError, match=f"the line of {ORIGIN}/sp3 is not a cosignature"):
         parse_checkpoint(encode_note(SignedNote(note.text, (first, second, text_alone))))
 
 
@@ -211,5 +211,5 @@ def test_what_nobody_could_read_is_not_signed(checkpoint: Checkpoint):
 
 @given(st.binary(max_size=300))
 def test_arbitrary_bytes_are_refused_with_a_reason(raw: bytes):
-    with pytest.raises(CheckpointInvalidError, match="checkpoint refused: "):
+    with pytest.raises(CheckpointInvalidError, match="checkpoint rejected: "):
         parse_checkpoint(raw)

@@ -93,7 +93,7 @@ def test_room_is_looked_for_before_anything_is_changed(old: Path, monkeypatch: p
     next_release(monkeypatch, ADDED)
     usage = namedtuple("usage", "total used free")
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage(0, 0, 5 * 2**20))
-    with pytest.raises(StoreFullError, match=r"takes 1\d MiB free on its disk, and there are 5\."):
+    with pytest.raises(StoreFullError, match=r"needs 1\d MiB of free disk space, but only 5 are free"):
         open_store(old)
     assert read_seal(old) is not None
 

@@ -41,7 +41,7 @@ def test_a_flipped_bit_in_a_block_or_a_message_is_found(tmp_path: Path, table: s
     seal_path(path).unlink()
     flip_in_table(path, table, raw_message(49))
     noun = "raw message" if table == "raw" else "block"
-    with pytest.raises(StoreDamagedError, match=f"{noun} 49 is not what was stored.*yakujo restore"):
+    with pytest.raises(StoreDamagedError, match=f"{noun} 49 does not match its checksum.*yakujo restore"):
         open_store(path)
 
 
@@ -77,7 +77,7 @@ def test_a_store_cut_to_nothing_is_not_begun_anew(tmp_path: Path):
     """SQLite would throw the log away and begin an empty store."""
     path = killed_store(tmp_path, 5)
     cut(path, path.stat().st_size)
-    with pytest.raises(StoreDamagedError, match="its log"):
+    with pytest.raises(StoreDamagedError, match="its write-ahead log"):
         open_store(path)
     assert wal_path(path).stat().st_size > 0
 
@@ -98,7 +98,7 @@ def test_a_rotten_log_is_found(tmp_path: Path):
     """SQLite would silently pass over all that was committed after the broken place."""
     path = killed_store(tmp_path, 10, 20, 30)
     flip_in(wal_path(path), raw_message(5))
-    with pytest.raises(StoreDamagedError, match="its log is damaged"):
+    with pytest.raises(StoreDamagedError, match="its write-ahead log is damaged"):
         open_store(path)
 
 
@@ -106,7 +106,7 @@ def test_a_rotten_log_is_found(tmp_path: Path):
 def test_a_rotten_head_of_the_log_or_of_a_frame_is_found(tmp_path: Path, place: int):
     path = killed_store(tmp_path, 10, 20, 30)
     flip(wal_path(path), place * 8)
-    with pytest.raises(StoreDamagedError, match="its log is damaged"):
+    with pytest.raises(StoreDamagedError, match="its write-ahead log is damaged"):
         open_store(path)
 
 
@@ -155,7 +155,7 @@ async def test_a_job_may_find_the_damage(tmp_path: Path):
 
     def job(connection: sqlite3.Connection) -> None:
         save_setting(connection, "a", "1")
-        raise StoreDamagedError(tmp_path, "record 1 is not what was stored")
+        raise StoreDamagedError(tmp_path, "record 1 does not match its checksum")
 
     path = sealed_store(tmp_path)
     async with Store(path) as store:

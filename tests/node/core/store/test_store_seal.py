@@ -89,9 +89,9 @@ def test_what_another_program_wrote_is_refused(tmp_path: Path):
         other.execute("INSERT INTO setting VALUES ('a', 'b')")
         other.commit()
         aside = copied(path, tmp_path / "aside")
-        with pytest.raises(StoreDamagedError, match="something else"):
+        with pytest.raises(StoreDamagedError, match="another program"):
             open_store(aside)
-    with pytest.raises(StoreDamagedError, match=r"not what it was|bytes when"):
+    with pytest.raises(StoreDamagedError, match=r"contents have changed|bytes when"):
         open_store(path)
 
 

@@ -55,7 +55,7 @@ async def test_other_relationships_go_on_and_the_held_one_resumes(
         await until(lambda: len(scene.sp1.rows(AGREED)) == 4)
         [alarm] = waiting(node)
         assert f"{path}, which cannot be read" in alarm
-        assert "bring it back" in alarm
+        assert "restore it" in alarm
         assert count_live(node, "deferred") == 2
         await restarted(node)
         await until(lambda: waiting(node) == [alarm])

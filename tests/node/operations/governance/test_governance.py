@@ -94,7 +94,11 @@ async def test_a_vote_takes_effect_with_the_majority(scene: Scene):
         gone = forged("sp3", last(scene.sp1, "sp3") + 1, NOTHING)
         await applied(scene, gone)
         del scene.nodes["sp3"]
-        assert effects(scene.sp1) == [(False, None), (False, "sp1 has said so already"), (True, None)]
+        assert effects(scene.sp1) == [
+            (False, None),
+            (False, "sp1 has already approved this proposal"),
+            (True, None),
+        ]
         assert (fault_of(scene.sp1, still), fault_of(scene.sp1, gone)) == ([None], [BlockFault.MEMBER])
         assert_alike(scene)
 
@@ -160,7 +164,7 @@ REPLACED = InstitutionIdentity(INVESTOR, OTHER_KEY)
 STATEMENTS: Mapping[str, tuple[ActEntry, str]] = {
     "by somebody else": (
         stated(Revoke(institution=INVESTOR, number=1, sp="sp2"), identity_of(BROKER)),
-        "not signed by the institution's identity key, or altered since",
+        "not signed by the firm's identity key, or altered since",
     ),
     "out of order": (
         stated(Revoke(institution=INVESTOR, number=2, sp="sp2"), identity_of(INVESTOR)),
@@ -169,13 +173,13 @@ STATEMENTS: Mapping[str, tuple[ActEntry, str]] = {
     "to a stranger": (delegate(INVESTOR, "sp9", number=1), "sp9 is not a member"),
     "of nobody known": (
         stated(Revoke(institution=lei("NOBODY"), number=1, sp="sp2"), identity_of(INVESTOR)),
-        "the institution is not in this network",
+        "the firm is not in this network",
     ),
     "of nothing": (
         stated(Revoke(institution=INVESTOR, number=1, sp="sp3"), identity_of(INVESTOR)),
-        "sp3 does not act for this institution",
+        "sp3 does not act for this firm",
     ),
-    "no act": (ActEntry(b'{"act":"rule the world"}'), "not an act of this version"),
+    "no act": (ActEntry(b'{"act":"rule the world"}'), "not a governance act that this release can read"),
     "no text": (ActEntry(b"\xff\xfe"), ""),
 }
 

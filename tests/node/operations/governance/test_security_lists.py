@@ -168,7 +168,7 @@ def test_terms_wait_for_matching_5_at_every_member(security: Security):
     act = ListSecurities(securities=(security,))
     with pytest.raises(ActRejectedError, match="need matching/5: vote on it first"):
         register_of("matching/4").apply("sp1", act, 5, DAY)
-    with pytest.raises(ActRejectedError, match="sp1 has no release yet"):
+    with pytest.raises(ActRejectedError, match="sp1 runs a release that does not support"):
         register_of("matching/5", installed="matching/4").apply("sp1", act, 5, DAY)
 
 

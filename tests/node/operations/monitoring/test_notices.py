@@ -275,7 +275,7 @@ def test_what_is_no_address_is_told_with_an_example():
     """Not with a pattern."""
     with pytest.raises(ValueError, match=r"such as https://chat\.example"):
         WebhookSettings(url="chat.example/hooks")
-    with pytest.raises(ValueError, match=r"an address alone, such as operations@sp1\.example"):
+    with pytest.raises(ValueError, match=r"only an email address, such as operations@sp1\.example"):
         mail(25, "Desk <desk@sp1.example>")
 
 

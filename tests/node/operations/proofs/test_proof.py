@@ -153,7 +153,7 @@ def test_what_is_no_proof_is_told_with_its_reason(change: Callable[[str], str], 
         ({"path": ()}, ProofFault.ROOT, "0 hashes instead of 5"),
         ({"header": b""}, ProofFault.FORM, None),
         ({"header": b"x"}, ProofFault.HEADER, "header of the entry's block"),
-        ({"checkpoint": b"x\n"}, ProofFault.FORM, "checkpoint refused"),
+        ({"checkpoint": b"x\n"}, ProofFault.FORM, "checkpoint rejected"),
         ({"keys": ()}, ProofFault.SIGNATURE, "lacks the key that the cosignature of"),
         ({"acts": (b"x",)}, ProofFault.ACTS, "block 1 of those with votes"),
     ],
@@ -201,7 +201,7 @@ def test_a_line_of_another_type_is_refused():
     plain = sign_text(checkpoint.text, f"{ORIGIN}/sp3", key_of("sp3"))
     note = encode_note(SignedNote(checkpoint.text, (*lines[:2], plain)))
     reason, text = refused(dataclasses.replace(small_proof(), checkpoint=note))
-    assert (reason, "no cosignature" in text) == (ProofFault.FORM, True)
+    assert (reason, "not a cosignature" in text) == (ProofFault.FORM, True)
 
 
 @pytest.mark.parametrize("seconds", [2**40, 2**62])

@@ -67,17 +67,17 @@ def test_paths_count_from_the_files_own_folder(tmp_path: Path):
 
 
 WRONG_NODE = {
-    "sp: write up to 32 small letters": NODE.replace('"sp1"', '"SP 1"'),
+    "sp: write up to 32 lowercase letters": NODE.replace('"sp1"', '"SP 1"'),
     "ledger.client_port: ": NODE.replace("14222", "142220"),
     "ledger.cluster_secret_file: it is missing": NODE.replace("cluster_secret", "#"),
     "ledger: kind is missing: add it": NODE.replace('kind = "embedded"', ""),
     "old_days.at: write a time of day": NODE + '[old_days]\nfolder = "old"\nat = "3:30"\n',
     "ledger: .*kind": NODE.replace('"embedded"', '"postgres"'),
-    "page.processes: there is no processes here: it counts only above the first line in square": NODE
+    "page.processes: there is no processes here: it belongs above the first line in square": NODE
     + "[page]\nport = 1\nprocesses = 2\n",
-    "ledger.scrub_at: there is no scrub_at here: it counts only above the first line in square": NODE
+    "ledger.scrub_at: there is no scrub_at here: it belongs above the first line in square": NODE
     + 'scrub_at = "02:00:00"\n',
-    "full_percent: there is no full_percent here: it counts under .disk.: move it": "full_percent = 80\n"
+    "full_percent: there is no full_percent here: it belongs under .disk.: move it": "full_percent = 80\n"
     + NODE,
     "date_folder: there is no date_folder here: do you mean data_folder": 'date_folder = "x"\n' + NODE,
     "clients: each client has its own file": NODE
@@ -177,7 +177,7 @@ def test_a_file_is_read_however_an_editor_saved_it(tmp_path: Path, encoding: str
 GOOD = CLIENT.format(name="broker")
 WRONG_CLIENT = {
     "institution: .*check digit": GOOD.replace(BROKER, BROKER[:-1] + "0"),
-    "format: .*is none of canonical, delimited, fix": GOOD.replace('"fix"\nmappings', '"fixml"\nmappings'),
+    "format: .*is not one of canonical, delimited, fix": GOOD.replace('"fix"\nmappings', '"fixml"\nmappings'),
     "reads: ": GOOD.replace('AS = "AS"', ""),
     "link.pattern: ": GOOD.replace("pattern", "#"),
     "name: ": GOOD.replace('"broker"', '"../broker"'),

@@ -73,7 +73,7 @@ async def test_nobody_activates_what_others_lack(scene: Scene):
         await scene.settled()
         await vote(scene, activate(), "sp1")
         [fault] = faults(scene.sp1)
-        assert fault.endswith("and 1 have announced it: not yet sp2, sp3")
+        assert fault.endswith("but only 1 have announced it: waiting for sp2, sp3")
         await restarted(scene.sp3, make_handlers=build_handlers)
         await until(lambda: len(said_by(scene.sp1, "sp3")) > 1)
         await scene.settled()

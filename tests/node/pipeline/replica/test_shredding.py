@@ -185,7 +185,7 @@ async def test_a_day_that_is_not_over_cannot_be_destroyed(scene: Scene):
         before = in_clear(scene.sp2)
         await say(scene, scene.sp2, shred(INVESTOR, date(2200, 1, 1)))
         ((fault,),) = scene.sp1.rows(f"SELECT fault {FROM_ACTS}")
-        assert fault == "only a day that is over can be destroyed"
+        assert fault == "only a past day can be destroyed"
         assert in_clear(scene.sp2) == before
 
 

@@ -123,7 +123,7 @@ def test_a_block_of_another_key_is_found(store: Path):
         noted = (forged, hashlib.sha256(forged).digest())
         connection.execute("UPDATE archive SET block = ?, digest = ? WHERE sequence = 21", noted)
     [finding] = scrubbed(store).findings
-    assert (finding.sequence, "its key is not the one" in finding.text) == (21, True)
+    assert (finding.sequence, "its key is not the registered signing key" in finding.text) == (21, True)
 
 
 def test_a_caller_may_know_past_members(store: Path):
@@ -166,7 +166,7 @@ def test_messages_and_the_structure_are_looked_at(store: Path):
         connection.execute("DELETE FROM archive")
         connection.execute("UPDATE raw SET bytes = x'00' WHERE id = 3")
     report = scrubbed(store)
-    assert [finding.text for finding in report.findings] == ["raw message 3 is not what was stored"]
+    assert [finding.text for finding in report.findings] == ["raw message 3 does not match its checksum"]
     assert report.messages == 5
     overwrite(store, leaf_pages(store, "delivery")[0])
     assert any("SQLite" in finding.text for finding in scrubbed(store).findings)
@@ -191,7 +191,7 @@ def test_blocks_are_read_while_the_file_of_an_old_day_is_away(store: Path):
     flip_in(store, block("sp2", 11).entries[1])
     report = scrubbed(store)
     assert [finding.old_day for finding in report.findings] == ["2026-01-05", None]
-    assert report.findings[1].text == "block 21 is not what was stored"
+    assert report.findings[1].text == "block 21 does not match its checksum"
 
 
 def test_many_findings_are_counted_and_not_all_told(store: Path, monkeypatch: pytest.MonkeyPatch):

@@ -294,7 +294,7 @@ def test_status_tells_of_settings_that_the_node_has_not_read(node: Daemon):
 def test_two_nodes_on_one_store_are_refused(node: Daemon):
     done = yakujo("run", node.folder, "--log", "json")
     assert done.returncode == 2
-    assert "a node is running already" in done.stderr
+    assert "a node is already running" in done.stderr
 
 
 def test_inspection_is_a_library(node: Daemon):

@@ -59,7 +59,7 @@ async def test_a_file_that_cannot_count_is_rejected_with_the_cause(sides: Sides)
         "is not a signed rule change": request.model_dump_json().encode(),
         "not the document that the statement names": json.dumps(altered).encode(),
         "--number 1": signed(request.model_copy(update={"number": 7})),
-        "rules hold for days to come": signed(sides.request(INVESTOR, date(2026, 1, 5))),
+        "choose a later from_trade_date": signed(sides.request(INVESTOR, date(2026, 1, 5))),
     }
     for cause, file in files.items():
         assert cause in (await manager.drop("/rules", "rules.json", file)).text
