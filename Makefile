@@ -1,19 +1,19 @@
-# Every target makes .venv first where it is not yet there; `make PYTHON=/path/to/python3` chooses the interpreter.
+# Every target creates .venv first if it needs one; `make PYTHON=/path/to/python3` chooses the interpreter.
 .POSIX:
 .PHONY: help demo test test-all check bundle deb try-deb try-installation try-upgrade lock clean bootstrap
 
 help:
-	@echo "make demo    three service providers on this machine confirm a day's trades with one another"
-	@echo "make test    the quick tests; all tests of one folder: scripts/test inbound"
-	@echo "make test-all  these, then all others: nodes, browser, drills, earlier releases, the manual's examples"
-	@echo "make check   lint, form, types"
-	@echo "make bundle  one archive that installs Yakujo on a machine without a network"
-	@echo "make try-installation  install that archive into an empty Debian by the lines of the docs (needs root)"
-	@echo "make deb     the same as a Debian package, with its bill of materials"
-	@echo "make try-deb  install, upgrade and purge that package in an empty Debian (needs root)"
-	@echo "make try-upgrade  three members go over from an earlier release, RELEASE=0.3.0 or a commit, under load, and one goes back"
-	@echo "make lock    write requirements/*.txt anew from pyproject.toml (needs uv)"
-	@echo "make clean   remove .venv and all caches of this checkout"
+	@echo "make demo              confirm a day's trades between three local providers"
+	@echo "make test              run the quick tests (one folder: scripts/test inbound)"
+	@echo "make test-all          also test nodes, browser, drills, upgrades and the manual"
+	@echo "make check             check lint, formatting and types"
+	@echo "make bundle            build an archive for offline installation"
+	@echo "make try-installation  install it in an empty Debian, as documented (needs root)"
+	@echo "make deb               build a Debian package with its bill of materials"
+	@echo "make try-deb           test its install, upgrade and purge (needs root)"
+	@echo "make try-upgrade       test upgrade and rollback (RELEASE=0.3.0, or a commit)"
+	@echo "make lock              regenerate requirements/*.txt (needs uv)"
+	@echo "make clean             remove .venv, build output and caches"
 
 bootstrap:
 	@scripts/bootstrap

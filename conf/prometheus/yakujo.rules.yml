@@ -11,14 +11,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "The node does not run, or its metrics cannot be reached. Its log says why."
+          description: "The node is not running, or its metrics cannot be reached. Its log says why."
 
       - alert: YakujoDecidesNothing
         expr: yakujo_state{state=~"lacks_contract|contracts_stopped"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} decides no trades: {{ $labels.state }}"
+          summary: "{{ $labels.instance }} is not matching trades: {{ $labels.state }}"
           description: "Trades wait. `yakujo status` says what the node needs."
 
       - alert: YakujoTradesUnmatched
@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Trades of {{ $labels.broker }} and {{ $labels.investor }} are open, and their deadline is near"
-          description: "`yakujo trades` lists them. Ask both institutions."
+          description: "`yakujo trades` lists them. Contact both firms."
 
       - alert: YakujoClientSilent
         expr: yakujo_alarms{kind="client silent"} > 0
@@ -39,14 +39,14 @@ groups:
         expr: yakujo_alarms{kind="member silent"} > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} members are away, as {{ $labels.instance }} sees it"
+          summary: "{{ $value }} members do not respond to {{ $labels.instance }}"
           description: "`yakujo status` names them. Ask their operators."
 
       - alert: YakujoLedgersDiffer
         expr: yakujo_alarms{kind="diverged"} > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} and another member do not agree: {{ $labels.kind }}"
+          summary: "{{ $labels.instance }} and another member have different ledgers: {{ $labels.kind }}"
           description: "`yakujo status` names the member and says what to do."
 
       - alert: YakujoDiskFull
@@ -54,7 +54,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} accepts no messages, because its disk is nearly full"
-          description: "Make room. The node goes on by itself."
+          description: "Free disk space. The node resumes automatically."
 
       - alert: YakujoDiskFillsUp
         expr: predict_linear(yakujo_disk_free_bytes[6h], 2 * 86400) < 0
@@ -62,20 +62,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within two days"
-          description: "Make room, or give the node a larger disk."
+          description: "Free disk space, or give the node a larger disk."
 
       - alert: YakujoExpiresSoon
         expr: yakujo_alarms{kind=~"expiring|certificate|calendar"} > 0
         labels: {severity: info}
         annotations:
-          summary: "Delegations, keys, certificates or calendars of {{ $labels.instance }} end soon"
+          summary: "Delegations, keys, certificates or calendars of {{ $labels.instance }} expire soon"
           description: "`yakujo status` names them. Have them renewed."
 
       - alert: YakujoAnswersWait
         expr: yakujo_alarms{kind="undelivered"} > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} clients of {{ $labels.instance }} do not take their answers"
+          summary: "{{ $value }} clients of {{ $labels.instance }} are not collecting their answers"
           description: "`yakujo status` names them. Check that each can be reached."
 
       - alert: YakujoMessagesWait
@@ -83,7 +83,7 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not get on with its clients' messages"
+          summary: "{{ $labels.instance }} is not processing its clients' messages"
           description: "{{ $value }} messages wait to be read. The node's log says why."
 
       - alert: YakujoOutboxStuck
@@ -91,7 +91,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} gets nothing onto the ledger"
+          summary: "{{ $labels.instance }} cannot publish to the ledger"
           description: "{{ $value }} entries wait, and their number does not fall. `yakujo status` says why."
 
       - alert: YakujoUrgentAlarm
