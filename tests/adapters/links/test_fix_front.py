@@ -218,8 +218,8 @@ async def test_silent_connections(monkeypatch: pytest.MonkeyPatch) -> None:
         silent = [await asyncio.open_connection("127.0.0.1", port) for _ in range(SILENT_CONNECTIONS_MAX + 3)]
         await until(lambda: "connections without a logon" in str(front.refused_logons()))
         await asyncio.gather(*(reader.read() for reader, _ in silent))
-        assert {(each.reason[:13], each.times) for each in front.refused_logons()} == {
-            ("it has 64 con", 3),
+        assert {(each.reason.split(" with")[0], each.times) for each in front.refused_logons()} == {
+            ("this address already has 64 connections", 3),
             ("no logon came", SILENT_CONNECTIONS_MAX),
         }
         assert await asked(front, port, "BRK") == ""
