@@ -10,8 +10,8 @@ import pytest
 from guard_scene import MEMBERS, NEVER_LOW, fill, flip, until, watching
 from ledger_scene import STREAM, alive, api, first, ledger_on, raw_client, single_settings
 
+from adapters import child_process
 from node.consortium.nats import monitoring
-from node.consortium.nats import process as nats_process
 from node.consortium.nats.config import NatsServerSettings, render_isolated_config
 from node.consortium.nats.process import NatsProcess, find_nats_binary
 from node.consortium.nats.server import EmbeddedServer
@@ -83,7 +83,7 @@ async def test_a_server_that_hangs_is_restarted(tmp_path: Path, monkeypatch: pyt
     monkeypatch.setattr(guarding, "POLL_SECONDS", 0.1)
     monkeypatch.setattr(guarding, "SILENT_SECONDS", 1.0)
     monkeypatch.setattr(monitoring, "MONITORING_SECONDS", 0.5)
-    monkeypatch.setattr(nats_process, "STOP_SECONDS", 0.5)
+    monkeypatch.setattr(child_process, "NATS_STOP_SECONDS", 0.5)
     async with watching(_guard(single_settings(tmp_path), 0)) as guard:
         await until(lambda: guard.state.word is ServerCondition.WELL)
         assert guard.server.pid is not None

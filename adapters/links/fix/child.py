@@ -1,19 +1,20 @@
 """The daemon's handle on one FIX engine child process, which it restarts when it dies."""
 
 import asyncio
-import os
 import socket
-import sys
+from asyncio.subprocess import DEVNULL
 from collections.abc import Awaitable, Callable, Mapping
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any
 
 import structlog
 
+from adapters.child_process import python_child, supervise
 from adapters.link import Arrival, ClientUnreachableError, Delivery, Receive, SessionCommandError
 from adapters.links.fix.frames import (
     RELEASE,
@@ -26,8 +27,7 @@ from adapters.links.fix.frames import (
 from adapters.links.fix.proxy import FixProxy
 from adapters.links.fix.settings import FixSession
 
-RESTART_SECONDS_MAX = 10.0
-STOP_SECONDS_MAX = 3.0
+_PROGRAM = "adapters.links.fix.engine"
 
 EngineReject = Callable[[str, bytes, bytes], Awaitable[None]]  # client, message, the engine's reject
 log = structlog.get_logger(__name__)
@@ -75,12 +75,7 @@ class EngineChild:
 
     async def run(self, receive: Receive) -> None:
         """Run the engine until cancelled, restarting it when it exits. Raises what `receive` raises."""
-        loop, pause = asyncio.get_running_loop(), 0.1
-        while True:
-            began = loop.time()
-            await self._serve(receive)
-            pause = 0.1 if loop.time() - began > RESTART_SECONDS_MAX else min(2 * pause, RESTART_SECONDS_MAX)
-            await asyncio.sleep(pause)
+        await supervise(partial(self._run_once, receive), partial(log.warning, "fix_engine_ended"))
 
     def sending(self, delivery: Delivery, lot: int) -> asyncio.Future[None]:
         """Pass a delivery to the engine unless pending already; the future completes when it is sent."""
@@ -125,26 +120,28 @@ class EngineChild:
             await self._no_process.wait()
         self._counts[client].connected = False
 
-    async def _serve(self, receive: Receive) -> None:
+    async def _run_once(self, receive: Receive) -> int | None:
         ours, theirs = socket.socketpair()
         with theirs:
-            reader, self._writer = await asyncio.open_unix_connection(sock=ours)
+            reader, writer = await asyncio.open_unix_connection(sock=ours)
+            number = theirs.fileno()
             try:
-                child = await _start(theirs.fileno())
-            except BaseException:
-                self._writer.close()
-                raise
-        self.pid = child.pid
-        self._no_process.clear()
-        try:
-            self._writer.write(encode_frame(FrameKind.CONFIGURE, **self._configuration()))
-            await self._listen(reader, receive)
-        finally:
-            self._gone()
-            await stop_engine(child, self._writer)
-            self._writer = None
-            self._no_process.set()
-        log.warning("fix_engine_ended", exit_code=child.returncode)
+                async with python_child(_PROGRAM, str(number), stdio=DEVNULL, pass_fds=(number,)) as child:
+                    theirs.close()  # so that the reader sees the engine's exit
+                    self._writer, self.pid = writer, child.pid
+                    self._no_process.clear()
+                    try:
+                        writer.write(encode_frame(FrameKind.CONFIGURE, **self._configuration()))
+                        await self._listen(reader, receive)
+                    finally:
+                        self._gone()
+                        with suppress(ConnectionError):
+                            writer.write(encode_frame(FrameKind.STOP))
+            finally:
+                writer.close()
+                self._writer = None
+                self._no_process.set()
+        return child.returncode
 
     def _configuration(self) -> dict[str, Any]:
         known = [self._front.for_engine(session) for session in self.sessions.values()]
@@ -248,35 +245,3 @@ def _fail(future: asyncio.Future[Any], error: Exception) -> None:
     if not future.done():
         future.set_exception(error)
         future.exception()  # mark as retrieved: the waiter may have been cancelled
-
-
-async def _start(descriptor: int) -> asyncio.subprocess.Process:
-    """Start the engine in its own process session, so that Ctrl-C reaches only the daemon."""
-    paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
-    return await asyncio.create_subprocess_exec(
-        sys.executable,
-        "-P",  # never import from the current folder: it may hold another release
-        "-m",
-        "adapters.links.fix.engine",
-        str(descriptor),
-        stdin=asyncio.subprocess.DEVNULL,
-        stdout=asyncio.subprocess.DEVNULL,
-        pass_fds=(descriptor,),
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, paths))},
-        start_new_session=True,
-    )
-
-
-async def stop_engine(child: asyncio.subprocess.Process, writer: asyncio.StreamWriter) -> None:
-    """Stop the engine process and wait for it, killing it if necessary, even during cancellation."""
-    try:
-        with suppress(ConnectionError, TimeoutError):
-            writer.write(encode_frame(FrameKind.STOP))
-            # Not wait_for: before Python 3.12 that loses a cancellation which comes as the child ends.
-            async with asyncio.timeout(STOP_SECONDS_MAX):
-                await child.wait()
-    finally:
-        writer.close()
-        if child.returncode is None:
-            child.kill()
-        await child.wait()

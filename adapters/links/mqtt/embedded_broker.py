@@ -1,13 +1,7 @@
 """The MQTT 3.1.1 broker, a nats-server, that the node runs for clients without their own.
 
-    check_embedded_settings(clients)              raises ValueError where they need more than one
-    broker = EmbeddedMqttBroker(folder)
-    broker.clients = clients
-    await broker.run()              until cancelled; started again whenever it ends
-    await broker.change(clients)    the accounts of the others go on
-
-It is a process of its own, beside the one that orders the ledger: what that one stores goes to others. Each
-client has an account, with a password of its own, and can reach nothing of the others.
+It is separate from the ledger's nats-server, whose store is replicated to other members. Each client has its
+own account and password, and no access to other accounts.
 """
 
 import asyncio
@@ -16,21 +10,19 @@ import secrets
 import signal
 import sysconfig
 from collections.abc import Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
 import structlog
 
+from adapters.child_process import NatsChild
 from adapters.durable_files import replace_durably
 from adapters.errors import YakujoError
 from adapters.links.mqtt.access import MqttEndpoint, embedded_endpoint
 from adapters.links.mqtt.settings import MqttLinkSettings
-from adapters.orphaned_process import stop_orphan
 from adapters.secret_files import read_secret_text
 
 _NODE: Final = "node-of-"  # plus a client's name: the node's user in that client's account
-_STOP_SECONDS: Final = 20.0
 _RESTART_SECONDS: Final = 1.0
 _POLL_SECONDS: Final = 0.05
 _RELOAD_LOOKS: Final = 100
@@ -53,7 +45,10 @@ class EmbeddedMqttBroker:
         self.ready = asyncio.Event()
         self.fault = ""
         self._folder = folder
-        self._process: asyncio.subprocess.Process | None = None
+        installed = Path(sysconfig.get_path("scripts")) / "nats-server"
+        self._server = NatsChild(
+            installed if installed.exists() else Path("nats-server"), folder / "nats.conf"
+        )
         self._wanted = asyncio.Event()
         self._written = b""
         self._is_to_begin_anew = False
@@ -65,20 +60,18 @@ class EmbeddedMqttBroker:
 
     async def run(self) -> None:
         """Keep the broker process running until cancelled, restarting it when it exits."""
-        config = self._folder / "nats.conf"
         while True:
             while not self.clients:
                 self.fault = ""
                 self._wanted.clear()
                 await self._wanted.wait()
             try:
-                await asyncio.to_thread(self._write, config)
-                await stop_orphan(config.with_suffix(".pid"), str(config), _STOP_SECONDS)
-                await self._serve(config)
+                await asyncio.to_thread(self._write)
+                await self._serve()
                 if self._is_to_begin_anew:
                     self._is_to_begin_anew = False
                     continue
-                fault = f"the node's own MQTT broker has ended: {_exit_reason(config)}"
+                fault = f"the node's own MQTT broker has ended: {_exit_reason(self._server)}"
             except (OSError, YakujoError) as error:
                 fault = f"the node's own MQTT broker cannot be started: {error}"
             self.ready.clear()
@@ -91,60 +84,48 @@ class EmbeddedMqttBroker:
         """Update the broker's accounts to these clients. A new address or certificate restarts it."""
         had, self.clients = _listener_settings(self.clients), dict(clients)
         self._wanted.set()
-        if self._process is None:
+        if self._server.pid is None:
             return
         is_same_door = self.ready.is_set() and had == _listener_settings(clients)
-        if not is_same_door or not await self._reloaded(self._process, self._folder / "nats.conf"):
+        if not is_same_door or not await self._reloaded():
             self.ready.clear()
             self._is_to_begin_anew = True
-            with suppress(ProcessLookupError):
-                self._process.terminate()
+            self._server.send_signal(signal.SIGTERM)
 
-    async def _reloaded(self, process: asyncio.subprocess.Process, config: Path) -> bool:
+    async def _reloaded(self) -> bool:
         """Rewrite and reload the broker's configuration; return whether it took effect."""
         before = self._written
-        await asyncio.to_thread(self._write, config)
+        await asyncio.to_thread(self._write)
         if self._written == before:
             return True
-        log = config.with_suffix(".log")
-        told = log.stat().st_size
-        with suppress(ProcessLookupError):
-            process.send_signal(signal.SIGHUP)
+        offset = self._server.log_file.stat().st_size
+        self._server.reload()
         for _ in range(_RELOAD_LOOKS):
             await asyncio.sleep(_POLL_SECONDS)
-            if _RELOADED in log.read_bytes()[told:]:
+            if _RELOADED in self._server.log_file.read_bytes()[offset:]:
                 return True
         return False
 
-    async def _serve(self, config: Path) -> None:
+    async def _serve(self) -> None:
         """Run the broker process until it exits."""
-        installed = Path(sysconfig.get_path("scripts")) / "nats-server"
-        self._process = process = await asyncio.create_subprocess_exec(
-            *(str(installed) if installed.exists() else "nats-server", "--config", str(config)),
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.DEVNULL,
-            stderr=asyncio.subprocess.DEVNULL,
-            start_new_session=True,  # a Ctrl-C in the terminal is the daemon's to handle
-            umask=0o077,
-        )
+        await self._server.launch()
         try:
             port = next(iter(self.clients.values())).port
-            while process.returncode is None and not await _listens(port):  # noqa: ASYNC110 - another process
+            while self._server.pid and not await _listens(port):  # noqa: ASYNC110 - another process
                 await asyncio.sleep(_POLL_SECONDS)
-            if process.returncode is None and not self._is_to_begin_anew:
+            if self._server.pid and not self._is_to_begin_anew:
                 self.ready.set()
                 self.fault = ""
-            await process.wait()
+            await self._server.wait()
         finally:
             self.ready.clear()
-            self._process = None
-            if process.returncode is None:
-                process.terminate()
-                await process.wait()
+            self._server.send_signal(signal.SIGTERM)
+            await self._server.wait()
 
-    def _write(self, config: Path) -> None:
+    def _write(self) -> None:
         """Write the broker's configuration, which contains secrets."""
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        config = self._server.config
         first = next(iter(self.clients.values()))
         payload = max(_PAYLOAD_BYTES_MIN, *(own.bytes_max + _SPARE_BYTES for own in self.clients.values()))
         serving: dict[str, Any] = {
@@ -206,9 +187,7 @@ def _listener_settings(clients: Mapping[str, MqttLinkSettings]) -> tuple[object,
     return (own.address, own.certificate_file, own.key_file) if own else ()
 
 
-def _exit_reason(config: Path) -> str:
+def _exit_reason(server: NatsChild) -> str:
     """Return the last error in the broker's log."""
-    log = config.with_suffix(".log")
-    lines = log.read_text(errors="replace").splitlines() if log.exists() else []
-    grave = [line for line in lines[-50:] if "[FTL]" in line or "[ERR]" in line]
-    return f"{grave[-1].partition('] ')[2] if grave else 'killed'} (see {log})"
+    grave = [line for line in server.read_log_tail()[-50:] if "[FTL]" in line or "[ERR]" in line]
+    return f"{grave[-1].partition('] ')[2] if grave else 'killed'} (see {server.log_file})"

@@ -17,15 +17,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from adapters.child_process import NatsChild
 from adapters.errors import YakujoError
-from adapters.orphaned_process import stop_orphan
 from node.consortium.nats.config import VERSION_MIN, NatsServerSettings
 from node.core.base.exit_codes import TRY_AGAIN
 
-STOP_SECONDS = 20.0
 HAND_OVER_SECONDS = 3.0  # one second to hand over leadership, plus time to close the store
 READY_POLL_SECONDS = 0.05
-LOG_TAIL_BYTES = 16_384
 
 Ready = Callable[[], Coroutine[Any, Any, None]]
 
@@ -48,27 +46,12 @@ class ServerStartError(NatsServerError):
     exit_code = TRY_AGAIN
 
 
-class NatsProcess:
-    """A nats-server process that runs on the file `config`, with its log and pid file beside that."""
-
-    def __init__(self, binary: Path, config: Path) -> None:
-        self._binary = binary
-        self._config = config
-        self._process: asyncio.subprocess.Process | None = None
-
-    @property
-    def pid(self) -> int | None:
-        """The process id, or None if the server is not running."""
-        process = self._process
-        return process.pid if process is not None and process.returncode is None else None
+class NatsProcess(NatsChild):
+    """A nats-server process for the ledger."""
 
     async def start(self, ready: Ready, seconds: float) -> None:
-        """Start the server and await `ready`. Raises ServerStartError if it exits or times out first.
-
-        An orphan on the same configuration is stopped first: two servers would destroy one store.
-        """
-        await self.stop_orphan()
-        await self._run()
+        """Start the server and await `ready`. Raises ServerStartError if it exits or times out first."""
+        await self.launch()
         ended = asyncio.create_task(self.wait())
         waiting = asyncio.create_task(ready())
         try:
@@ -82,62 +65,14 @@ class NatsProcess:
             ended.cancel()
             waiting.cancel()
 
-    async def stop_orphan(self) -> None:
-        """Stop a server on this configuration that outlived the daemon that started it."""
-        await stop_orphan(self._config.with_suffix(".pid"), str(self._config), STOP_SECONDS)
-
-    async def _run(self) -> None:
-        for old in self._config.parent.glob("*.ports"):  # left by a killed server
-            old.unlink(missing_ok=True)
-        self._process = await asyncio.create_subprocess_exec(
-            self._binary,
-            "--config",
-            self._config,
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.DEVNULL,
-            stderr=asyncio.subprocess.DEVNULL,
-            start_new_session=True,  # a Ctrl-C in the terminal is the daemon's to handle
-            umask=0o077,
-        )
-
-    async def wait(self) -> int:
-        """Wait for the server to exit, and return its exit code, which is negative for a signal."""
-        assert self._process is not None, "only what was started can end"
-        return await self._process.wait()
-
-    def reload(self) -> None:
-        """Make the server reload its configuration without dropping connections (SIGHUP)."""
-        if self._process is not None and self.pid is not None:
-            self._process.send_signal(signal.SIGHUP)
-
     async def hand_over(self) -> None:
         """Make the server transfer its leaderships and exit, so that other members see no outage.
 
         In lame duck mode it gives up all that it leads, stays for a second so that its followers learn of it,
         and exits once it has no clients (docs.nats.io, "Lame Duck Mode").
         """
-        if self._process is not None and self.pid is not None:
-            self._process.send_signal(signal.SIGUSR2)
-            await self._exits_within(HAND_OVER_SECONDS)
-
-    async def stop(self) -> None:
-        """Terminate the server so that it closes its store, and kill it after STOP_SECONDS."""
-        process = self._process
-        if process is None or process.returncode is not None:
-            return
-        process.terminate()
-        if not await self._exits_within(STOP_SECONDS):
-            process.kill()
-            await process.wait()
-
-    async def _exits_within(self, seconds: float) -> bool:
-        """Wait for the exit. In a cancelled task, `asyncio.timeout` raises CancelledError before 3.11.3."""
-        ended = asyncio.create_task(self.wait())
-        try:
-            await asyncio.wait({ended}, timeout=seconds)
-        finally:
-            ended.cancel()
-        return self.pid is None
+        self.send_signal(signal.SIGUSR2)
+        await self.wait(HAND_OVER_SECONDS)
 
     async def wait_for_greeting(self, name: str, port: int) -> None:
         """Wait until `port` greets with the server name `name`, and not as another server on that port."""
@@ -153,19 +88,14 @@ class NatsProcess:
         For a configuration with port -1 and `ports_file_dir` (docs.nats.io, server configuration).
         """
         while True:
-            for file in self._config.parent.glob(f"*_{self.pid}.ports"):
+            for file in self.config.parent.glob(f"*_{self.pid}.ports"):
                 with suppress(OSError, ValueError):  # the file may be incomplete
                     return {kind: urls[0] for kind, urls in json.loads(file.read_bytes()).items()}
             await asyncio.sleep(READY_POLL_SECONDS)
 
     def last_log_line(self) -> str:
         """Return the last error line of the server's log, or else its last line."""
-        try:
-            with self._config.with_suffix(".log").open("rb") as file:
-                file.seek(max(0, file.seek(0, 2) - LOG_TAIL_BYTES))
-                lines = file.read().decode(errors="replace").splitlines()
-        except OSError:
-            return "it wrote no log"
+        lines = self.read_log_tail()
         grave = [line for line in lines if "[FTL]" in line or "[ERR]" in line]
         return (grave or lines or ["it wrote no log"])[-1]
 

@@ -11,21 +11,19 @@ import pickle
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from pathlib import Path
+from functools import partial
 from typing import Any, BinaryIO, Final, Protocol
 
 import structlog
 
+from adapters.child_process import python_child, supervise
 from node.core.base.garbage_collection import WITHOUT_TASKS, rare_collections
 from node.core.base.logs import capture_library_errors, configure_logging
 
-AGAIN_SECONDS_MIN, AGAIN_SECONDS_MAX = 0.1, 10.0
-STOP_SECONDS_MAX = 3.0
 ANSWER_SECONDS_MAX = 60.0
 _SIZE_BYTES: Final = 8
 _BUFFER_BYTES: Final = 4 * 1024 * 1024
 _PIPE_BYTES: Final = 1024 * 1024
-_LINE_BYTES_MAX: Final = 64 * 1024
 
 log = structlog.get_logger(__name__)
 
@@ -61,16 +59,7 @@ class WorkerProcess:
 
     async def run(self) -> None:
         """Keep the process running until cancelled, restarting it with a growing delay."""
-        loop, pause = asyncio.get_running_loop(), AGAIN_SECONDS_MIN
-        while True:
-            at = loop.time()
-            status = await self._live()
-            has_lived = loop.time() - at > AGAIN_SECONDS_MAX
-            pause = AGAIN_SECONDS_MIN if has_lived else min(2 * pause, AGAIN_SECONDS_MAX)
-            log.error(
-                "a process of the node has ended", module=self._module, exit_code=status, again_seconds=pause
-            )
-            await asyncio.sleep(pause)
+        await supervise(self._run_once, partial(log.error, "worker_process_exited", module=self._module))
 
     async def ask(self, question: object) -> Any:
         """Send one request at a time and return the response; None if the process is down or exits."""
@@ -88,56 +77,22 @@ class WorkerProcess:
         except (ConnectionError, asyncio.IncompleteReadError):
             return None
         except TimeoutError:
-            log.error("a process of the node does not answer", module=self._module)  # noqa: TRY400 - see its exit code
+            log.error("worker_process_timed_out", module=self._module)  # noqa: TRY400 - see its exit code
             process.kill()
             return None
 
-    async def _live(self) -> int | None:
-        process = await start_process(self._module, _BUFFER_BYTES)
-        assert process.stdin is not None
-        try:
-            with suppress(ConnectionError):
-                process.stdin.write(_framed(self._setup))
-                await process.stdin.drain()
-                self.start_count += 1
-                self._process = process
-            return await process.wait()
-        finally:
-            self._process = None
-            await stop_process(process)
-
-
-async def start_process(module: str, buffer_bytes: int = _LINE_BYTES_MAX) -> asyncio.subprocess.Process:
-    """Run a module as a child process in its own session, so that Ctrl-C reaches only the node.
-
-    buffer_bytes: how much of its output is buffered, which is also the longest line.
-    """
-    paths = [str(Path(__file__).parents[3]), os.environ.get("PYTHONPATH", "")]
-    return await asyncio.create_subprocess_exec(
-        sys.executable,
-        "-P",  # never import from the current folder, which may hold another release
-        "-m",
-        module,
-        stdin=asyncio.subprocess.PIPE,
-        stdout=asyncio.subprocess.PIPE,
-        limit=buffer_bytes,
-        env={**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, paths))},
-        start_new_session=True,
-    )
-
-
-async def stop_process(process: asyncio.subprocess.Process) -> None:
-    """Stop a child process by closing its standard input, and kill it if it does not exit in time."""
-    assert process.stdin is not None
-    process.stdin.close()
-    try:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(STOP_SECONDS_MAX):
-                await process.wait()
-    finally:
-        if process.returncode is None:
-            process.kill()
-        await process.wait()
+    async def _run_once(self) -> int:
+        async with python_child(self._module, limit=_BUFFER_BYTES) as process:
+            assert process.stdin is not None
+            try:
+                with suppress(ConnectionError):
+                    process.stdin.write(_framed(self._setup))
+                    await process.stdin.drain()
+                    self.start_count += 1
+                    self._process = process
+                return await process.wait()
+            finally:
+                self._process = None
 
 
 def run_worker(make: Callable[[Any], Callable[[Any], object]]) -> None:

@@ -6,11 +6,11 @@ above all its answers to other clients.
 
 import pickle
 import subprocess
-import sys
 import threading
 from contextlib import suppress
 from typing import Any, TypeAlias, cast
 
+from adapters.child_process import python_command
 from adapters.links.http.call import HttpError, HttpResponse, http_error
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
@@ -78,9 +78,8 @@ class QueryProcessPool:
             return process
 
     def _started(self) -> Process:
-        # -P: do not import from the working directory
-        arguments = (sys.executable, "-P", "-m", "node.web.api.query_worker")
-        process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        command, environment = python_command("node.web.api.query_worker")
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment)
         _send(process, (self._settings, self._network.model_dump_json(), self._seconds_max))
         return process
 

@@ -3,14 +3,15 @@
 import asyncio
 import pickle
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 import structlog
 
+from adapters.child_process import RESTART_SECONDS_MAX, python_child, supervise
 from adapters.crash_report import error_location
 from node.consortium.network.network_file import Network
 from node.consortium.setup.settings import NodeSettings
-from node.core.base.worker_process import start_process, stop_process
 from node.core.keys.keyring import KeyRing
 from node.core.store.internal_errors import report_request_error
 from node.web.action_handlers.dispatcher import ActionDispatcher
@@ -23,7 +24,6 @@ from node.web.action_handlers.protocol import (
 )
 from node.web.users.checks import find_page_problems
 
-RESTART_SECONDS_MAX = 10.0
 RULES_SECONDS = 1.0  # between checks for new rules documents
 _PROGRAM: Final = "node.web.page.server"
 
@@ -50,43 +50,32 @@ class PageSupervisor:
     async def run(self) -> None:
         """Run the page's process until cancelled, restarting it whenever it exits."""
         try:
-            await self._keep_serving()
+            if self._settings.page is not None:
+                await supervise(self._run_once, partial(log.error, "page_process_exited"))
         finally:
             for task in self._requests:
                 task.cancel()
             await asyncio.gather(*self._requests, return_exceptions=True)
 
-    async def _keep_serving(self) -> None:
-        loop, pause = asyncio.get_running_loop(), 0.1
-        while self._settings.page is not None:
-            if faults := await asyncio.to_thread(list, find_page_problems(self._settings.page)):
-                log.error(
-                    "the page cannot be served",
-                    reason="; ".join(faults),
-                    again_seconds=RESTART_SECONDS_MAX,
-                )
-                await asyncio.sleep(RESTART_SECONDS_MAX)
-                continue
-            began = loop.time()
-            status = await self._serve()
-            pause = 0.1 if loop.time() - began > RESTART_SECONDS_MAX else min(2 * pause, RESTART_SECONDS_MAX)
-            log.error("the page's process has ended", exit_code=status, again_seconds=pause)
-            await asyncio.sleep(pause)
-
-    async def _serve(self) -> int | None:
-        self._process = process = await start_process(_PROGRAM, REQUEST_BYTES_MAX)
-        assert process.stdin is not None
-        process.stdin.write(pickle.dumps((self._settings, self._network.model_dump_json())))
-        sending = asyncio.create_task(self._send_rules(process.stdin), name="page rules")
-        try:
-            with suppress(ConnectionError):
-                await process.stdin.drain()
-                await self._serve_requests(process)
-            return await process.wait()
-        finally:
-            sending.cancel()
-            self._process = None
-            await stop_process(process)
+    async def _run_once(self) -> int | None:
+        if self._settings.page is None:
+            return None
+        if faults := await asyncio.to_thread(list, find_page_problems(self._settings.page)):
+            log.error("page_unavailable", reason="; ".join(faults), again_seconds=RESTART_SECONDS_MAX)
+            return None
+        async with python_child(_PROGRAM, limit=REQUEST_BYTES_MAX) as process:
+            self._process = process
+            assert process.stdin is not None
+            process.stdin.write(pickle.dumps((self._settings, self._network.model_dump_json())))
+            sending = asyncio.create_task(self._send_rules(process.stdin), name="page rules")
+            try:
+                with suppress(ConnectionError):
+                    await process.stdin.drain()
+                    await self._serve_requests(process)
+                return await process.wait()
+            finally:
+                sending.cancel()
+                self._process = None
 
     async def _send_rules(self, pipe: asyncio.StreamWriter) -> None:
         """Pass each signed rules document to the page's process, which has no keys to decrypt it."""
@@ -106,7 +95,7 @@ class PageSupervisor:
                     return
                 asked = ActionRequest.model_validate_json(line)
             except ValueError as error:
-                log.error("the page's process asks for nothing known", error=type(error).__name__)  # noqa: TRY400 - its text quotes the request
+                log.error("page_request_invalid", error=type(error).__name__)  # noqa: TRY400 - its text quotes the request
                 continue
             task = asyncio.create_task(self._reply(process, asked), name="page request")
             self._requests.add(task)
@@ -122,6 +111,6 @@ class PageSupervisor:
         try:
             return await self.desk.answer(asked)
         except Exception as error:  # noqa: BLE001 - no error may stop the node
-            log.error("an act on the page failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
+            log.error("page_action_failed", error=type(error).__name__, where=error_location(error))  # noqa: TRY400 - its text may quote the store
             report_request_error(self._settings.data_folder, "an action on the page", error)
             return ActionResponse(ActionStatus.LATER)

@@ -80,7 +80,7 @@ async def _keep_serving(server: HttpServer) -> None:
         try:
             await server.run()
         except OSError as error:
-            log.error("the page cannot be served", reason=error.strerror, again_seconds=AGAIN_SECONDS)  # noqa: TRY400 - the cause is known
+            log.error("page_unavailable", reason=error.strerror, again_seconds=AGAIN_SECONDS)  # noqa: TRY400 - the cause is known
         await asyncio.sleep(AGAIN_SECONDS)
 
 

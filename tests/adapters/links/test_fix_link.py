@@ -3,7 +3,6 @@
 import asyncio
 import os
 import sys
-from asyncio import StreamWriter
 from asyncio.subprocess import Process
 from pathlib import Path
 from types import SimpleNamespace
@@ -25,8 +24,8 @@ from fix_peers import (
     value,
 )
 
+from adapters.child_process import reap
 from adapters.link import ClientUnreachableError, Delivery
-from adapters.links.fix.child import stop_engine
 from adapters.links.fix.link import FixLink
 
 pytest.importorskip("quickfix")
@@ -156,8 +155,7 @@ async def test_told_to_end_while_the_child_ends(turns: int) -> None:
         await asyncio.shield(ended)
 
     child = SimpleNamespace(wait=wait, returncode=-9)
-    writer = SimpleNamespace(write=lambda _: None, close=lambda: None)
-    stopping = asyncio.create_task(stop_engine(cast(Process, child), cast(StreamWriter, writer)))
+    stopping = asyncio.create_task(reap(cast(Process, child)))
     await asyncio.sleep(0)
     ended.set_result(None)
     for _ in range(turns):
